@@ -76,9 +76,9 @@ const layerOf = <List extends ReadonlyArray<Type<never> | AnyBehavior>>(
 }
 
 /**
- * Hosts actors of these types, and lets this node call them. All hosts of a store need all types. The layer does not wait
- * for the store: calls do, and so does `ready`. When it closes, it hands its actors to the other hosts. Throws a
- * `RangeError` for an invalid option.
+ * Hosts actors of these types, and lets this node call them. A host stands by while another one serves a type that it has
+ * left out. The layer does not wait for the store: calls do, and so does `ready`. When it closes, it hands its actors to
+ * the other hosts. Throws a `RangeError` for an invalid option.
  *
  * @example
  * ```ts

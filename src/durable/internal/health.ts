@@ -45,7 +45,8 @@ function* obstaclesOf(
   const pendingAt = progress.pendingAt(state)
   if (isLongAgo(pendingAt)) yield `the store has not completed a commit or a read ${since(pendingAt)}`
   for (const { owner } of state.routes) if (isImporter(owner)) yield obstacleOf(owner)
-  if (peers.isHost && !peers.isServing) yield peers.problem!
+  // a host that stands by is ready as a caller is, or a deploy that drops a type would never stop the former hosts
+  if (peers.isHost && !peers.isServing && peers.standby.cause === undefined) yield peers.problem!
   else if (!peers.isServed && isLongAgo(progress.servedAt)) {
     yield peers.others.length === 0 ? "no host runs" : `this node has ${peers.lackOf(peers.others)}`
   }

@@ -451,7 +451,7 @@ export const make = (
     })
     const capacity = new Capacity(store, tasks, settings.lostAfter)
     const lineage: Lineage = new Lineage(tasks, (detail) => parts.onDisplaced(detail))
-    const shared = { controls, lineage, settings, store, tasks, reads, membership, capacity, timelines }
+    const shared = { controls, lineage, settings, store, tasks, reads, membership, capacity, releases, timelines }
     const driver: Driver = new Driver(shared, () => parts, {
       isHost,
       incarnation: Math.abs(incarnation),
@@ -468,7 +468,6 @@ export const make = (
       ticker: new Ticker(tasks, settings.lostAfter / lostAfterRounds / ticksPerBeat, () => parts.tick()),
       waits: new Waits(tasks, settings.warnAfter),
       formats,
-      releases,
       initials: new Initials(tasks, controls === undefined),
       carriers: new Carriers({ formats, store, tasks }),
       unknown: new UnknownMessages({ formats, releases, settings, tasks, types }),

@@ -40,10 +40,11 @@ const absentAtLastStart = ({ store }: Environment): Names =>
     ([row]) => row === undefined ? [] : absentTypesRow.decode(row)
   )
 
-/** Warns of the types that an admitted host lacks, and records them for the admission of the next release. */
+/** Warns of the types that an admitted host lacks, and records them for its standby and for the next admission. */
 export const noteAbsentTypes = (env: Environment): Effect.Effect<void, ActorStoreError> =>
   Effect.gen(function*() {
     const names = yield* absentTypes(env)
+    env.driver.peers.standby.leaveOut(names)
     for (const name of names.map((one) => JSON.stringify(one))) {
       env.tasks.log(
         `the store has actors of ${name}, which is not in DurableActors.layer. Their data are kept under that name`

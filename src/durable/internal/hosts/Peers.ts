@@ -4,6 +4,7 @@
  * ```
  * new --connected with all that serve--> serving <--the rule of `Cuts` for some rounds, or `Sickness`--> withdrawn
  * ```
+ * A host that must stand by stays new, or becomes new again. So it has no say in the rule of `Cuts`, at any version.
  * All waits count the rounds of heartbeats. So a pause of this node or of the store is held against nobody.
  */
 import type { NodeId } from "../../../core/NodeId.js"
@@ -14,6 +15,7 @@ import { nodeOf, type State } from "../../../protocols/durable-actors/Types.js"
 import { bytesOf } from "../stores/arguments.js"
 import { corrections, type Host, notesOf } from "./notes.js"
 import { Sickness } from "./Sickness.js"
+import { Standby } from "./Standby.js"
 import type { Dependencies } from "./StoreLink.js"
 
 type V = Uint8Array
@@ -35,6 +37,7 @@ export class Peers {
   /** The other hosts in the last view. */
   others: ReadonlyArray<Host> = []
   readonly sickness = new Sickness()
+  readonly standby: Standby
   private rank = 0
   /** For each other host, its last heartbeat, and the number of those without a connection. */
   private watched = new Map<string, { readonly beat: number; readonly misses: number }>()
@@ -45,6 +48,7 @@ export class Peers {
 
   constructor(private readonly env: Dependencies, readonly isHost: boolean) {
     this.isServing = isHost && env.store.isExclusive === true
+    this.standby = new Standby(env.releases)
   }
 
   isConnected(node: NodeId): boolean {
@@ -85,7 +89,7 @@ export class Peers {
     const directory = this.endpoint?.directory
     directory?.list(new Map(this.others.map((host) => [nodeOf(host.id), host.address])))
     if (isBeat) directory?.sweep()
-    if (this.isHost && phase === "member") this.decide(id, isBeat)
+    if (this.isHost && phase === "member" && this.mayServe(id)) this.decide(id, isBeat)
     if (this.cuts.length > 0) tasks.warn(`cuts ${this.isServing}`, this.problem!)
     return this.isServing !== isServing
   }
@@ -94,6 +98,20 @@ export class Peers {
     const last = this.watched.get(id)
     if (last === undefined || this.isConnected(nodeOf(id))) return { beat, misses: 0 }
     return isBeat && beat !== last.beat ? { beat, misses: last.misses + 1 } : last
+  }
+
+  /** Applies the rule of `Standby`, which comes before all others. */
+  private mayServe(id: string): boolean {
+    const { env: { tasks }, standby } = this
+    const hasStoodBy = standby.cause !== undefined
+    const isAllowed = standby.allows(id, this.isServing, this.others)
+    if (standby.cause !== undefined && !hasStoodBy) {
+      this.isServing = false
+      this.rank = 0
+      tasks.log(standby.cause)
+    }
+    if (isAllowed && hasStoodBy) tasks.log("this host no longer stands by")
+    return isAllowed
   }
 
   private decide(id: string, isBeat: boolean): void {
@@ -143,9 +161,11 @@ export class Peers {
 
   /** Why this host takes no actors, or whom this node cannot reach. */
   get problem(): string | undefined {
-    const { cuts, isHost, isServing, missing, rank, sickness: { cause } } = this
+    const { cuts, isHost, isServing, missing, rank, sickness: { cause }, standby } = this
     if (this.env.timelines.problem !== undefined) return this.env.timelines.problem
-    if (isServing || !isHost) return cuts.length === 0 ? undefined : `this node has ${this.lackOf(cuts)}`
+    if (isServing || !isHost || standby.cause !== undefined) {
+      return cuts.length === 0 ? standby.cause : `this node has ${this.lackOf(cuts)}`
+    }
     const role = rank === 0 ? "this host takes no actors yet" : "this host has withdrawn, and takes no actors"
     if (cause !== undefined) {
       return `${role}: its commits or reads kept failing, although its heartbeats reached the store. It tries again later. ` +

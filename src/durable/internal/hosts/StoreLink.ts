@@ -5,6 +5,7 @@ import { transactionMark } from "../rows/transactions.js"
 import type { Capacity } from "../runtime/Capacity.js"
 import type { Reads } from "../runtime/Reads.js"
 import type { Tasks } from "../runtime/Tasks.js"
+import type { Releases } from "../schemas/Releases.js"
 import type { Settings } from "../settings.js"
 import { writesOf } from "../stores/arguments.js"
 import type { ActorStoreService } from "../stores/types.js"
@@ -26,6 +27,7 @@ export interface Dependencies {
   readonly capacity: Capacity
   readonly lineage: Lineage
   readonly membership: Membership
+  readonly releases: Releases
   readonly timelines: Timelines
   readonly settings: Settings
   readonly controls: { isStalled(partition: number): boolean } | undefined

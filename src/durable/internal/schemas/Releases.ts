@@ -30,6 +30,8 @@ const lostMillis = 60_000
 
 export class Releases {
   readonly name: string
+  /** The names of the types of this node. */
+  readonly types: ReadonlyArray<string>
   /** The row of the jobs comes first, so that a node which finds the release also finds them. */
   readonly rows: ReadonlyArray<Write<Uint8Array>>
   /** Counts the changes of the releases that run. */
@@ -39,6 +41,8 @@ export class Releases {
   /** The other releases that run, and whether all their hosts are leaving. That of a host of 0.3.0 has no name. */
   private running = new Map<string, boolean>()
   private readonly lost = new Map<string, number>()
+  /** The releases whose row was missing when this node looked for it. */
+  private readonly missing = new Set([""])
 
   constructor(
     private readonly env: Dependencies,
@@ -47,6 +51,7 @@ export class Releases {
   ) {
     const types = [...env.types.values()].map(({ type }) => [type.name, type.chain.map(nameOf)] as const)
     types.sort(([a], [b]) => a < b ? -1 : 1)
+    this.types = types.map(([name]) => name)
     const jobs = types.map(([name]) => [name, env.types.get(name)!.type.jobs] as const)
     // two releases that differ only in which classes are jobs have the same formats, and need different names
     this.name = hashed(JSON.stringify(jobs.some(([, tags]) => tags.length > 0) ? [types, jobs] : types)).slice(0, 10)
@@ -108,7 +113,11 @@ export class Releases {
       if (this.known.has(name)) continue
       this.known.set(name, undefined)
       // the next view looks again for a row that is missing
-      reads.insist({ isOpen: true }, this.fetch(name), (found) => found === undefined && this.known.delete(name))
+      reads.insist({ isOpen: true }, this.fetch(name), (found) => {
+        if (found !== undefined) return
+        this.known.delete(name)
+        this.missing.add(name)
+      })
     }
     if ([...running.keys()].some((name) => !this.running.has(name))) {
       for (const { type } of types.values()) reads.insist({ isOpen: true }, formats.review(type), () => {})
@@ -116,6 +125,14 @@ export class Releases {
     const isLast = this.running.size > 0 && running.size === 0
     this.running = running
     if (isLast) this.onAlone()
+  }
+
+  /** Returns the names of the types of a release, and undefined while it is read. One without a row has none. */
+  typesOf(name: string): ReadonlyArray<string> | undefined {
+    if (name === this.name) return this.types
+    const release = this.known.get(name)
+    if (release !== undefined) return [...release.keys()]
+    return this.missing.has(name) ? [] : undefined
   }
 
   /** A release that is not known may be anything. */

@@ -1,0 +1,36 @@
+/**
+ * Which hosts take partitions when they have different types of actors. A partition has actors of all types, so its owner
+ * should lack none. A host therefore stands by while another one serves a type that it has left out.
+ *
+ * A host has not left out a type that first appears while it serves. Otherwise the first host of a release that adds a type
+ * would get the load of all others.
+ *
+ * Guarantee: when the faults have ended, some host serves, and no host serves beside one that has a type which it has left out.
+ * If two hosts have each left out a type of the other, the one that serves first goes on. If both serve, both may stand by, and
+ * the order of `precedes` then decides. Safety does not depend on any of this.
+ * Non-goal: to serve all types when no host has all of them.
+ */
+
+export interface TypedHost {
+  readonly id: string
+  readonly isServing: boolean
+  readonly types: ReadonlyArray<string>
+}
+
+/**
+ * Returns the host for which this one stands by. `others` serve or wait, and `leftOut` has types that `self` lacks. A host that
+ * waits counts only while none serves, because it may be unable to reach those that do.
+ */
+export const preferredTo = <H extends TypedHost>(
+  self: TypedHost,
+  leftOut: ReadonlySet<string>,
+  others: ReadonlyArray<H>
+): H | undefined => {
+  const isServed = self.isServing || others.some(({ isServing }) => isServing)
+  const rivals = others.filter((other) => isServed ? other.isServing : precedes(other, self))
+  return rivals.find(({ types }) => types.some((type) => leftOut.has(type)))
+}
+
+/** A total order, so that of the hosts that wait at least one defers to no other. */
+const precedes = (a: TypedHost, b: TypedHost): boolean =>
+  a.types.length === b.types.length ? a.id < b.id : a.types.length > b.types.length
