@@ -79,7 +79,7 @@ export interface Options<T extends Exposed, U extends User, R1 = never, R2 = nev
  */
 export interface Listener {
   (request: IncomingMessage, response: ServerResponse): void
-  /** Handles the event `upgrade`, for WebSockets. */
+  /** Handles the event `upgrade`, for WebSockets. A server that routes upgrades, as `@fastify/websocket` does, needs no call. */
   readonly upgrade: (request: IncomingMessage, socket: Duplex, head: Uint8Array) => void
 }
 

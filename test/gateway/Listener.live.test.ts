@@ -1,7 +1,7 @@
 /** What only the listener does. The tests of routes and sockets run against it too. */
 import { Context, Effect, Exit, Layer, Logger, ManagedRuntime, Scope } from "effect"
 import { once } from "node:events"
-import { createServer } from "node:http"
+import { createServer, ServerResponse } from "node:http"
 import { connect } from "node:net"
 import { buffer } from "node:stream/consumers"
 import { ActorGateway, ActorStore, DurableActors } from "synod"
@@ -45,7 +45,7 @@ const begin = async (options = {}, middleware = (_request, _response) => {}) => 
     await once(socket, "open")
     return socket
   }
-  return { add, dial, lines, open, port, stop }
+  return { add, dial, lines, listener, open, port, server, stop }
 }
 
 const parser = (fieldsOf) => async (request) => Object.assign(request, fieldsOf(await buffer(request)))
@@ -132,4 +132,29 @@ it("drops a connection that asks for an upgrade behind an open response", async 
   socket.write(`${head("Desk/x/events")}\r\n${head("socket")}Connection: upgrade\r\nUpgrade: websocket\r\n\r\n`)
   await once(socket, "close")
   expect(await add()).toMatch(/^200/)
+})
+
+/** Gives upgrades to the server's own routes, as `@fastify/websocket` does. */
+const routing = (server) => (request, socket) => {
+  const response = new ServerResponse(request)
+  response.assignSocket(socket.on("error", () => {}))
+  server.emit("request", request, response)
+}
+
+it.each([
+  ["alone", (router) => [router]],
+  ["before listener.upgrade", (router, own) => [router, own]],
+  ["behind listener.upgrade", (router, own) => [own, router]]
+])("serves sockets through a router of upgrades %s, and ends them with the server", async (_, listenersOf) => {
+  const { dial, listener, port, server } = await begin()
+  server.removeAllListeners("upgrade")
+  for (const one of listenersOf(routing(server), listener.upgrade)) server.on("upgrade", one)
+
+  const refused = connect(port, "127.0.0.1")
+  refused.write("GET /actors/socket HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n")
+  expect(String(await buffer(refused))).toMatch(/^HTTP\/1.1 400/)
+
+  const socket = await dial()
+  const [[code]] = await Promise.all([once(socket, "close"), once(server.close(), "close")])
+  expect(code).toBe(1001)
 })

@@ -5,6 +5,7 @@ import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Scope from "effect/Scope"
+import type { EventEmitter } from "node:events"
 import type { IncomingMessage, ServerResponse } from "node:http"
 import type { Duplex } from "node:stream"
 import { type AnyFiber, closeEmpty, forkerOf, interruptAll, makeScope } from "../../../actor/internal/fiber.js"
@@ -17,7 +18,7 @@ import { serverStop } from "../routes/serverStop.js"
 import type { Failures } from "../server/failures.js"
 import type { Failure } from "../server/types.js"
 import { declineOffer } from "./offers.js"
-import { responseToUpgrade, write } from "./outgoing.js"
+import { hasResponse, lastOnSocket, responseToUpgrade, write } from "./outgoing.js"
 import { urlBelow } from "./paths.js"
 
 const stopped: Failure = { _tag: "Refused", reason: "Unreachable", detail: "the gateway has stopped" }
@@ -58,16 +59,31 @@ export const listenerOf = Effect.fnUntraced(function*(parts: Parts, prefix: stri
     track(running, fork(Effect.interruptible(end)))
   }
 
-  return Object.assign((incoming: IncomingMessage, outgoing: ServerResponse): void => void start(incoming, outgoing), {
+  const onRequest = (incoming: IncomingMessage, outgoing: ServerResponse): void => {
+    // `@fastify/websocket` routes an upgrade like a request
+    if (Reflect.get(incoming, "upgrade") === true) {
+      endWithServer(incoming.socket, start(incoming, lastOnSocket(incoming.socket, outgoing)))
+    } else start(incoming, outgoing)
+  }
+
+  const onUpgrade = (incoming: IncomingMessage, socket: Duplex, head: Uint8Array): void => {
+    if (hasResponse(incoming)) return
+    const outgoing = responseToUpgrade(incoming)
+    if (outgoing === undefined) return void socket.destroy()
+    if (head.length > 0) socket.unshift(head)
+    if (incoming.headers.upgrade?.toLowerCase() === "websocket") {
+      return endWithServer(socket, start(incoming, outgoing))
+    }
+    outgoing.detachSocket(incoming.socket)
+    declineOffer(incoming, socket)
+  }
+
+  return Object.assign(onRequest, {
     upgrade: (incoming: IncomingMessage, socket: Duplex, head: Uint8Array): void => {
-      const outgoing = responseToUpgrade(incoming)
-      if (outgoing === undefined) return void socket.destroy()
-      if (head.length > 0) socket.unshift(head)
-      if (incoming.headers.upgrade?.toLowerCase() === "websocket") {
-        return endWithServer(socket, start(incoming, outgoing))
-      }
-      outgoing.detachSocket(incoming.socket)
-      declineOffer(incoming, socket)
+      const server: EventEmitter | undefined = Reflect.get(socket, "server")
+      // another listener may route the upgrade, so all others come first
+      if ((server?.listenerCount("upgrade") ?? 0) > 1) queueMicrotask(() => onUpgrade(incoming, socket, head))
+      else onUpgrade(incoming, socket, head)
     }
   })
 })

@@ -4,6 +4,7 @@ import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
 import * as Stream from "effect/Stream"
 import { type IncomingMessage, ServerResponse } from "node:http"
+import type { Socket } from "node:net"
 
 export const write = (
   outgoing: ServerResponse,
@@ -26,7 +27,11 @@ export const write = (
   return Effect.map(written, () => void outgoing.end())
 }
 
-/** Node.js no longer looks after the connection of an upgrade. Returns undefined if an earlier response still uses it. */
+/** Whether another listener has given an upgrade a response. Node.js has no public way from a socket to its response. */
+export const hasResponse = (request: IncomingMessage): boolean =>
+  Reflect.get(request.socket, "_httpMessage")?.req === request
+
+/** Returns undefined if an earlier response still uses the connection. */
 export const responseToUpgrade = (request: IncomingMessage): ServerResponse | undefined => {
   const [socket, outgoing] = [request.socket.on("error", constVoid), new ServerResponse(request)]
   try {
@@ -34,6 +39,11 @@ export const responseToUpgrade = (request: IncomingMessage): ServerResponse | un
   } catch {
     return undefined
   }
+  return lastOnSocket(socket, outgoing)
+}
+
+/** Node.js no longer looks after the connection of an upgrade. This lets a response stream on it, and then close it. */
+export const lastOnSocket = (socket: Socket, outgoing: ServerResponse): ServerResponse => {
   outgoing.shouldKeepAlive = false
   socket.on("drain", () => outgoing.emit("drain"))
   return outgoing.on("finish", () => socket.resume().destroySoon())
