@@ -55,11 +55,19 @@ export const checkClient = (sql: SqlClient): Effect.Effect<void, SqlError> => {
   return config === undefined ? Effect.void : checkTls(config)
 }
 
+/** Bundlers accept a missing package inside `try`. */
+const loadPg = async () => {
+  try {
+    return await import("pg")
+  } catch {
+    return undefined
+  }
+}
+
 /** Returns undefined without the package `pg`. Fails if a setting cannot be honoured. */
 export const makeDriver = (config: PgClientConfig): Effect.Effect<Driver | undefined, SqlError> =>
   Effect.gen(function*() {
-    // bundlers accept a missing package before `catch`
-    const pg = yield* Effect.promise(() => import("pg").catch(() => undefined))
+    const pg = yield* Effect.promise(loadPg)
     const { warning } = yield* checking(() => tlsOf(settingsOf(config)))
     if (warning !== undefined) yield* Effect.logWarning(`PostgreSQL: ${warning}`)
     return pg && { pg, config, login: yield* checking(() => makeLogin(pg, config)) }

@@ -1,6 +1,6 @@
 /** CRC32C. Long inputs use the instruction of the processor, which is four to six times as fast as JavaScript. */
 import crc32c from "crc-32/crc32c.js"
-import { createRequire } from "node:module"
+import { requireNative } from "./native.js"
 
 interface Native {
   readonly crc32c: (bytes: Uint8Array, seed: number) => number
@@ -9,7 +9,7 @@ interface Native {
 /** The package is optional, and a bundler may leave it out. */
 const load = (): Native | undefined => {
   try {
-    return createRequire(import.meta.url)("@node-rs/crc32") as Native
+    return requireNative("@node-rs/crc32") as Native
   } catch {
     return undefined
   }

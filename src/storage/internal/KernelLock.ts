@@ -8,8 +8,8 @@
  */
 import { spawn } from "node:child_process"
 import * as fs from "node:fs"
-import { createRequire } from "node:module"
 import process from "node:process"
+import { requireNative } from "./native.js"
 
 type TryLock = (fd: number) => boolean
 
@@ -30,9 +30,7 @@ const loadPackage = (): TryLock | undefined => {
   // it calls functions of libuv that Deno and older versions of Bun lack, and such a call ends the process
   if ("deno" in process.versions || "bun" in process.versions) return undefined
   try {
-    const require = createRequire(import.meta.url)
-    const { tryLock }: { readonly tryLock: TryLock } = require("fs-native-extensions")
-    return tryLock
+    return (requireNative("fs-native-extensions") as { readonly tryLock: TryLock }).tryLock
   } catch {
     return undefined
   }

@@ -26,11 +26,16 @@ type Client = typeof import("@nats-io/transport-node")
 const clientName = "@nats-io/transport-node"
 
 /**
- * Bundlers accept a missing package before `catch`. A bundled client cannot start where the bundle has no `require`, so
+ * Bundlers accept a missing package inside `try`. A bundled client cannot start where the bundle has no `require`, so
  * the second import, which bundlers do not follow, takes the installed one.
  */
-const loadClient = (): Promise<Client> =>
-  import("@nats-io/transport-node").catch(() => import(/* webpackIgnore: true */ /* @vite-ignore */ clientName))
+const loadClient = async (): Promise<Client> => {
+  try {
+    return await import("@nats-io/transport-node")
+  } catch {
+    return import(/* webpackIgnore: true */ /* @vite-ignore */ clientName)
+  }
+}
 
 /** Subjects and other arguments of a NATS command share 4,096 bytes. */
 const longestToken = 256

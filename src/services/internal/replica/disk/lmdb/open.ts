@@ -6,6 +6,7 @@
 import type { Transaction } from "lmdb"
 import type { Buffer } from "node:buffer"
 import { lackOfRoom, nodeFileSystem } from "../../../../../storage/internal/FileSystem.js"
+import { requireNative } from "../../../../../storage/internal/native.js"
 import { StateDamaged } from "../damage.js"
 import { groupWeight } from "./backlog.js"
 import { checkAll, checkTop, withLmdbFile } from "./check.js"
@@ -75,13 +76,17 @@ const bytesOf = (tree: Tree): number => {
 
 const packageName = "lmdb"
 
-/** The package finds its native code from its own folder, so bundlers must not follow this import. */
-const loadLmdb = (): Promise<typeof import("lmdb")> => import(/* webpackIgnore: true */ /* @vite-ignore */ packageName)
+/**
+ * The package finds its native code from its own folder, so bundlers must not follow this import. In a bundle it looks beside
+ * that bundle, where pnpm puts only the application's own dependencies.
+ */
+const loadLmdb = (): Promise<typeof import("lmdb")> =>
+  import(/* webpackIgnore: true */ /* @vite-ignore */ packageName).catch(() => requireNative(packageName))
 
 /** Opens a file with LMDB, which reads only its heads. The package is loaded here, so that others do not need it. */
 export const openRoot = async (path: string, readOnly = false): Promise<Root> => {
   const { open } = await loadLmdb().catch((cause: unknown) => {
-    throw new Error("install the package lmdb, which keeps the data", { cause })
+    throw new Error("install the package lmdb, which keeps the data. A bundle needs it in node_modules", { cause })
   })
   const isWritten = await withLmdbFile(path, function*() {
     yield
