@@ -17,17 +17,18 @@ export interface TypedHost {
   readonly types: ReadonlyArray<string>
 }
 
-/**
- * Returns the host for which this one stands by. `others` serve or wait, and `leftOut` has types that `self` lacks. A host that
- * waits counts only while none serves, because it may be unable to reach those that do.
- */
+/** Returns the host for which this one stands by. `others` serve or wait, and `leftOut` has types that `self` lacks. */
 export const preferredTo = <H extends TypedHost>(
   self: TypedHost,
   leftOut: ReadonlySet<string>,
   others: ReadonlyArray<H>
 ): H | undefined => {
-  const isServed = self.isServing || others.some(({ isServing }) => isServing)
-  const rivals = others.filter((other) => isServed ? other.isServing : precedes(other, self))
+  const serving = others.filter(({ isServing }) => isServing)
+  const served = [...new Set(serving.flatMap(({ types }) => types))]
+  // Of the hosts that would begin to serve further types, only the first does. Otherwise they could give way to each other forever.
+  const addsTypes = !self.isServing && self.types.some((type) => !served.includes(type))
+  const isAhead = (other: H) => precedes(other, self) && served.every((type) => other.types.includes(type))
+  const rivals = addsTypes ? [...serving, ...others.filter(isAhead)] : serving
   return rivals.find(({ types }) => types.some((type) => leftOut.has(type)))
 }
 
