@@ -137,9 +137,9 @@ export interface Directory {
   readonly list: (peers: ReadonlyMap<NodeId, Address | undefined>) => void
   /**
    * Call it at intervals. It forgets the peers that stay unlisted and disconnected. It keeps those that have used another
-   * channel, unless `isComplete` says that the list serves all channels.
+   * channel, unless `isComplete` says that the list serves all channels. It also serves the channels in `related`.
    */
-  readonly sweep: (isComplete?: boolean) => void
+  readonly sweep: (isComplete?: boolean, related?: ReadonlyArray<string>) => void
   /** The nodes in the settings of the network. */
   readonly configured: () => ReadonlyArray<readonly [NodeId, Address]>
   /** The nodes that this one can send to, and that have joined this channel. */

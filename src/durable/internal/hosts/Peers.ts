@@ -13,6 +13,7 @@ import { areCut, shouldServe } from "../../../protocols/durable-actors/Cuts.js"
 import type { Write } from "../../../protocols/durable-actors/Rows.js"
 import { nodeOf, type State } from "../../../protocols/durable-actors/Types.js"
 import { bytesOf } from "../stores/arguments.js"
+import { channel as channelOfStore } from "../stores/messages.js"
 import { corrections, type Host, notesOf } from "./notes.js"
 import { Sickness } from "./Sickness.js"
 import { Standby } from "./Standby.js"
@@ -88,7 +89,8 @@ export class Peers {
     if (this.env.timelines.keepsApart) return false
     const directory = this.endpoint?.directory
     directory?.list(new Map(this.others.map((host) => [nodeOf(host.id), host.address])))
-    if (isBeat) directory?.sweep()
+    // a caller without a replica also uses the channel of the store, and has a new name at each start
+    if (isBeat) directory?.sweep(false, [channelOfStore])
     if (this.isHost && phase === "member" && this.mayServe(id)) this.decide(id, isBeat)
     if (this.cuts.length > 0) tasks.warn(`cuts ${this.isServing}`, this.problem!)
     return this.isServing !== isServing

@@ -45,10 +45,10 @@ export const directoryOf = (host: Host, channel: string): Directory => {
   const canDial = (at: Address | undefined): at is Address => isAddress(at) && !isOfOtherKind(at)
 
   /** Another channel could not find the peer again. */
-  const mayHaveOtherUse = (peer: NodeId): boolean => {
+  const mayHaveOtherUse = (peer: NodeId, related: ReadonlyArray<string>): boolean => {
     const declared = peerSchemas.channelsOf(peer).filter((name) => name !== controlChannel)
     return declared.length > 0
-      ? declared.some((name) => name !== channel)
+      ? declared.some((name) => name !== channel && !related.includes(name))
       : inboxes.size > 1 || options.addressFile !== undefined
   }
 
@@ -82,9 +82,10 @@ export const directoryOf = (host: Host, channel: string): Directory => {
         ? inquire(host, { address: at, channel, node, text }, onEnd)
         : onEnd(undefined)
     },
-    sweep: (isComplete = false) => {
+    sweep: (isComplete = false, related = []) => {
       const strays = book.entries().filter(([peer]) =>
-        !contacts.isListed(peer) && !inbound.has(peer) && !outbound.has(peer) && (isComplete || !mayHaveOtherUse(peer))
+        !contacts.isListed(peer) && !inbound.has(peer) && !outbound.has(peer) &&
+        (isComplete || !mayHaveOtherUse(peer, related))
       )
       unused = new Map(strays.map(([peer]) => [peer, (unused.get(peer) ?? 0) + 1]))
       for (const [peer, sweeps] of unused) {
