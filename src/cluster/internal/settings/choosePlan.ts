@@ -16,7 +16,8 @@ import {
   requireStore
 } from "../storeFolder.js"
 import { unfinishedRestoreIn } from "../unfinishedRestore.js"
-import { type Database, type Plan, planOf, sentenceOf } from "./plan.js"
+import { isReadByCaller, noHosts, noStoreIn, problemsOfOptions, withFreePort } from "./caller.js"
+import { type Database, databaseOf, type Plan, planOf, sentenceOf } from "./plan.js"
 import { defaults, InvalidSettings, names, type Settings, variableOf, variables } from "./settings.js"
 import { slipsInLines } from "./slips.js"
 import { StoreChoice } from "./StoreChoice.js"
@@ -34,7 +35,7 @@ export const choosePlan = <E>(
   Effect.gen(function*() {
     const simulated = yield* simulatedNode
     const plan = simulated === undefined
-      ? yield* realPlan(options, chooseSchema, hasOwnNetwork, hasOwnStorage)
+      ? yield* realPlan(options, chooseSchema, { hasOwnNetwork, hasOwnStorage, isCaller: false })
       : planOf(options, {}, { simulated: simulated.name, peers: simulated.peers, joins: simulated.joins })
     if (plan instanceof InvalidSettings) return yield* plan
     const place = simulated !== undefined ? "the test's memory" : hasOwnStorage ? "the option storage" : undefined
@@ -42,17 +43,35 @@ export const choosePlan = <E>(
     return place === undefined ? plan : { ...plan, hasNoFolder: true }
   })
 
+/** The same for a node that only calls durable actors. It opens no folder, and creates no store. */
+export const chooseCallerPlan = <E>(
+  options: Settings,
+  chooseSchema: ChooseSchema<E>
+): Effect.Effect<Plan, InvalidSettings | E> =>
+  Effect.gen(function*() {
+    yield* refuse(problemsOfOptions(options))
+    const simulated = yield* simulatedNode
+    const plan = simulated === undefined
+      ? yield* realPlan(options, chooseSchema, { hasOwnNetwork: false, hasOwnStorage: false, isCaller: true })
+      : planOf(options, {}, { simulated: simulated.name, peers: simulated.peers, joins: simulated.joins }, true)
+    if (plan instanceof InvalidSettings) return yield* plan
+    const { id, store } = plan
+    if (store._tag === "Single") return yield* refusal([noHosts])
+    const place = store._tag === "Postgres" ? databaseOf(store) : `the cluster ${store.nodes.join(", ")}`
+    yield* Effect.logInfo(`synod: ${id} only calls the actors on ${place}`)
+    return { ...plan, hasNoFolder: true }
+  })
+
 const realPlan = <E>(
   options: Settings,
   chooseSchema: ChooseSchema<E>,
-  hasOwnNetwork: boolean,
-  hasOwnStorage: boolean
+  { hasOwnNetwork, hasOwnStorage, isCaller }: Record<"hasOwnNetwork" | "hasOwnStorage" | "isCaller", boolean>
 ): Effect.Effect<Plan, InvalidSettings | E> =>
   Effect.gen(function*() {
     yield* checkUntestedEffect
     const all = yield* variables
-    const needed = names.filter((name) => options[name] === undefined)
-    const written = writtenIn(all, needed)
+    const needed = names.filter((name) => options[name] === undefined && (!isCaller || isReadByCaller(name)))
+    const written = writtenIn(all, needed).map((one) => isCaller ? withFreePort(one) : one)
     const reading = read(written)
     const slips = [...reading.slips, ...slipsInLines(needed, (name) => reading.origins[name] !== undefined)]
     const choice = new StoreChoice({ ...reading, slips })
@@ -61,13 +80,14 @@ const realPlan = <E>(
       ...hasOwnStorage ? problemsOfNewStore(reading) : reading.problems,
       ...problemsOfEnvFiles(needed.map(variableOf).filter((variable) => all[variable] === undefined))
     ])
-    const meant = planOf(options, { ...unreadIn(all, names), ...asVariables(reading.texts) }, place)
+    const meant = planOf(options, { ...unreadIn(all, names), ...asVariables(reading.texts) }, place, isCaller)
     // a text without a clean form is a likelier cause than what follows from it
     if (meant instanceof InvalidSettings) return yield* refusal([...problemsOfNewStore(reading), ...meant.problems])
     if (written.some(({ name, wasOverlooked }) => name === "postgresUrl" && wasOverlooked) && hasStore(defaults.data)) {
       return yield* refusal([overlookedUrl()])
     }
     const { store } = meant
+    if (isCaller && store._tag !== "Postgres") return meant
     const plan = hasOwnStorage
       ? meant
       : store._tag === "Postgres"
@@ -78,6 +98,7 @@ const realPlan = <E>(
       return yield* refusal([`${forbiddenBy} has no effect on the option storage`])
     }
     yield* refuse(choice.problems)
+    if (isCaller && plan.store._tag === "Postgres" && !plan.foundActors) return yield* refusal([noStoreIn(plan.store)])
     for (const warning of [...reading.warnings, ...choice.warnings]) yield* Effect.logWarning(`synod: ${warning}`)
     return { ...plan, forbiddenBy, ...plan.id === place.freshName && { hasFreshName: true } }
   })

@@ -134,21 +134,26 @@ class Given {
   }
 }
 
-/** An option overrides its variable. */
-export const planOf = (options: Settings, variables: Variables, place: Place): Plan | InvalidSettings => {
+/** An option overrides its variable. A node that only calls durable actors need not be among its `peers`. */
+export const planOf = (
+  options: Settings,
+  variables: Variables,
+  place: Place,
+  isCaller = false
+): Plan | InvalidSettings => {
   const given = new Given(options, variables)
   const { problems, texts } = given
   if (problems.length > 0) return new InvalidSettings({ problems })
   checkEach(given)
   const { memberTls, tls } = given.parsed(pemFilesOf(texts, given.name)) ?? {}
   const role = "simulated" in place
-    ? simulated(given, place)
+    ? simulated(given, place, isCaller)
     : place.hasOwnNetwork === true
     ? onOwnNetwork(given, place.freshName)
     : texts.postgresUrl !== undefined
     ? onPostgres(given, texts.postgresUrl, texts.id ?? place.freshName)
     : texts.peers !== undefined
-    ? onRaft(given)
+    ? isCaller ? besideMembers(given, texts.id ?? place.freshName) : onRaft(given)
     : single(given, texts.id ?? defaults.id)
   const lostAfter = lostAfterOf(given)
   const keys = keyFilesOf(given, "simulated" in place)
@@ -301,13 +306,17 @@ const onOwnNetwork = (given: Given, freshName: string): Role | undefined => {
 const idAmongPeers = (given: Given): string | undefined =>
   given.texts.id ?? given.refuse(`SYNOD_ID is missing: it says which of ${given.name("peers")} this node is`)
 
-const simulated = (given: Given, { joins = false, peers: others, simulated: id }: InTest): Role | undefined => {
+const simulated = (
+  given: Given,
+  { joins = false, peers: others, simulated: id }: InTest,
+  isCaller: boolean
+): Role | undefined => {
   const { peers, postgresUrl } = given.options
   if (postgresUrl !== undefined) {
     return given.refuse("a simulation has no PostgreSQL: name its nodes in the option peers")
   }
   given.expect("id", `the name of the simulated node, ${JSON.stringify(id)}`, (text) => text === id)
-  if (peers !== undefined) return member(given, id, namesOf(given))
+  if (peers !== undefined) return isCaller ? guest(id, namesOf(given)) : member(given, id, namesOf(given))
   return others === undefined || (others.length === 1 && !joins) ? single(given, id) : member(given, id, others, joins)
 }
 
@@ -319,6 +328,20 @@ const onRaft = (given: Given): Role | undefined => {
   if (id === undefined || peers === undefined) return undefined
   const role = member(given, id, Object.keys(peers))
   return role && { ...role, tcp: { listen: listen ?? listenerFor(peers[id]!), peers, secret } }
+}
+
+const guest = (id: string, nodes: ReadonlyArray<string>): Role => (
+  { id, store: { _tag: "Raft", data: defaults.data, nodes, joins: false } }
+)
+
+const besideMembers = (given: Given, id: string): Role | undefined => {
+  const peers = peersOf(given)
+  if (peers === undefined) return undefined
+  if (id in peers) given.refuse(`${id} is a member, so a node that only calls needs another name: remove the option id`)
+  const addresses = Object.values(peers)
+  const listen = given.address("listen") ??
+    listenerFor({ ...addresses.find((one) => !isLoopback(one)) ?? addresses[0]!, port: 0 })
+  return { ...guest(id, Object.keys(peers)), tcp: { listen, peers, secret: secretOf(given, [listen, ...addresses]) } }
 }
 
 const databaseIn = (given: Given, url: string): Plan["store"] => {
