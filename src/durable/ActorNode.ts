@@ -12,7 +12,8 @@ import { NodeParts, refusal, serveOperators } from "../cluster/internal/foundati
 import { admitActorStore } from "../cluster/internal/newActorStore.js"
 import { type Purpose, purpose } from "../cluster/internal/purpose.js"
 import { explainRefusal } from "../cluster/internal/refusals.js"
-import { choosePlan } from "../cluster/internal/settings/choosePlan.js"
+import { type CallerSettings, noHosts } from "../cluster/internal/settings/caller.js"
+import { chooseCallerPlan, choosePlan } from "../cluster/internal/settings/choosePlan.js"
 import { type InvalidSettings, names, prerequisites, type Settings } from "../cluster/internal/settings/settings.js"
 import { SimulatedNode } from "../cluster/internal/simulated.js"
 import { soleNode } from "../cluster/internal/soleNode.js"
@@ -25,11 +26,11 @@ import { layerMemoryWith } from "./ActorStore.js"
 import * as DurableActors from "./DurableActors.js"
 import { endOnRefusal } from "./internal/actor-node/refusal.js"
 import { chooseSchema, ownNode, type Parts, type StoreError, storeOn } from "./internal/actor-node/store.js"
-import { visitStore } from "./internal/actor-node/visit.js"
+import { atMembers, visitStore } from "./internal/actor-node/visit.js"
 import type { Provided } from "./internal/attachments.js"
 import { declaration, reportingOf } from "./internal/service.js"
 import { ActorStore, type ActorStoreError } from "./internal/stores/types.js"
-import type { Behavior } from "./internal/types.js"
+import type { Behavior, Type } from "./internal/types.js"
 
 /** @since 0.4.0 */
 export { InvalidSettings, type Settings } from "../cluster/internal/settings/settings.js"
@@ -99,31 +100,17 @@ export const layer = <const Behaviors extends ReadonlyArray<Behavior<never, unkn
       DurableActors.layer(behaviors, { ...limits, lostAfter: options.lostAfter ?? node.lostAfter }),
       Layer.scoped(ActorStore, storeOn(node, options.partitions))
     )
-  const startOn = (node: Parts) =>
-    Effect.gen(function*() {
-      const services = yield* node.services.attach(
-        declaration,
-        Requests.outside(Layer.build(actorsOn(node))), // a request that starts the node may be in a transaction
-        (built) => Effect.succeed(reportingOf(Context.get(built, DurableActors.DurableActors)))
-      )
-      const test = Option.getOrUndefined(yield* Effect.serviceOption(SimulatedNode))
-      const actors = Context.get(services, DurableActors.DurableActors)
-      // the nodes of a test share its process, and it sees their refusal in `ready` and `health`
-      if (test === undefined) yield* endOnRefusal(actors, explainRefusal(node.plan, declaration.name))
-      test?.onKill?.(actors.end("the node was killed"))
-      return services
-    })
   const onOwnNode = Layer.scopedContext(Effect.gen(function*() {
     const plan = yield* choosePlan(options, chooseSchema)
     yield* admitActorStore(plan, "ActorNode")
     const node = yield* ownNode(plan)
-    return yield* Effect.zipLeft(startOn(node), serveOperators(node))
+    return yield* Effect.zipLeft(startOn(node, actorsOn(node)), serveOperators(node))
   }))
   const onClusterNode = (node: Parts) =>
     Effect.gen(function*() {
-      yield* refuseSettings(options)
+      yield* refuseSettings(options, "layer")
       yield* admitActorStore(node.plan, "ClusterNode")
-      return yield* startOn(node)
+      return yield* startOn(node, actorsOn(node))
     })
   const choose = (
     use: typeof Purpose.Service | undefined,
@@ -142,12 +129,113 @@ export const layer = <const Behaviors extends ReadonlyArray<Behavior<never, unkn
   return Layer.unwrapEffect(Effect.zipWith(purpose, Effect.serviceOption(NodeParts), choose))
 }
 
+/**
+ * The settings by which a node finds the hosts, and the limits of its calls.
+ *
+ * @since 0.7.0
+ * @category models
+ */
+export interface CallerOptions
+  extends CallerSettings, Pick<DurableActors.Options, "maxCalls" | "maxStepBytes" | "timeout" | "tracing">
+{}
+
+/**
+ * Lets a script or a web tier call actors of these types, which need no handlers. With `ActorWorkflows.engine()` in the
+ * list it also starts and awaits workflows. It hosts no actor, and keeps no data. Throws a `RangeError` for an unknown
+ * option or an invalid limit.
+ *
+ * It reads the settings of the hosts: `postgresUrl` or `peers`, and `secret`. It takes a new name and a free port, unless
+ * the options `id` and `listen` give others, so it can run with the variables of a host. It fails with `InvalidSettings`
+ * for a single node, and for a database without a store.
+ *
+ * If a `ClusterNode` is provided, the calls use that node and its settings.
+ *
+ * @example
+ * ```ts
+ * import { Effect, Schema } from "effect"
+ * import { Actor, ActorNode, DurableActor } from "synod"
+ *
+ * class Touch extends Actor.Message("Touch") {}
+ * const Counter = DurableActor.make("Counter", { messages: [Touch], state: Schema.Int, initial: () => 0 })
+ *
+ * export const script = DurableActor.ref(Counter, "ann").pipe(
+ *   Effect.flatMap(DurableActor.tell(new Touch())),
+ *   Effect.provide(ActorNode.layerCaller([Counter]))
+ * )
+ * ```
+ *
+ * @since 0.7.0
+ * @category layers
+ */
+export const layerCaller = <const Types extends ReadonlyArray<Type<never>>>(
+  types: Types,
+  options: CallerOptions = {}
+): Layer.Layer<
+  DurableActors.DurableActors | ActorStore | Provided<Types[number]>,
+  InvalidSettings | ActorStoreError | StartError | NetworkListenError
+> => {
+  const limits = Object.fromEntries(Object.entries(options).filter(([name]) => !(name in prerequisites)))
+  const callerWith = (lostAfter: Settings["lostAfter"]) => {
+    const all: DurableActors.Options = { ...limits, lostAfter }
+    return DurableActors.layerCaller(types, all)
+  }
+  // invalid types and limits throw here, and not when the layer is built
+  callerWith(options.lostAfter)
+  const callerOn = (node: Parts) =>
+    provideMerge(callerWith(options.lostAfter ?? node.lostAfter), Layer.scoped(ActorStore, storeOn(node)))
+  const onOwnNode = Layer.scopedContext(Effect.gen(function*() {
+    const plan = yield* chooseCallerPlan(options, chooseSchema)
+    // a `TestCluster` makes each of its nodes a member
+    if (plan.store._tag === "Raft" && !plan.store.nodes.includes(plan.id)) {
+      const store = Layer.scoped(ActorStore, atMembers(plan, plan.store.nodes))
+      return yield* Requests.outside(Layer.build(provideMerge(callerWith(plan.lostAfter), store)))
+    }
+    const node = yield* ownNode(plan)
+    return yield* Effect.zipLeft(startOn(node, callerOn(node)), serveOperators(node))
+  }))
+  const onClusterNode = (node: Parts) =>
+    Effect.gen(function*() {
+      yield* refuseSettings(options, "layerCaller")
+      if (node.plan.store._tag === "Single") return yield* refusal(noHosts)
+      yield* admitActorStore(node.plan, "ClusterNode")
+      return yield* startOn(node, callerOn(node))
+    })
+  const choose = (
+    use: typeof Purpose.Service | undefined,
+    provided: Option.Option<Parts>
+  ): ReturnType<typeof layerCaller<Types>> => {
+    if (use === "test") return Layer.scopedContext(Effect.fail(refusal(callerInTest)))
+    return Option.isSome(provided)
+      ? Layer.scopedContext(onClusterNode(provided.value))
+      : Layer.provide(onOwnNode, soleNode("ActorNode"))
+  }
+  return Layer.unwrapEffect(Effect.zipWith(purpose, Effect.serviceOption(NodeParts), choose))
+}
+
+const callerInTest = "ActorNode.layerCaller would call real hosts in this test. Pass ActorNode.layer with the handlers"
+
+/** Builds the layer of the actors as one of the services of a node. */
+const startOn = <A, E, R>(node: Parts, layerOfActors: Layer.Layer<A | DurableActors.DurableActors, E, R>) =>
+  Effect.gen(function*() {
+    const services = yield* node.services.attach(
+      declaration,
+      Requests.outside(Layer.build(layerOfActors)), // a request that starts the node may be in a transaction
+      (built) => Effect.succeed(reportingOf(Context.get(built, DurableActors.DurableActors)))
+    )
+    const test = Option.getOrUndefined(yield* Effect.serviceOption(SimulatedNode))
+    const actors = Context.get(services, DurableActors.DurableActors)
+    // the nodes of a test share its process, and it sees their refusal in `ready` and `health`
+    if (test === undefined) yield* endOnRefusal(actors, explainRefusal(node.plan, declaration.name))
+    test?.onKill?.(actors.end("the node was killed"))
+    return services
+  })
+
 /** A provided node has already chosen its name, its folder and its peers, so these options could have no effect. */
-const refuseSettings = (options: Settings): Effect.Effect<void, InvalidSettings> => {
+const refuseSettings = (options: Settings, of: "layer" | "layerCaller"): Effect.Effect<void, InvalidSettings> => {
   const given = names.filter((name) => name !== "partitions" && name !== "lostAfter" && options[name] !== undefined)
   return given.length === 0
     ? Effect.void
     : refusal(
-      `ActorNode.layer runs on the provided ClusterNode: move ${given.join(", ")} to the options of ClusterNode.layer`
+      `ActorNode.${of} runs on the provided ClusterNode: move ${given.join(", ")} to the options of ClusterNode.layer`
     )
 }

@@ -4,7 +4,9 @@ import { Actor, ActorStore, DurableActor } from "synod/durable"
 class Add extends Actor.Request("Add", { success: Schema.Int }) {}
 export class Hang extends Actor.Request("Hang", { success: Schema.Int }) {}
 
-export const Counter = DurableActor.make("Counter", { messages: [Add, Hang], state: Schema.Int, initial: () => 0 }).on({
+export const Declared = DurableActor.make("Counter", { messages: [Add, Hang], state: Schema.Int, initial: () => 0 })
+
+export const Counter = Declared.on({
   Add: (count) => Actor.reply(count + 1, count + 1),
   Hang: () => Effect.never
 })

@@ -22,7 +22,10 @@ export const visitStore = (options: Settings): Effect.Effect<ActorStoreService, 
     const meant = planOf(options, asVariables(texts), { freshName: id })
     if (meant instanceof InvalidSettings) return yield* meant
     // the folder of a member is not needed, and may be on another machine
-    if (meant.store._tag === "Raft") return yield* atMembers({ ...meant, id }, meant.store.nodes)
+    if (meant.store._tag === "Raft") {
+      const tcp = meant.tcp && { ...meant.tcp, listen: { ...meant.tcp.listen, port: 0 } }
+      return yield* atMembers({ ...meant, id, tcp }, meant.store.nodes)
+    }
     const found = yield* choosePlan({ ...options, create: false }, chooseSchema)
     if (found.lacksActors === true) {
       return yield* new ActorStoreError({ detail: "these settings name no store of durable actors" })
@@ -32,11 +35,11 @@ export const visitStore = (options: Settings): Effect.Effect<ActorStoreService, 
     return yield* storeOn(yield* ownNode(plan), options.partitions)
   })
 
-const atMembers = (plan: Plan, replicas: ReadonlyArray<string>) =>
+/** Opens the store through the replicas of a cluster of which this node is no member. */
+export const atMembers = (plan: Plan, replicas: ReadonlyArray<string>) =>
   Effect.gen(function*() {
-    const tcp = plan.tcp && { ...plan.tcp, listen: { ...plan.tcp.listen, port: 0 } }
     // the network of a member would write to its folder
-    const network = yield* networkOf({ ...plan, tcp, store: { _tag: "Single", data: "" } })
+    const network = yield* networkOf({ ...plan, store: { _tag: "Single", data: "" } })
     const store = Layer.provide(layerRemote({ node: plan.id, replicas }), Layer.succeed(Network, network))
     const detail = `none of the members ${replicas.join(", ")} has answered in ${patienceSeconds} seconds. ` +
       "A majority of them must run, and be able to connect to this process"
