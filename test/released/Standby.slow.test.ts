@@ -9,7 +9,7 @@ import { unpackDurable } from "./support.js"
 
 const folder = fileURLToPath(new URL("../../build/released/standby", import.meta.url))
 mkdirSync(folder, { recursive: true })
-const released = await import(/* @vite-ignore */ unpackDurable("385f6c4", folder))
+const released = await import(/* @vite-ignore */ unpackDurable("2c06835", folder))
 
 const { Loyalty } = typesOf()
 

@@ -27,7 +27,7 @@ export const frameworks = async (home, tarball) => {
   return checkFrameworks(home, app)
 }
 
-export const checkFrameworks = async (home, app) => {
+const checkFrameworks = async (home, app) => {
   cpSync(new URL("frameworks", import.meta.url), app, { recursive: true })
   await node(["fastify.js"], app, 120_000)
 
