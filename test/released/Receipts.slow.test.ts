@@ -123,6 +123,10 @@ const damage = ofKeys((read, keys) =>
   Effect.map(read, (rows) => rows.map((row, i) => row && keys[i].table === "keys" ? Uint8Array.of(99) : row))
 )
 
+/** A host that knew the types of the others would stand by, and own nothing. */
+const withoutReleases = (keys, read) =>
+  Effect.map(read, (rows) => rows.map((row, i) => keys[i].key.startsWith("release/") ? undefined : row))
+
 const owners = [["this release", present], ["0.5.0", released], ["0.6.0", previous]]
 
 describe.each(owners)("a retry at an owner of %s", (_, release) => {
@@ -155,6 +159,7 @@ describe.each(owners)("a retry at an owner of %s", (_, release) => {
       law(`that lacks its ${lacks} ${end}`, function*(stage, faults) {
         yield* (yield* stage.start("earlier", programOf(present, { lacks }).layer)).stop
         const { outcome, restart, retryAt } = yield* loseAnswer(stage, faults)
+        if (lacks === "type") faults.onRead = withoutReleases
         yield* retryAt(ignorant)
         if (expected === 1) yield* restart(next)
         expect(yield* outcome).toBe(expected)
