@@ -19,6 +19,7 @@ import { root } from "../package/manifest.mjs"
 import { install, stage, staged } from "./stage.mjs"
 import { installed, linked } from "./verify/applications.mjs"
 import { mixedCluster } from "./verify/cluster.mjs"
+import { frameworks } from "./verify/frameworks.mjs"
 import { examples, firstPages, scheduler, shop } from "./verify/manual.mjs"
 import { verifyOn } from "./verify/otherEffect.mjs"
 import { runParts } from "./verify/parts.mjs"
@@ -155,6 +156,7 @@ const parts = {
   shop: async () => shop((await applications())[4], scale > 1),
   scheduler: async () => scheduler((await applications())[4]),
   cluster: async () => mixedCluster(await applications(), join(temporary, "cluster")),
+  frameworks: async () => frameworks(mkdtempSync(join(temporary, "frameworks-")), await tarball()),
   released: async () => releasedData((await applications())[4]),
   editor: async () => {
     const folders = Object.values(await applications())

@@ -181,15 +181,32 @@ export class Peers {
   /** Describes the connections that are missing, and what a person can check. */
   lackOf(hosts: ReadonlyArray<Host>): string {
     const { endpoint } = this
-    const at = (address: Host["address"]) => address === undefined ? "" : ` at ${address.host} port ${address.port}`
+    const directory = endpoint?.directory
+    const isOfOtherKind = hosts.some(({ address }) => address !== undefined && directory?.isOfOtherKind?.(address))
+    const showsAddresses = directory?.hasAddresses !== false && !isOfOtherKind
+    const at = (address: Host["address"]) => address && showsAddresses ? ` at ${address.host} port ${address.port}` : ""
     const names = hosts.slice(0, 5).map(({ address, id }) =>
       endpoint?.reachable(nodeOf(id)) === true
         ? `from ${nodeOf(id)} to this node${at(endpoint.directory?.address)}`
         : `to ${nodeOf(id)}${at(address)}`
     )
-    const advice = hosts.some(({ id }) => endpoint?.hasAddress?.(nodeOf(id)) === false)
-      ? "Give all networks the option meetsStrangers, or list each node in their peers"
-      : "Check the addresses and the firewall, and that all nodes have the same cluster name, secret and TLS authority"
+    const advice = isOfOtherKind
+      ? "Only some of the nodes have SYNOD_NETWORK=postgres. Stop all nodes, and start them with the same value"
+      : this.adviceFor(hosts)
     return `no connection ${names.join(", ")}${hosts.length > 5 ? ` and ${hosts.length - 5} more` : ""}. ${advice}`
+  }
+
+  private adviceFor(hosts: ReadonlyArray<Host>): string {
+    const { endpoint } = this
+    if (hosts.some(({ id }) => endpoint?.hasAddress?.(nodeOf(id)) === false)) {
+      return "Give all networks the option meetsStrangers, or list each node in their peers"
+    }
+    if (endpoint?.directory?.hasAddresses === false) return "Check that all nodes have the same cluster name and secret"
+    const check =
+      "Check the addresses and the firewall, and that all nodes have the same cluster name, secret and TLS authority"
+    const isOnPostgres = this.env.store.timelineOf !== undefined
+    return isOnPostgres
+      ? `${check}. If instances cannot reach each other, as on Heroku or Cloud Run, give all of them SYNOD_NETWORK=postgres`
+      : check
   }
 }
