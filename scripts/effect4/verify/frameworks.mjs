@@ -1,12 +1,11 @@
 // Synod inside the real Next.js and Fastify. Their application is in the folder `frameworks`.
-import { build } from "esbuild"
 import assert from "node:assert/strict"
 import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
-import { pathToFileURL } from "node:url"
 import { root } from "../../package/manifest.mjs"
 import { installed } from "./applications.mjs"
+import { loadPostgres } from "./postgres.mjs"
 import { freePorts, kill, node, run, start, until } from "./processes.mjs"
 
 const packages = ["next@16.5.3", "react@19.3.1", "react-dom@19.3.1", "fastify@5.12.10", "@fastify/websocket@11.3.8"]
@@ -32,7 +31,7 @@ const checkFrameworks = async (home, app) => {
   await node(["fastify.js"], app, 120_000)
 
   const manual = readFileSync(join(root, "docs/guide/node.md"), "utf8")
-  writeFileSync(join(app, "next.config.mjs"), /^\/\/ next\.config\.mjs\n[^`]+/m.exec(manual)[0])
+  writeFileSync(join(app, "next.config.mjs"), /^\/\/ next\.config\.ts\n[^`]+/m.exec(manual)[0])
   await run(process.execPath, [next, "build"], app, env)
   const standalone = join(home, "standalone")
   renameSync(join(app, ".next/standalone"), standalone)
@@ -69,10 +68,4 @@ const expectCounts = async (args, folder, settings, first) => {
     assert(text.includes(`count ${count}`), `${args.join(" ")}: expected ${count} at ${path}:\n${server.output}`)
   }
   await kill(server)
-}
-
-const loadPostgres = async () => {
-  const [entry, outfile] = [join(root, "benchmarks/suites/commit/postgres.ts"), join(root, "build/postgres.mjs")]
-  await build({ entryPoints: [entry], outfile, bundle: true, platform: "node", format: "esm", packages: "external" })
-  return import(pathToFileURL(outfile).href)
 }

@@ -4,10 +4,12 @@ import assert from "node:assert/strict"
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
+import pg from "pg"
 import { needsEffect3, pages, pagesOnEffect3, translated } from "../../package/effect3.mjs"
 import { root } from "../../package/manifest.mjs"
 import { samplesOf, writeSamples } from "../../samples.mjs"
 import { readJson } from "../stage.mjs"
+import { loadPostgres } from "./postgres.mjs"
 import { freePorts, kill, node, run, start, until } from "./processes.mjs"
 
 /** Returns a project beside an application. It has the same Synod, and the newest Effect that this Synod accepts. */
@@ -81,6 +83,22 @@ const writePages = (application, top) => {
 const lastPrinted = (output) =>
   output.trim().split("\n").findLast((line) => !/^(timestamp=|\[[\d:.]+\] |\s)/.test(line))
 
+/** Gives the processes that `use` starts a database with the tables of the page on an existing application. */
+const withDatabase = async (use) => {
+  const server = await (await loadPostgres()).start()
+  try {
+    process.env.DATABASE_URL = `postgres://${server.username}@127.0.0.1:${server.port}/postgres`
+    const client = new pg.Client(process.env.DATABASE_URL)
+    await client.connect()
+    await client.query(/^```sql\n([^`]*)/m.exec(readFileSync(join(root, "docs/guide/your-application.md"), "utf8"))[1])
+    await client.end()
+    return await use()
+  } finally {
+    delete process.env.DATABASE_URL
+    server.stop()
+  }
+}
+
 export const firstPages = async (applications) => {
   const ports = await freePorts(3)
   const newest = await withNewestEffect(applications[4])
@@ -105,7 +123,8 @@ export const firstPages = async (applications) => {
     const [lowest, highest] = await runBank(application, data, ports)
     assert.ok(lowest > bank, `the balance was ${bank}, and is ${lowest} after a restart`)
     bank = highest
-    assert.match(await runTests(application, ...testFiles), new RegExp(`Test Files +${tests.length} passed`))
+    const output = await withDatabase(() => runTests(application, ...testFiles))
+    assert.match(output, new RegExp(`Test Files +${tests.length} passed`))
   }
   const { version } = readJson(join(newest, "node_modules", "effect", "package.json"))
   return `${files.length} blocks on Effect ${version}, ${tests.length} of them tests`

@@ -1,11 +1,9 @@
 // Runs nodes of both editions on Bun and on Deno.
-import { build } from "esbuild"
 import { deepEqual, equal, match } from "node:assert/strict"
 import { cpSync, mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
-import { pathToFileURL } from "node:url"
-import { root } from "../../package/manifest.mjs"
+import { loadPostgres } from "./postgres.mjs"
 import { freePorts, kill, run, start, until } from "./processes.mjs"
 
 /** The packages of their makers. docs/guide/getting-started.md names these versions. */
@@ -107,17 +105,9 @@ const refusesSimulations = async ([command, ...args], folder) => {
   match(await run(command, [...args, "simulation.mjs"], folder), /need Node\.js[^]*need Node\.js/)
 }
 
-/** Starts the private server of the tests. */
-const startPostgres = async (folder) => {
-  const outfile = join(folder, "postgres.mjs")
-  const entryPoints = [join(root, "benchmarks/suites/commit/postgres.ts")]
-  await build({ entryPoints, outfile, bundle: true, platform: "node", format: "esm" })
-  return (await import(pathToFileURL(outfile).href)).start()
-}
-
 export const otherRuntimes = async (applications, tools) => {
   const runtimes = await install(tools)
-  const postgres = await startPostgres(tools)
+  const postgres = await (await loadPostgres()).start()
   try {
     for (const [edition, folder] of Object.entries(applications)) {
       cpSync(join(import.meta.dirname, "host.mjs"), join(folder, "host.mjs"))
