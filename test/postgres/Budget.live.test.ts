@@ -66,6 +66,8 @@ describe.skipIf(binaries() === undefined)("the connections of a node", () => {
     const hanging = "SELECT pid FROM pg_stat_activity WHERE usename = 'a' AND wait_event = 'PgSleep' ORDER BY pid"
     const timeOut = many(10, () => Effect.flip(read))
     await a!.runPromise(timeOut)
+    // That was twice `lostAfter`. Ten heartbeats later, the host would hand its partitions to the healthy one by itself.
+    expect(await owners()).toEqual(expect.arrayContaining(before))
     const abandoned = await rows(hanging)
     expect(abandoned).toHaveLength(3)
 
@@ -73,7 +75,6 @@ describe.skipIf(binaries() === undefined)("the connections of a node", () => {
     const held = await leases()
     await a!.runPromise(Effect.zip(timeOut, DistributedLock.withLock("total")(() => Effect.void), { concurrent: true }))
     await eventually(() => rows(hanging)).toEqual(abandoned)
-    expect(await owners()).toEqual(expect.arrayContaining(before))
     expect(await leases()).toEqual(expect.arrayContaining(held))
     expect(await excess()).toEqual([])
 
