@@ -15,10 +15,11 @@ import type {
   RestartPreview
 } from "../../contract/actors/executions.js"
 import type { OutcomeUnknown } from "../../services/ReplicatedStateMachine.js"
+import type { Inbox } from "./calls/Inbox.js"
 import { OperationRefused, type QueryRefused, type Refused, type StepFailed } from "./errors.js"
 import type { JournalRecord } from "./journal/Journal.js"
 import type { Node } from "./node.js"
-import type { Environment, Listed, PoolOptions } from "./partition/Environment.js"
+import type { Listed, PoolOptions } from "./partition/Environment.js"
 import { typeOf } from "./schemas/ActorType.js"
 import type { ActorStoreError } from "./stores/types.js"
 import type { Code, Type } from "./types.js"
@@ -180,30 +181,6 @@ export interface WorkflowOperator {
   readonly guard: (repair: Repair) => Effect.Effect<void, ReadError>
 }
 
-/** The number of rows in the SQL inbox, and the age of the oldest in seconds. Only the host of its relay counts them. */
-export interface InboxFigures {
-  readonly inboxRows: number
-  readonly inboxRow: number
-}
-
-/** The node and the workflows reach the SQL inbox only through this, so an application without it loads no SQL client. */
-export interface Inbox {
-  readonly figuresOf: (env: Environment) => InboxFigures
-  /** Adds a message to the transaction of the running fiber. Returns false if that has none on the client of the inbox. */
-  readonly join: (
-    env: Environment,
-    type: Type<never>,
-    id: string,
-    message: Effect.Effect<{ readonly _tag: string }>
-  ) => Effect.Effect<boolean>
-  /** Runs the activity of this fiber in a transaction, and stores its result there. Each `number` commits once. */
-  readonly transact: <E, R>(
-    env: Environment,
-    number: number,
-    activity: Effect.Effect<string, E, R>
-  ) => Effect.Effect<string, E, R>
-}
-
 export interface Attachment {
   readonly inbox?: Inbox
   readonly pool?: PoolOptions
@@ -230,12 +207,6 @@ export const attachmentOf = ({ attachment }: Entry): Attachment | undefined => a
 export const listedOf = ({ attachment, declared }: Entry, code: Code | undefined): Attached => (
   { type: typeOf(declared), code, pool: attachment?.pool, attachment }
 )
-
-export const inboxOf = ({ types }: Environment): Inbox | undefined => {
-  const all: Iterable<Attached> = types.values()
-  for (const { attachment } of all) if (attachment?.inbox !== undefined) return attachment.inbox
-  return undefined
-}
 
 /** Returns undefined for a node without the engine of workflows. */
 export const findWorkflows = (node: Node, by: string): WorkflowOperator | undefined => {

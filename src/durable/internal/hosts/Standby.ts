@@ -1,9 +1,14 @@
 /** Applies the rule of `Standby` to the releases that the hosts run. */
 import { preferredTo } from "../../../protocols/durable-actors/Standby.js"
 import { nodeOf } from "../../../protocols/durable-actors/Types.js"
-import type { Releases } from "../schemas/Releases.js"
 import { releaseOf } from "./Membership.js"
 import type { Host } from "./notes.js"
+
+/** The names of the types of this host, and of those of a release, which are undefined while they are read. */
+export interface Releases {
+  readonly types: ReadonlyArray<string>
+  typesOf(release: string): ReadonlyArray<string> | undefined
+}
 
 /** The maximum number of types that a message names. */
 const maxNamed = 5

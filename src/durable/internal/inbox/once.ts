@@ -2,7 +2,7 @@
 import { SqlClient } from "@effect/sql/SqlClient"
 import * as Effect from "effect/Effect"
 import { withFiber } from "../../../actor/internal/fiber.js"
-import { inboxOf } from "../attachments.js"
+import { inboxOf } from "../calls/Inbox.js"
 import { cached } from "../schemas/manifests.js"
 import { assertName } from "../step/messages.js"
 import { exactlyOnce } from "./receipts.js"

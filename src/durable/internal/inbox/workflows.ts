@@ -9,7 +9,7 @@ import { bodyOf } from "./body.js"
 
 export const startBody = Effect.fnUntraced(function*(workflow: AnyWorkflow, fields: unknown) {
   const executionId = yield* workflow.executionId(fields)
-  const payload: object = Reflect.get(workflow.payloadSchema, "make").call(workflow.payloadSchema, fields)
+  const payload = workflow.payloadSchema.make(fields) as object // the Schema of a payload is a struct
   const { actorId, message } = startOf(workflow, executionId, payload, Infinity)
   return { executionId, body: yield* bodyOf(Execution, actorId, yield* message) }
 })

@@ -21,7 +21,7 @@ import {
   suspended,
   WorkflowInstance
 } from "../../../edition/Workflows.js"
-import { inboxOf } from "../attachments.js"
+import { inboxOf } from "../calls/Inbox.js"
 import type { Environment } from "../partition/Environment.js"
 import { CurrentOrigin } from "../step/Origin.js"
 import { Client } from "./client.js"

@@ -15,7 +15,7 @@ import {
   type Result as Returned,
   WorkflowInstance
 } from "../../../../edition/Workflows.js"
-import { inboxOf } from "../../attachments.js"
+import { inboxOf } from "../../calls/Inbox.js"
 import { briefOf } from "../../errors.js"
 import { CurrentOrigin } from "../../step/Origin.js"
 import { clockPrefix, entryOf, isSleep, keys, type Turn } from "../execution/data.js"

@@ -1,0 +1,33 @@
+/** The node and the workflows reach the SQL inbox only through this, so an application without it loads no SQL client. */
+import type * as Effect from "effect/Effect"
+import type { Environment, Listed } from "../partition/Environment.js"
+import type { Type } from "../types.js"
+
+/** The number of rows in the SQL inbox, and the age of the oldest in seconds. Only the host of its relay counts them. */
+export interface InboxFigures {
+  readonly inboxRows: number
+  readonly inboxRow: number
+}
+
+export interface Inbox {
+  readonly figuresOf: (env: Environment) => InboxFigures
+  /** Adds a message to the transaction of the running fiber. Returns false if that has none on the client of the inbox. */
+  readonly join: (
+    env: Environment,
+    type: Type<never>,
+    id: string,
+    message: Effect.Effect<{ readonly _tag: string }>
+  ) => Effect.Effect<boolean>
+  /** Runs the activity of this fiber in a transaction, and stores its result there. Each `number` commits once. */
+  readonly transact: <E, R>(
+    env: Environment,
+    number: number,
+    activity: Effect.Effect<string, E, R>
+  ) => Effect.Effect<string, E, R>
+}
+
+export const inboxOf = ({ types }: Environment): Inbox | undefined => {
+  const all: Iterable<Listed & { readonly attachment?: { readonly inbox?: Inbox } }> = types.values()
+  for (const { attachment } of all) if (attachment?.inbox !== undefined) return attachment.inbox
+  return undefined
+}
