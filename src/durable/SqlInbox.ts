@@ -165,8 +165,8 @@ export const signalStatement = <A, E>(
 
 /**
  * Runs `change` in a transaction, unless an earlier attempt of this job, activity or queue item has committed it. `name` tells
- * the changes of one such piece of work apart. If `change` fails, it is rolled back, and the next attempt runs it again. If the
- * connection is lost, the transaction is repeated until its outcome is known.
+ * the changes of one such piece of work apart. If `change` fails, it is rolled back, and the next attempt runs it again. After a lost
+ * connection, a deadlock or a serialization failure, the transaction is repeated.
  *
  * @since 0.7.0
  * @category combinators

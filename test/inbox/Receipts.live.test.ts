@@ -1,8 +1,8 @@
 /** Background work changes a table of a real PostgreSQL server exactly once. */
 import * as PersistedQueue from "@effect/experimental/PersistedQueue"
 import { Activity, Workflow } from "@effect/workflow"
-import { Context, Effect, Schedule, Schema } from "effect"
-import { DurableActor, DurableActors } from "synod"
+import { Context, Effect, Layer, Schedule, Schema } from "effect"
+import { ActorStore, DurableActor, DurableActors } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { sweep } from "synod/durable/internal/inbox/receipts"
@@ -12,9 +12,11 @@ import { describe, expect, it } from "vitest"
 import { binaries } from "../../benchmarks/suites/commit/postgres.js"
 import { call, deadLetters, notes, puppet, work } from "../durable-actors/stage.js"
 import { body, finish, Job, signal, start, stateOf, wait } from "../workflows/office.js"
-import { databases, increment, until, withSql } from "./live.js"
+import { databases, increment, transaction, until, withSql } from "./live.js"
 
 const count = SqlInbox.once("count", increment)
+const statement = (text) => withSql((sql) => sql.unsafe(text))
+const add = (name, n) => Effect.orDie(SqlInbox.once(name, statement(`UPDATE counter SET n = n + ${n}`)))
 const step = (name, execute, options = {}) =>
   Activity.make({ name, success: Schema.String, error: Schema.String, execute: Effect.as(execute, name), ...options })
 
@@ -46,6 +48,11 @@ const workerOf = (job, options = {}) =>
     job: () => Effect.as(job, "done"),
     direct: () => count
   }, options)
+
+const only = (effect) =>
+  body(function*() {
+    return yield* step("ship", effect)
+  })
 
 const all = [ActorWorkflows.engine(), ActorQueues.store(), SqlInbox.actor()]
 
@@ -92,12 +99,7 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
   it("repeats a transaction whose connection is lost, also if the change turns errors into defects", async () => {
     const { client, counter, host } = await open()
     const cut = gate()
-    const run = host(
-      all,
-      body(function*() {
-        return yield* step("ship", SqlInbox.once("count", Effect.orDie(Effect.all([increment, cut.pass, increment]))))
-      })
-    )
+    const run = host(all, only(SqlInbox.once("count", Effect.orDie(Effect.all([increment, cut.pass, increment])))))
     await run(start())
     await until(() => expect(cut.waiting).toBe(1))
     await client.query(
@@ -108,15 +110,115 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
     expect([cut.waiting, await counter()]).toEqual([2, 2])
   })
 
-  it("does not report success for a transaction that a caught error has aborted", async () => {
+  it("repeats the loser of a deadlock", async () => {
+    const { client, host } = await open()
+    await client.query("CREATE TABLE stock AS SELECT generate_series(1, 2) AS id, 0 AS n")
+    const both = gate()
+    const take = (id) => statement(`UPDATE stock SET n = n + 1 WHERE id = ${id}`)
+    const run = host(
+      all,
+      body(function*(id) {
+        const change = id === "a" ? [take(1), both.pass, take(2)] : [take(2), both.pass, take(1)]
+        return yield* step("ship", Effect.orDie(SqlInbox.once("ship", Effect.all(change))))
+      })
+    )
+    const results = Promise.all([run(finish("a")), run(finish("b"))])
+    await until(() => expect(both.waiting).toBe(2))
+    both.open()
+    expect(await results).toEqual(["ship", "ship"])
+    expect((await client.query("SELECT n FROM stock")).rows).toEqual([{ n: 2 }, { n: 2 }])
+  })
+
+  it("repeats a transaction whose own statement has timed out", async () => {
+    const { client, counter, host, logged } = await open()
+    await client.query(`ALTER DATABASE ${client.database} SET statement_timeout = 500`)
+    const run = host(all, only(count))
+    await client.query("BEGIN; LOCK synod_inbox.receipts")
+    const result = run(finish())
+    await until(() => expect(logged(/is repeated.*statement timeout/)).toHaveLength(1))
+    await client.query("COMMIT")
+    expect([await result, await counter()]).toEqual(["ship", 1])
+  })
+
+  it("holds no connection while another attempt is open, and limits how long that may be idle", async () => {
+    const { client, counter, host, logged } = await open()
+    const frozen = gate()
+    const limits = []
+    const show = statement("SELECT current_setting('idle_in_transaction_session_timeout') AS value")
+    const noteLimit = Effect.map(show, ([{ value }]) => limits.push(value))
+    const attempt = SqlInbox.once("count", Effect.all([increment, noteLimit, frozen.pass]))
+    const run = host(all, only(Effect.all([attempt, attempt], { concurrency: 2 })), { maxConnections: 2 })
+    const result = run(finish())
+    await until(() => expect(logged(/another attempt at the same work is still open/)).toHaveLength(1))
+    await run(noteLimit)
+    frozen.open()
+    expect([await result, await counter(), limits]).toEqual(["ship", 1, ["30s", "0"]])
+
+    await client.query(`ALTER DATABASE ${client.database} SET idle_in_transaction_session_timeout = '5min'`)
+    await host(all, only(attempt))(finish())
+    expect(limits.at(-1)).toBe("5min")
+  })
+
+  it("waits for a store that fails, also inside a transaction of the application", async () => {
+    const { counter, sql, start: launch } = await open()
+    let failures = 0
+    const failing = Effect.map(ActorStore.ActorStore, (store) => {
+      const get = (rows) => Effect.suspend(() => failures-- > 0 ? Effect.never : store.get(rows))
+      return new Proxy(store, { get: (target, key) => key === "get" ? get : target[key] })
+    })
+    const store = Layer.provide(Layer.effect(ActorStore.ActorStore, failing), ActorStore.layerMemory)
+    const run = launch(
+      only(Effect.orDie(transaction(Effect.sync(() => failures = 1), count))).pipe(
+        Layer.provideMerge(DurableActors.layer(all, { timeout: "1 minute", lostAfter: "1 minute" })),
+        Layer.provideMerge(Layer.merge(store, sql()))
+      )
+    )
+    expect([await run(finish()), await counter()]).toEqual(["ship", 1])
+  })
+
+  it("lets a retry around several activities make a successful change again", async () => {
     const { counter, host } = await open()
-    const broken = Effect.zipRight(increment, Effect.ignore(withSql((sql) => sql`SELECT 1 / 0`)))
+    const charge = Effect.tapError(step("charge", flaky(1)), () => step("release", add("release", -1)))
     const run = host(
       all,
       body(function*() {
-        return yield* step("ship", SqlInbox.once("count", broken))
+        return yield* Activity.retry(Effect.zipRight(step("reserve", add("reserve", 1)), charge), { times: 1 })
       })
     )
+    expect([await run(finish()), await counter()]).toEqual(["charge", 1])
+  })
+
+  it("is refused to a compensation that repeats the name of another, and around an activity", async () => {
+    const { counter, host, logged } = await open()
+    const run = host(
+      all,
+      body(function*(id) {
+        if (id === "nested") return yield* step("outer", SqlInbox.once("outer", step("inner", Effect.orDie(increment))))
+        yield* Workflow.withCompensation(step("stock", Effect.void), () => add("undo", 1))
+        yield* Workflow.withCompensation(step("credit", Effect.void), () => add("undo", 100))
+        return yield* step("charge", flaky(1))
+      })
+    )
+    expect(await run(finish("nested"))).toMatch(/the activity inner is inside SqlInbox.once/)
+    expect(await counter()).toBe(0)
+    await run(finish())
+    expect(await run(stateOf())).toMatchObject({ needsAttention: true })
+    expect(logged(/Give each change its own name/)).not.toEqual([])
+  })
+
+  it("does not mistake the item of a new store for that of an old one", async () => {
+    const { counter, host } = await open()
+    for (const run of [host(all), host(all)]) {
+      const queue = await run(PersistedQueue.make({ name: "mail", schema: Schema.String }))
+      await run(Effect.zipRight(queue.offer("hello", { id: "a" }), queue.take(() => count)))
+    }
+    expect(await counter()).toBe(2)
+  })
+
+  it("does not report success for a transaction that a caught error has aborted", async () => {
+    const { counter, host } = await open()
+    const broken = Effect.zipRight(increment, Effect.ignore(withSql((sql) => sql`SELECT 1 / 0`)))
+    const run = host(all, only(SqlInbox.once("count", broken)))
     expect(await run(finish())).toMatch(/^died/)
     expect(await counter()).toBe(0)
   })
@@ -143,13 +245,12 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
 
   it("lets a restart change the table again only for what was undone, and so does a reused id", async () => {
     const { counter, host } = await open()
-    const add = (n) => SqlInbox.once("add", withSql((sql) => sql.unsafe(`UPDATE counter SET n = n + ${n}`)))
     const charge = step("charge", flaky(2))
     const run = host(
       all,
       body(function*() {
-        yield* Workflow.withCompensation(step("reserve", add(100)), () => Effect.orDie(add(-100)))
-        yield* step("count", add(1))
+        yield* Workflow.withCompensation(step("reserve", add("add", 100)), () => add("add", -100))
+        yield* step("count", add("add", 1))
         return yield* charge
       })
     )

@@ -9,10 +9,12 @@ import { scaled } from "../scale.js"
 import { allowsDefect, Ledger, relayOf, row, underFaults } from "./relay.js"
 import { makeTable } from "./table.js"
 
-story("the relay keeps its laws under kills, stops, pauses, partitions and failed statements", underFaults, {
-  seeds: scaled(500, 100),
-  allowsDefect
-})
+const seeds = scaled(50, 10)
+for (const part of range(10)) {
+  const from = 1 + part * seeds
+  const name = `the relay keeps its laws under kills, pauses, partitions and failed statements, from seed ${from}`
+  story(name, underFaults, { from, seeds, allowsDefect })
+}
 
 const soon = (node, effect) => Effect.delay(node.run(effect), 3_000)
 

@@ -1,5 +1,7 @@
 /** The node and the workflows reach the SQL inbox only through this, so an application without it loads no SQL client. */
+import * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
+import * as Requests from "../../../edition/Requests.js"
 import type { Environment, Listed } from "../partition/Environment.js"
 import type { Type } from "../types.js"
 
@@ -18,13 +20,13 @@ export interface Inbox {
     id: string,
     message: Effect.Effect<{ readonly _tag: string }>
   ) => Effect.Effect<boolean>
-  /** Runs the activity of this fiber in a transaction, and stores its result there. Each `number` commits once. */
-  readonly transact: <E, R>(
-    env: Environment,
-    number: number,
-    activity: Effect.Effect<string, E, R>
-  ) => Effect.Effect<string, E, R>
+  /** Runs the activity of this fiber in a transaction, and stores its result there. */
+  readonly transact: <E, R>(env: Environment, activity: Effect.Effect<string, E, R>) => Effect.Effect<string, E, R>
 }
+
+/** Present while a change runs in the transaction of its receipt. */
+export class InReceipt extends Context.Tag("synod/SqlInbox/InReceipt")<InReceipt, true>() {}
+Requests.addService(InReceipt)
 
 export const inboxOf = ({ types }: Environment): Inbox | undefined => {
   const all: Iterable<Listed & { readonly attachment?: { readonly inbox?: Inbox } }> = types.values()

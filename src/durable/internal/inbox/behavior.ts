@@ -82,10 +82,10 @@ const inbox: Inbox = {
       yield* Effect.orDie(insert(sql, yield* bodyOf(type, id, yield* message)))
       return true
     }),
-  transact: (env, number, activity) =>
+  transact: (env, activity) =>
     Effect.flatMap(
       clientOf(env),
       // only a host runs activities, and its layer requires the client
-      (sql) => withFiber((fiber) => exactlyOnce(sql!, runningIn(fiber)!, [number], activity))
+      (sql) => withFiber((fiber) => exactlyOnce(sql!, runningIn(fiber)!, null, activity))
     )
 }

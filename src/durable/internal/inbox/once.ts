@@ -35,8 +35,15 @@ export const once = <A, E, R>(name: string, change: Effect.Effect<A, E, R>): Eff
     if (inboxOf(running.env) === undefined) {
       throw new Error("SqlInbox.once needs SqlInbox.actor() in the list of the node, which deletes its receipts")
     }
+    if (running.isCompensation === true && used.get(running.attempt)?.has(name) === true) {
+      throw new Error(
+        `the compensations of this execution have used SqlInbox.once(${
+          JSON.stringify(name)
+        }) before. Give each change its own name`
+      )
+    }
     return SqlClient.pipe(
-      Effect.flatMap((sql) => exactlyOnce(sql, running, [name], Effect.as(change, ""))),
+      Effect.flatMap((sql) => exactlyOnce(sql, running, name, Effect.as(change, ""))),
       Effect.map(() => noteUse(running, name))
     )
   })

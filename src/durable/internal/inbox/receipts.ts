@@ -14,6 +14,7 @@ import { createHash } from "node:crypto"
 import { isOpenOn } from "../../../edition/OpenTransactions.js"
 import { codeOf, isSqlState, reasonOf } from "../../../postgres/sql.js"
 import * as Durations from "../../../time/Durations.js"
+import { InReceipt } from "../calls/Inbox.js"
 import { briefOf } from "../errors.js"
 import { inTime } from "../operations/overview.js"
 import type { Environment } from "../partition/Environment.js"
@@ -21,22 +22,40 @@ import { statementMillis } from "./polls.js"
 import { query } from "./schema.js"
 import { endedAmong, type Running } from "./work.js"
 
-/** It waits for another attempt that has inserted the same key, and has not ended. */
-const insert = `INSERT INTO synod_inbox.receipts (key, work) VALUES ($1::text, $2::text)
-  ON CONFLICT (key) DO NOTHING RETURNING key`
+/**
+ * It does not wait for another attempt with the same key, because a frozen host would then occupy the pools of all others. If the
+ * database has no limit for idle transactions, it sets one, which frees the locks of such a host.
+ */
+const insert = `INSERT INTO synod_inbox.receipts (key, work)
+  SELECT $1::text, $2::text WHERE pg_try_advisory_xact_lock(hashtextextended($1::text, 0))
+  ON CONFLICT (key) DO NOTHING
+  RETURNING CASE WHEN current_setting('idle_in_transaction_session_timeout') = '0'
+    THEN set_config('idle_in_transaction_session_timeout', $3::text, true) END`
 const select = "SELECT result FROM synod_inbox.receipts WHERE key = $1::text"
 const complete = "UPDATE synod_inbox.receipts SET result = $2::text WHERE key = $1::text"
 
-/** A lost connection, a server that restarts or lacks resources, a conflict with another transaction, or a former primary. */
-const transientStates = /^(08|40|53|57P|25006)/
+/** A lost connection, a server that restarts or lacks resources, a conflict, a timeout, or a former primary. */
+const transientStates = /^(08|40|53|55P03|57014|57P|25P03|25006)/
 
 const isTransient = (error: unknown): boolean => {
   const code = codeOf(error)
   return !isSqlState(code) || transientStates.test(code)
 }
 
+const errorsIn = (cause: Cause.Cause<unknown>) => [...Cause.failures(cause), ...Cause.defects(cause)]
+
+/** A deadlock or a serialization failure, after which PostgreSQL asks for the whole transaction again. */
+const isConflict = (error: unknown): boolean => /^40(001|P01)$/.test(codeOf(error) ?? "")
+
 const firstRetryMillis = 50
 const maxRetryMillis = 5_000
+const firstIdleMillis = 30_000
+
+/** A reason to repeat that leaves a surrounding transaction intact. */
+class NotYet extends Error {}
+
+const ofStore = <A>(read: Effect.Effect<A, unknown>) =>
+  Effect.mapError(inTime(read), (error) => new NotYet(briefOf(error)))
 
 /** Fails the transaction, and carries what the caller gets once that has rolled back. */
 class Rollback<E> {
@@ -59,20 +78,25 @@ const rollBack = <E>(sql: SqlClient, cause: Cause.Cause<E>): Effect.Effect<never
 const attempt = Effect.fnUntraced(function*<E, R>(
   sql: SqlClient,
   running: Running,
-  name: ReadonlyArray<string | number>,
-  change: Effect.Effect<string, E, R>
+  name: string | null,
+  change: Effect.Effect<string, E, R>,
+  idleMillis: number
 ) {
-  const work = yield* inTime(running.work)
+  const work = yield* ofStore(running.work)
   if (work === undefined) return yield* Effect.fail(ended)
   const key = createHash("sha256").update(JSON.stringify([work, running.part, name])).digest("base64url")
   return yield* sql.withTransaction(Effect.gen(function*() {
-    const inserted = yield* query(sql, insert, [key, JSON.stringify(work)])
+    const inserted = yield* query(sql, insert, [key, JSON.stringify(work), String(idleMillis)])
     if (inserted.length === 0) {
       const [receipt] = yield* query<[string]>(sql, select, [key])
-      return receipt === undefined ? yield* Effect.fail(ended) : receipt[0]
+      if (receipt !== undefined) return receipt[0]
+      return yield* Effect.fail(new NotYet("the transaction of another attempt at the same work is still open"))
     }
-    if (!(yield* inTime(running.isCurrent))) return yield* Effect.fail(ended)
-    const result = yield* Effect.catchAllCause(change, (cause) => rollBack(sql, cause))
+    if (!(yield* ofStore(running.isCurrent))) return yield* Effect.fail(ended)
+    const result = yield* change.pipe(
+      Effect.provideService(InReceipt, true),
+      Effect.catchAllCause((cause) => rollBack(sql, cause))
+    )
     // this also fails if the change has caught the error of a statement. The COMMIT would then roll back without an error
     yield* query(sql, complete, [key, result])
     return result
@@ -81,24 +105,34 @@ const attempt = Effect.fnUntraced(function*<E, R>(
 
 /**
  * Runs `change` in a transaction, unless an earlier attempt has committed it. Returns the text that the committed one has
- * returned. An outage repeats the transaction, because its caller could not tell whether the COMMIT has arrived.
+ * returned. A whole activity has no `name`. An outage repeats the transaction, because its caller could not tell whether the COMMIT has arrived.
  */
 export const exactlyOnce = Effect.fnUntraced(function*<E, R>(
   sql: SqlClient,
   running: Running,
-  name: ReadonlyArray<string | number>,
+  name: string | null,
   change: Effect.Effect<string, E, R>
 ) {
   const isNested = isOpenOn(sql, yield* Effect.context<never>())
+  const { tasks } = running.env
+  // the limits of a surrounding transaction are left to the application
+  let idleMillis = isNested ? 0 : firstIdleMillis
   for (let millis = firstRetryMillis;; millis = Math.min(2 * millis, maxRetryMillis)) {
-    const exit = yield* Effect.exit(attempt(sql, running, name, change))
+    const beganAt = tasks.now()
+    const exit = yield* Effect.exit(attempt(sql, running, name, change, idleMillis))
     if (Exit.isSuccess(exit)) return exit.value
     // a COMMIT that has failed may be a defect
-    const [error] = [...Cause.failures(exit.cause), ...Cause.defects(exit.cause)]
-    if (error instanceof Rollback) return yield* Effect.failCause((error as Rollback<E>).cause)
+    let [error] = errorsIn(exit.cause)
     if (error === undefined) return yield* Effect.interrupt
-    if (isNested || !isTransient(error)) return yield* Effect.die(error)
-    running.env.tasks.warn("receipt", `a transaction with a receipt is repeated: ${reasonOf(error)}`)
+    if (error instanceof Rollback) {
+      const { cause } = error as Rollback<E>
+      error = errorsIn(cause).find(isConflict)
+      if (isNested || error === undefined) return yield* Effect.failCause(cause)
+    }
+    if (!(error instanceof NotYet) && (isNested || !isTransient(error))) return yield* Effect.die(error)
+    tasks.warn("receipt", `a transaction with a receipt is repeated: ${reasonOf(error)}`)
+    // a change that is slow by nature gets through the next time
+    if (!isNested) idleMillis = Math.max(idleMillis, Math.ceil(2 * (tasks.now() - beganAt)))
     yield* Durations.sleep(millis)
   }
 })

@@ -18,8 +18,9 @@ import { CurrentOrigin, type Origin } from "../step/Origin.js"
 import { readable, rowsOf } from "../stores/listings.js"
 import type { ActorStoreError } from "../stores/types.js"
 import type { Type } from "../types.js"
-import { compensations, hasEnded, type State } from "../workflows/execution/data.js"
+import { compensations, hasEnded, keys, type State } from "../workflows/execution/data.js"
 import { Execution } from "../workflows/execution/declaration.js"
+import { isSuccess } from "../workflows/exits.js"
 import { type Scene, sceneOf } from "../workflows/run/Run.js"
 
 /** Receipts store this as JSON. No two pieces of work have the same one, also if an id is used again. */
@@ -39,6 +40,7 @@ export interface Running {
   readonly work: Read<Work | undefined>
   /** Tells the parts of one execution apart. */
   readonly part: ReadonlyArray<string | number>
+  readonly isCompensation?: boolean
   /** Gives false if the work has ended. A host that was paused may still be running such an attempt. */
   readonly isCurrent: Read<boolean>
 }
@@ -90,14 +92,26 @@ const ofItem = (attempt: typeof CurrentItem.Service): Running => {
   return { env, attempt, work, part: [], isCurrent: Effect.map(work, (found) => found !== undefined) }
 }
 
-const ofActivity = ({ run, within }: Scene): Running => {
+/** A retry around several activities runs a successful one again, and that is another change. */
+const earlierSuccesses = ({ run, within }: Scene): number => {
+  let count = 0
+  for (let attempt = 1; within !== undefined && attempt < within.attempt; attempt++) {
+    const result = run.history.results.get(keys.activity(within.name, attempt))
+    if (result !== undefined && isSuccess(result.exit)) count++
+  }
+  return count
+}
+
+const ofActivity = (scene: Scene): Running => {
+  const { run, within } = scene
   const { actorId: id, incarnation, link, origin: { epoch: { env } } } = run.setup
   const name = within?.name ?? compensations
   return {
     env,
     attempt: within ?? run,
     work: Effect.succeed({ kind: "execution", id, incarnation }),
-    part: [name, run.history.renewals.get(name) ?? 0],
+    part: [name, run.history.renewals.get(name) ?? 0, earlierSuccesses(scene)],
+    isCompensation: within === undefined,
     // a later run may have recorded a failure of this activity
     isCurrent: Effect.map(
       fresh(env, executionOf(env, id)),
@@ -137,13 +151,13 @@ export const runningIn = (fiber: AnyFiber): Running | undefined => {
  * Returns those of these keys that belong to a job, or to its dead letter, which an operator may retry. A job moves between the
  * two tables, so the first one is read again.
  */
-const openJobs = Effect.fnUntraced(function*({ store }: Environment, keys: ReadonlySet<string>) {
+const openJobs = Effect.fnUntraced(function*({ store }: Environment, jobKeys: ReadonlySet<string>) {
   const open = new Set<string>()
-  for (const table of keys.size === 0 ? [] : ["dead_letters", "jobs", "dead_letters"] as const) {
+  for (const table of jobKeys.size === 0 ? [] : ["dead_letters", "jobs", "dead_letters"] as const) {
     yield* Stream.runForEach(rowsOf(store, table), ([, , value]) =>
       Effect.sync(() => {
         const [key] = readable(() => table === "jobs" ? jobRow.decode(value).key : deadLetterRow.decode(value).origin)
-        if (key !== undefined && keys.has(key)) open.add(key)
+        if (key !== undefined && jobKeys.has(key)) open.add(key)
       }))
   }
   return open

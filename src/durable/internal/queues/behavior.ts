@@ -1,9 +1,12 @@
 /** Puts the queues together: their type of actors with its handlers, and the services that it brings along. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import { createHash } from "node:crypto"
 import { reply } from "../../../declare/Actor.js"
 import { servicesOf } from "../../../edition/Queues.js"
 import type { Attachment, Ground } from "../attachments.js"
+import { inboxOf } from "../calls/Inbox.js"
+import { draftOf } from "../step/self.js"
 import { notifyNeighbours } from "../workflows/neighbours.js"
 import { Queue, type State } from "./declaration.js"
 import { offer } from "./offers.js"
@@ -13,10 +16,20 @@ import { Workers } from "./Workers.js"
 
 class CurrentGround extends Context.Tag("synod/ActorQueues/Ground")<CurrentGround, Ground>() {}
 
+/**
+ * The receipts of the SQL inbox know an item by its position, and they can outlast the queue: after a purge, or beside the store
+ * of a test. So with the inbox, each new queue counts from another number.
+ */
+const started = (self: Self, state: State): State => {
+  const { env } = draftOf(self).actor.epoch
+  if (inboxOf(env) === undefined) return state
+  return { ...state, counter: createHash("sha256").update(env.unique()).digest().readUIntBE(0, 6) }
+}
+
 export const behaviorOf = (settings: Settings) => {
   const run = <A>(self: Self, state: State, handle: (step: Step) => Effect.Effect<A>) =>
     Effect.gen(function*() {
-      const step = new Step(self, state, settings)
+      const step = new Step(self, state.counter === 0 ? started(self, state) : state, settings)
       const value = yield* handle(step)
       if (step.state.event !== state.event) notifyNeighbours((yield* (yield* CurrentGround).node).env, self.id)
       return { value, next: step.state }

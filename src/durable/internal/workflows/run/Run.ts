@@ -29,6 +29,7 @@ import { Turns } from "./Turns.js"
 /** An activity that has begun and not ended. */
 export interface Running extends Begun {
   readonly key: string
+  readonly attempt: number
   readonly instance: Instance
   /** True for a short sleep of the body. It takes no concurrency slot, and nothing waits for its end. */
   readonly isSleep: boolean

@@ -1,8 +1,11 @@
 /** Runs an activity, or returns its recorded result. */
 import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import { withFiber } from "../../../../actor/internal/fiber.js"
+import * as Option from "effect/Option"
+import { type AnyFiber, withFiber } from "../../../../actor/internal/fiber.js"
+import * as Fibers from "../../../../edition/Fibers.js"
 import { wantsTransaction } from "../../../../edition/OpenTransactions.js"
 import type { Services } from "../../../../edition/Surroundings.js"
 import {
@@ -15,7 +18,7 @@ import {
   type Result as Returned,
   WorkflowInstance
 } from "../../../../edition/Workflows.js"
-import { inboxOf } from "../../calls/Inbox.js"
+import { inboxOf, InReceipt } from "../../calls/Inbox.js"
 import { briefOf } from "../../errors.js"
 import { CurrentOrigin } from "../../step/Origin.js"
 import { clockPrefix, entryOf, isSleep, keys, type Turn } from "../execution/data.js"
@@ -38,23 +41,26 @@ const textOf = (run: Run, activity: AnyActivity, exit: AnyExit): Effect.Effect<s
   ))
 
 /** Returns the work of an activity. With `WithTransaction`, its result commits together with its statements. */
-const encodedOf = (run: Run, activity: AnyActivity, attempt: number): Effect.Effect<unknown, unknown, unknown> => {
+const encodedOf = (run: Run, activity: AnyActivity, fiber: AnyFiber): Effect.Effect<unknown, unknown, unknown> => {
+  const isInReceipt = Option.isSome(Context.getOption(Fibers.contextOf(fiber), InReceipt))
+  if (isInReceipt && !activity.name.startsWith(clockPrefix)) {
+    const place = "SqlInbox.once or an activity with WithTransaction"
+    return Effect.die(
+      new Error(
+        `the activity ${activity.name} is inside ${place}, whose rollback would not erase its result. Move it out`
+      )
+    )
+  }
   if (!wantsTransaction(activity)) return activity.executeEncoded
-  const { history, setup: { link, origin: { epoch: { env } } } } = run
+  const { link, origin: { epoch: { env } } } = run.setup
   const inbox = inboxOf(env)
   if (inbox === undefined) {
     const text = `the activity ${activity.name} runs without a transaction, although it has WithTransaction`
     env.tasks.warn("WithTransaction", `${text}. Add SqlInbox.actor() to the node`)
     return activity.executeEncoded
   }
-  // a retry around several activities runs a successful one again, and that is another change
-  let successes = 0
-  for (let earlier = 1; earlier < attempt; earlier++) {
-    const result = history.results.get(keys.activity(activity.name, earlier))
-    if (result !== undefined && isSuccess(result.exit)) successes++
-  }
   const text = Effect.map(activity.executeEncoded, (value) => textOfExit(Exit.succeed(value), link.line.maxValueBytes))
-  return Effect.flatMap(inbox.transact(env, successes, text), (stored) => exitOf(stored))
+  return Effect.flatMap(inbox.transact(env, text), (stored) => exitOf(stored))
 }
 
 /** Runs an activity, and queues its result. Returns a reason to end the run instead, if its workflow's annotations give one. */
@@ -79,6 +85,7 @@ const perform = (
     const running: Running = {
       key,
       name,
+      attempt,
       since: beganAt,
       isGivenUp: false,
       instance,
@@ -111,7 +118,7 @@ const perform = (
         return undefined
       })
     const isGivenUp = () => running.isGivenUp && ownExit !== undefined
-    const execute = withFiber((fiber) => (running.fiber = fiber, encodedOf(run, activity, attempt))).pipe(
+    const execute = withFiber((fiber) => (running.fiber = fiber, encodedOf(run, activity, fiber))).pipe(
       Effect.catchAllCause((cause) => {
         ownExit = Exit.failCause(cause)
         // the defect that ends its retries is no crash of this fiber
