@@ -47,8 +47,8 @@ export const restart = (options: RestartOptions = {}): Supervision => ({
 })
 
 /**
- * Keeps the last state that a handler returned, without a limit on crashes. Each crash consumes its message. The
- * fibers that the actor has forked go on.
+ * Keeps the last state that a handler returned, without a limit on crashes. Each crash consumes its message, and
+ * ends only the fibers that its handler has forked.
  *
  * @example
  * ```ts

@@ -33,8 +33,10 @@
 import type * as Config from "effect/Config"
 import type { ConfigError } from "effect/ConfigError"
 import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { MessageChannel, type MessagePort } from "node:worker_threads"
+import { checkUntestedEffect } from "../actor/internal/untestedEffect.js"
 import { make as makeId } from "../core/NodeId.js"
 import { makeNats } from "./internal/brokers/nats.js"
 import { configured } from "./internal/config.js"
@@ -94,7 +96,7 @@ export const layerMemory = (options: MemoryOptions = {}): Layer.Layer<Network> =
  * @category layers
  */
 export const layerTcp = (options: TcpOptions): Layer.Layer<Network, NetworkListenError> =>
-  Layer.scoped(Network, makeTcp({ ...options, node: makeId(options.node) }))
+  Layer.scoped(Network, Effect.zipRight(checkUntestedEffect, makeTcp({ ...options, node: makeId(options.node) })))
 
 /**
  * `layerTcp` with options from Effect's `Config`, such as environment variables. An invalid option is a `ConfigError`.

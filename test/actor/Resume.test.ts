@@ -13,22 +13,23 @@ const decided = (decide: () => Supervision.Directive) => Supervision.restart({ d
 
 describe("a resumed actor", () => {
   for (const [name, supervision] of Object.entries({ resume: Supervision.resume, decide: decided(() => "resume") })) {
-    it.effect(`keeps the fibers of \`initial\` and of its handlers until it stops, with ${name}`, () =>
+    it.effect(`keeps the fibers of \`initial\` and of the handlers that did not crash, with ${name}`, () =>
       Effect.gen(function*() {
         const journal: Array<string> = []
         const behavior = scribe(journal, "a", { initial: () => background(journal, "first") })
         const ref = yield* ActorSystem.spawn(behavior, { supervision })
         const forking = new Do({ step: () => background(journal, "second") })
-        const dying = new Do({ step: () => Effect.zipRight(Effect.yieldNow(), Effect.die("late")) })
+        const die = Effect.zipRight(Effect.yieldNow(), Effect.die("late"))
+        const dying = new Do({ step: () => Effect.zipRight(background(journal, "orphan"), die) })
         for (const message of [forking, crash(), dying, crash(), new Say({ word: "on" })]) {
           yield* ActorRef.tell(ref, message)
           yield* settle
         }
         expect(yield* ActorRef.ask(ref, new Count())).toBe(1)
-        expect(journal).toEqual(["+a.1", "a.1:on"])
+        expect(journal).toEqual(["+a.1", "-orphan", "a.1:on"])
 
         yield* ActorSystem.stop(ref)
-        expect(journal.slice(2)).toEqual(["-first", "-second", "-a.1"])
+        expect(journal.slice(3)).toEqual(["-first", "-second", "-a.1"])
       }).pipe(local))
   }
 

@@ -6,7 +6,6 @@ import type * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import { identity } from "effect/Function"
 import type * as Stream from "effect/Stream"
 import type { NodeId } from "../../core/NodeId.js"
 import * as AsyncContext from "../../edition/AsyncContext.js"
@@ -126,8 +125,6 @@ export class SystemImpl implements RemoteSystem {
   private listsAtMost = 64
   private readonly fibers = new Set<ReturnType<typeof fork>>()
   private readonly inheritance = new Inheritance()
-  /** The definition of the last actor whose `initial` has returned a plain state. */
-  private lastPlain: Definition | undefined = undefined
   /**
    * The last incarnation number. With a network, the first one is random, so that an earlier process of this node did
    * not use the same numbers.
@@ -219,19 +216,14 @@ export class SystemImpl implements RemoteSystem {
     return typeof handlers === "function" ? new Table(handlers(cell.self as never)) : shared(handlers)
   }
 
-  /**
-   * Starts an actor. An interruption cannot come between its creation and the wait that would stop it. A plain start is
-   * a single operation, so a series of them needs no mask.
-   */
+  /** Starts an actor. An interruption cannot come between its creation and the wait that would stop it. */
   spawn<M, E, R>(
     parent: Cell | undefined,
     behavior: Behavior<M, E, R>,
     options?: SpawnOptions,
     prepare?: (cell: Cell) => void
   ): Effect.Effect<ActorRef<M>, E | SpawnError, R> {
-    return behavior.definition === this.lastPlain
-      ? this.start(parent, behavior, options, prepare, identity)
-      : Effect.uninterruptibleMask((restore) => this.start(parent, behavior, options, prepare, restore))
+    return Effect.uninterruptibleMask((restore) => this.start(parent, behavior, options, prepare, restore))
   }
 
   private start<M, E, R>(
@@ -266,7 +258,6 @@ export class SystemImpl implements RemoteSystem {
       const { isObserved } = this.inheritance
       prepare?.(cell)
       const begin = this.begin(cell)
-      if (begin === undefined) this.lastPlain = behavior.definition
       const started = begin === undefined
         ? this.startPlain(cell, isObserved)
         : this.startAndWait(cell, begin, restore)

@@ -15,6 +15,7 @@ import {
   askerOf,
   awaitAnswer,
   fork,
+  interruptAll,
   makeFiber,
   runNow,
   runSoon,
@@ -29,8 +30,25 @@ import type { Tagged } from "./types.js"
 /** The actor of a fiber. Child fibers inherit it; `actorOf` tells them apart by comparing the fibers. */
 class CurrentActor extends Context.Tag("synod/actor/CurrentActor")<CurrentActor, Cell>() {}
 
+/** Both editions of Effect keep them under this name. */
+const childrenOf = (fiber: AnyFiber): ReadonlyArray<AnyFiber> => [
+  ...(fiber as { readonly _children?: Set<AnyFiber> | null })._children ?? []
+]
+
+/** The children that the fiber of an actor had before its present handler. Only actors that may resume have an entry. */
+const earlierChildren = new WeakMap<AnyFiber, ReadonlyArray<AnyFiber>>()
+
+const noteChildrenAndNext = (cell: Cell) => {
+  earlierChildren.set(cell.fiber!, childrenOf(cell.fiber!))
+  return cell.next()
+}
+
 const loop = (cell: Cell): Effect.Effect<void, unknown, unknown> =>
-  Effect.whileLoop({ while: () => cell.alive, body: () => cell.next(), step: (value) => cell.settle(value) })
+  Effect.whileLoop({
+    while: () => cell.alive,
+    body: mayResume(cell.options.supervision) ? () => noteChildrenAndNext(cell) : () => cell.next(),
+    step: (value) => cell.settle(value)
+  })
 
 /**
  * Starts the fiber of an actor instance synchronously, until it first waits. A forked fiber would pass through the
@@ -45,15 +63,20 @@ const startProgram = (cell: Cell, given: Effect.Effect<unknown, unknown, unknown
   AsyncContext.empty().runInAsyncScope(runNow, undefined, fiber, program)
 }
 
-/** Lets the fiber survive a crash that the supervision resumes. Its end would interrupt the fibers that it has forked. */
+/**
+ * Lets the fiber survive a crash that the supervision resumes, because its end would interrupt all fibers that it has forked.
+ * Only those of the crashed handler end, which can no longer end them itself.
+ */
 const resumable = (
   cell: Cell,
   program: Effect.Effect<unknown, unknown, unknown>
 ): Effect.Effect<unknown, unknown, unknown> =>
-  Effect.catchAllCause(
-    program,
-    (cause) => cell.resumesAfter(cause) ? resumable(cell, loop(cell)) : Effect.failCause(cause)
-  )
+  Effect.catchAllCause(program, (cause) => {
+    const earlier = new Set(earlierChildren.get(cell.fiber!))
+    const orphans = childrenOf(cell.fiber!).filter((child) => !earlier.has(child))
+    const decide = () => cell.resumesAfter(cause) ? resumable(cell, loop(cell)) : Effect.failCause(cause)
+    return orphans.length === 0 ? decide() : Effect.flatMap(interruptAll(orphans), decide)
+  })
 
 /**
  * Resumes an actor with an effect, synchronously until it first waits. Through the scheduler a message took twice

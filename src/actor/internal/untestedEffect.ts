@@ -1,6 +1,6 @@
 /**
- * The check of a minor version of Effect that Synod was not tested with. It precedes the opening of a real folder or
- * database. A simulation must not reach it, because it waits for an import.
+ * The check of a minor version of Effect that Synod was not tested with. It precedes the opening of a real folder,
+ * database or port. A simulation must not reach it, because it waits for an import.
  */
 import * as Effect from "effect/Effect"
 

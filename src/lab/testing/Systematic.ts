@@ -8,7 +8,7 @@
  *
  * Guarantee: every order that it shows can happen in production.
  *
- * Non-goals: races that involve no two messages, such as on a shared `Ref` or `Queue`, or between a message and a stop or
+ * Non-goals: races that involve no two messages, such as on a shared `Ref`, or between a message and a stop or
  * an interruption; timers that fire before a pending delivery; and random faults. `Deterministic.check` covers these.
  *
  * @example
@@ -39,7 +39,7 @@ import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
 import { createHash } from "node:crypto"
 import * as Choice from "../../core/Choice.js"
-import { Deliveries, observeActors, type Turn } from "./internal/Deliveries.js"
+import { Deliveries, formsOf, observeActors, type Turn } from "./internal/Deliveries.js"
 import { Narration } from "./internal/Narration.js"
 import { valid } from "./internal/nodes/validation.js"
 import { perform, searching } from "./internal/perform.js"
@@ -57,7 +57,7 @@ import { NonDeterminism } from "./SimulationError.js"
 export interface Options {
   /** The maximum number of delays in one run. By default there is no limit. */
   readonly maxDelays?: number | undefined
-  /** The maximum number of runs. Defaults to 10,000. */
+  /** The maximum number of runs. Defaults to 20,000. */
   readonly maxRuns?: number | undefined
   /** The maximum number of turns in one run, as in `Deterministic.Schedule`. */
   readonly maxTurns?: number | undefined
@@ -138,7 +138,7 @@ export const explore = <A, E>(
   program: Effect.Effect<A, E, Scope.Scope>,
   options: Options = {}
 ): Effect.Effect<Coverage, FailingOrder | NonDeterminism> => {
-  const { maxDelays = Number.POSITIVE_INFINITY, maxRuns = 10_000, maxTurns } = options
+  const { maxDelays = Number.POSITIVE_INFINITY, maxRuns = 20_000, maxTurns } = options
   const run = (delays: ReadonlyArray<Turn>, isTold: boolean, warnings?: Warnings) => {
     const order = new Deliveries(delays)
     const setup = { seed: 1, choice: Choice.benign, order, stallMillis: 0, maxTurns, isTold, warnings }
@@ -150,6 +150,7 @@ export const explore = <A, E>(
     const schedules: Array<ReadonlyArray<Turn>> = [[]]
     const warnings = new Warnings()
     let deliveries = 0
+    let lastDigest = ""
     let obstacle: string | undefined
     /** The fewest delays of a schedule that a bound has excluded. */
     let excluded = Number.POSITIVE_INFINITY
@@ -163,10 +164,14 @@ export const explore = <A, E>(
         if (again.hash !== hash) return yield* new NonDeterminism({ seed: 1, hashes: [hash, again.hash], failure })
         return yield* new FailingOrder({ runs: i + 1, delays: delays.length, failure, trace: again.trace })
       }
-      if (!order.isAbandoned) orders.add(createHash("sha256").update(order.delivered.join("\n")).digest("base64"))
+      const digest = createHash("sha256").update(order.delivered.join("\n")).digest("base64")
+      if (!order.isAbandoned) orders.add(digest)
       deliveries = Math.max(deliveries, order.delivered.length)
       order.conclude()
-      for (const turn of order.candidates) {
+      // the late form of a delay runs right after the early one. If both deliver the same, the start of the turn did not matter
+      if (delays.at(-1)?.isLate === true && digest === lastDigest) continue
+      lastDigest = digest
+      for (const turn of order.candidates.flatMap(formsOf)) {
         if (delays.length + 1 <= maxDelays && schedules.length + 1 <= maxRuns) schedules.push([...delays, turn])
         else excluded = Math.min(excluded, delays.length + 1)
       }

@@ -103,6 +103,28 @@ const programs: ReadonlyArray<readonly [name: string, lines: string, orders: num
       Own.makeSemaphore(1),
       (semaphore) => together(...names.map((name) => semaphore.withPermits(1)(ask(name))))
     )],
+  ["fibers that sleep with the only permit", permutations, 6, ({ ask }) =>
+    Effect.flatMap(
+      Own.makeSemaphore(1),
+      (semaphore) => together(...names.map((name) => semaphore.withPermits(1)(Effect.delay(ask(name), 1))))
+    )],
+  ["workers that take what they send from a queue", permutations, 6, ({ ask }) =>
+    Effect.gen(function*() {
+      const queue = yield* Own.makeQueue<string>()
+      yield* Own.offerAll(queue, names)
+      yield* together(...names.map(() => Effect.flatMap(Own.take(queue), ask)))
+    })],
+  [
+    "a fiber that completes a Deferred, and one that awaits it later",
+    "ab ba",
+    2,
+    ({ ask }) =>
+      Effect.flatMap(Own.makeDeferred<void>(), (gate) =>
+        together(
+          Effect.zipRight(Own.succeed(gate, undefined), ask("b")),
+          Effect.zipRight(Own.awaitDeferred(gate), ask("a"))
+        ))
+  ],
   [
     "fibers that wait for a third",
     permutations,

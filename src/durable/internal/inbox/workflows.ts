@@ -1,6 +1,7 @@
 /** The bodies of the rows that start a workflow and send a signal. */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import { checkUntestedEffect } from "../../../actor/internal/untestedEffect.js"
 import { type AnyDeferred, type AnyWorkflow, parseToken } from "../../../edition/Workflows.js"
 import { Execution } from "../workflows/execution/declaration.js"
 import type { AnyExit } from "../workflows/exits.js"
@@ -8,6 +9,7 @@ import { signalOf, startOf } from "../workflows/requests.js"
 import { bodyOf } from "./body.js"
 
 export const startBody = Effect.fnUntraced(function*(workflow: AnyWorkflow, fields: unknown) {
+  yield* checkUntestedEffect
   const executionId = yield* workflow.executionId(fields)
   const payload = workflow.payloadSchema.make(fields) as object // the Schema of a payload is a struct
   const { actorId, message } = startOf(workflow, executionId, payload, Infinity)

@@ -9,7 +9,11 @@
  * Two kinds of turns begin without a task, and run at once unless they are delayed. A fiber that has started or woken
  * another one begins a new turn, because the other one could send first. And Effect 4 starts and resumes fibers on the
  * stack of other code, so such a fiber has its turn within the turn of that code.
+ *
+ * Before it sends, a turn can change what other fibers do, as by taking from a `Queue` or completing a `Deferred`. So the
+ * delay of a sender has a late form too, which begins at the operation that sends.
  */
+import * as Effect from "effect/Effect"
 import { CellImpl } from "../../../actor/internal/CellImpl.js"
 import { DispatchLoop } from "../../../actor/internal/DispatchLoop.js"
 import { Ask, Note } from "../../../actor/internal/Envelope.js"
@@ -31,7 +35,15 @@ export interface Turn {
   isDelivery: boolean
   /** The actors and links whose queues it changes. */
   readonly queues: Set<string>
+  /** The number of its operations up to its send, or 0. */
+  sentAt: number
+  /** True for a delay that lets these operations run first. */
+  readonly isLate?: boolean
 }
+
+/** Returns the delays of a turn: the early one, and for a sender the late one. */
+export const formsOf = (turn: Turn): ReadonlyArray<Turn> =>
+  turn.isDelivery || turn.sentAt <= 1 ? [turn] : [turn, { ...turn, isLate: true }]
 
 /** The turn that runs now. */
 interface Running {
@@ -40,6 +52,7 @@ interface Running {
   readonly isCandidate: boolean
   /** Whether it has started or woken a fiber or an actor. */
   hasWoken: boolean
+  operations: number
 }
 
 const conflict = (a: Turn, b: Turn): boolean =>
@@ -120,13 +133,28 @@ export class Deliveries implements Order, Search {
   }
 
   readonly mustYield = (fiber: AnyFiber): boolean => {
-    if (this.present?.hasWoken !== true) return false
+    const { present } = this
+    if (present === undefined) return false
+    const late = this.lateDelayOf(present)
+    if (late === undefined && !present.hasWoken) return false
     this.conclude(this.stage.ready)
-    if (this.beginFor(fiber) === "begun") return false
+    if (late !== undefined) this.yielding = { fiber, turn: late }
+    else if (this.beginFor(fiber) === "begun") return false
     this.stage.endTurn()
     return true
   }
 
+  /** Counts an operation, and returns the delay that begins with it. */
+  private lateDelayOf(present: Running): Turn | undefined {
+    present.operations++
+    const delay = this.delays[this.done]
+    if (delay?.index !== present.turn.index || delay.sentAt !== present.operations) return undefined
+    this.done++
+    this.lastWake = delay.index
+    return delay
+  }
+
+  /** Called when a fiber competes for a permit, or for room in a mailbox. */
   readonly onWait = (queue: string): void => this.touch(queue, false)
 
   /** Begins a turn for a fiber that is already running. If that turn is delayed, the fiber must yield. */
@@ -142,9 +170,9 @@ export class Deliveries implements Order, Search {
     const index = this.turns++
     const { hash } = this.stage.transcript
     const delay = this.delays[this.done]
-    if (delay?.index !== index) {
-      const turn: Turn = { index, hash, isDelivery: false, queues: new Set() }
-      this.present = { turn, isCandidate: hasRival && delay === undefined, hasWoken: false }
+    if (delay?.index !== index || delay.isLate === true) {
+      const turn: Turn = { index, hash, isDelivery: false, queues: new Set(), sentAt: 0 }
+      this.present = { turn, isCandidate: hasRival && delay === undefined, hasWoken: false, operations: 0 }
       return undefined
     }
     if (delay.hash !== hash) this.mismatch ??= [delay.hash, hash]
@@ -174,6 +202,13 @@ export class Deliveries implements Order, Search {
     if (queue !== undefined) turn.queues.add(queue)
   }
 
+  /** A turn ends with its send. */
+  private endWithSend(queue: string): void {
+    this.touch(queue, false)
+    if (this.present !== undefined) this.present.turn.sentAt = this.present.operations
+    this.stage.endTurn()
+  }
+
   /** Delivers a message of the network, after the earlier ones of its link. */
   readonly transmit = (link: string, text: string, deliver: () => void): void => {
     const queue = this.links.get(link) ?? []
@@ -184,8 +219,7 @@ export class Deliveries implements Order, Search {
       if (queue.length > 0) this.stage.soon(turn, undefined)
     }
     this.links.set(link, queue)
-    this.touch(link, false)
-    this.stage.endTurn()
+    this.endWithSend(link)
     const length = queue.push(() => {
       this.delivered.push(`${link} ${text}`)
       deliver()
@@ -195,8 +229,7 @@ export class Deliveries implements Order, Search {
 
   onSend(cell: CellImpl, entry: Tagged): void {
     if (this.present?.turn.queues.size !== 0 && this.stage.isFiberForeign()) this.hasForeignSender = true
-    this.touch(nameOf(cell), false)
-    this.stage.endTurn()
+    this.endWithSend(nameOf(cell))
     const index = this.stage.record(this.receiver?.path, "send", () => `to ${cell.path}: ${textOf(entry)}`)
     const sends = this.sends.get(cell) ?? new Map<Tagged, Array<number>>()
     this.sends.set(cell, sends.set(entry, [...sends.get(entry) ?? [], index]))
@@ -237,11 +270,27 @@ type Send = (this: CellImpl, entry: Tagged) => unknown
 type Offer = (this: CellImpl, message: Tagged) => unknown
 type Schedule = (this: DispatchLoop, cell: CellImpl) => void
 
+/** Each take of a permit reads `free`, and Effect does not export the class. */
+const observeSemaphores = (): () => void => {
+  const prototype = Object.getPrototypeOf(Effect.unsafeMakeSemaphore(1)) as object
+  const real = Object.getOwnPropertyDescriptor(prototype, "free")!
+  Object.defineProperty(prototype, "free", {
+    get(this: { readonly waiters: ReadonlySet<unknown> }) {
+      const free = real.get!.call(this) as number
+      // the order of the waiters has already decided who gets a permit that is handed over
+      if (free <= 0 || this.waiters.size === 0) current()?.onWait("a semaphore")
+      return free
+    }
+  })
+  return () => Object.defineProperty(prototype, "free", real)
+}
+
 /**
  * Reports the messages and the ready actors to the current search. It replaces methods of the actor runtime while a
  * search runs, so that the paths of production need no hooks.
  */
 export const observeActors: () => () => void = Globals.shared(() => [
+  observeSemaphores(),
   ...["tell", "ask", "note"].map((name) =>
     Globals.replace<Send>(CellImpl.prototype, name, (real) =>
       function(entry) {

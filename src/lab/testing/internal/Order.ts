@@ -47,8 +47,6 @@ export interface Search {
   readonly hold: (task: Task) => boolean
   /** Called before each operation of a fiber. Returns whether the search delays the rest of its turn. */
   readonly mustYield: (fiber: Fiber.RuntimeFiber<unknown, unknown>) => boolean
-  /** Called when a fiber joins a queue of waiting fibers that keeps their order. */
-  readonly onWait: (queue: string) => void
 }
 
 /** The functions of the simulation that a search uses. */

@@ -31,7 +31,6 @@ export interface Driver {
   readonly scheduleTask: (run: () => void, priority: number, fiber?: AnyFiber) => void
   readonly hasWholeTurn?: (fiber: AnyFiber) => boolean
   readonly scheduleWakeUp: (run: () => void) => void
-  readonly search?: { readonly onWait: (queue: string) => void } | undefined
   readonly runFiber: <A>(fiber: AnyFiber, run: () => A) => A
 }
 
@@ -80,8 +79,6 @@ class Control implements Scheduler.Scheduler, Scheduler.SchedulerDispatcher, Sup
 
   onBlock(fiber: AnyFiber, blockedOn: object | undefined): void {
     blockers.set(fiber, blockedOn)
-    // in Effect 3 the waiting fibers compete again for each permit
-    if (Semaphore.isSemaphore(blockedOn)) this.driver.search?.onWait("a semaphore")
   }
 
   onUnblock(fiber: AnyFiber): void {
