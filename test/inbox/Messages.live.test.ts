@@ -53,6 +53,30 @@ describe.skipIf(binaries() === undefined)("the SQL inbox", () => {
     expect(await host(types)(delivered(id))).toEqual(["$1 \\ \" é"])
   })
 
+  it("gives no row to a second cluster, until an operator hands the inbox over", async () => {
+    const { client, logged, rows, sql, start } = await open()
+    const lasting = Effect.map(ActorStore.ActorStore, (store) => ({ ...store, isExclusive: false }))
+    const store = Layer.provide(Layer.effect(ActorStore.ActorStore, lasting), memory)
+    const cluster = Layer.provideMerge(DurableActors.layer(types), Layer.merge(store, sql()))
+    await start(sql())(
+      Effect.provide(Effect.promise(() => until(async () => expect(await rows("owner")).toBe(1))), cluster)
+    )
+
+    await client.query("INSERT INTO synod_inbox.receipts (key, work, review_at) VALUES ('k', $1, now())", [
+      JSON.stringify({ kind: "job", key: "of the first cluster" })
+    ])
+    const second = start(cluster)
+    await second(send("note waits"))
+    await until(() => expect(logged(/belongs to another cluster.*DELETE FROM synod_inbox.owner/)).not.toEqual([]))
+    await expect(second(SqlInbox.flush)).rejects.toThrow("belongs to another cluster")
+    expect([await rows("messages"), await rows("receipts")]).toEqual([1, 1])
+
+    await client.query("DELETE FROM synod_inbox.owner")
+    await until(async () =>
+      expect([await second(notes(Ledger, "ann")), await rows("receipts")]).toEqual([["waits"], 0])
+    )
+  })
+
   it("gives statements to pg and Drizzle", async () => {
     const { client, host } = await open()
     const run = host(types, approval)

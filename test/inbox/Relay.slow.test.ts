@@ -1,10 +1,12 @@
 import { Effect, Schema } from "effect"
 import { Actor, DurableActor, DurableActors } from "synod"
+import { overviewLines, problemsOf } from "synod/cli/internal/actors/views"
 import { bodyOf } from "synod/durable/internal/inbox/body"
 import { Relay, relayId } from "synod/durable/internal/inbox/relay"
 import { expect } from "vitest"
 import { ask } from "../durable-actors/bank.js"
 import { deadLetters, metric, notes, range, story, work } from "../durable-actors/stage.js"
+import { operatorAt } from "../operations/operator.js"
 import { scaled } from "../scale.js"
 import { allowsDefect, Ledger, relayOf, row, underFaults } from "./relay.js"
 import { makeTable } from "./table.js"
@@ -79,6 +81,7 @@ story("while the outbox is full, rows wait in the table, and the metrics count t
   yield* a.run(DurableActors.pause(ann))
   database.add(...yield* Effect.forEach(range(10), (n) => row("ann", n)))
   expect(yield* soon(a, metric("inbox-full", "inbox_rows"))).toBe(6)
+  expect(overviewLines(yield* operatorAt(a).overview(), [], null).join()).toContain("6 rows wait in the SQL inbox")
   yield* a.run(DurableActors.resume(ann))
   yield* Effect.sleep(10_000)
   expect(yield* soon(a, notes(Ledger, "ann"))).toEqual(range(10).map(String))
@@ -89,13 +92,16 @@ story("a database that keeps failing shows the relay as stuck, until it answers"
   const database = makeTable()
   const a = yield* host("a", [Ledger, relayOf(database)])
   const stuck = Effect.map(DurableActors.DurableActors, (node) => node.report().stuck)
+  const status = Effect.map(operatorAt(a).overview(), (overview) => problemsOf(overview).join())
+  yield* Effect.sleep(1_000)
   database.faults.rate = 1
   yield* Effect.sleep(30_000)
+  expect(yield* status).toMatch(/The SQL inbox could not be read for/)
   expect(yield* a.run(stuck)).toMatchObject([{ type: Relay.name, id: relayId, reason: /connection is lost/ }])
   expect(logged(/the rows of the SQL inbox wait/).length).toBeGreaterThan(0)
   database.faults.rate = 0
   yield* Effect.sleep(10_000)
-  expect(yield* a.run(stuck)).toEqual([])
+  expect([yield* a.run(stuck), yield* status]).toEqual([[], ""])
 }, { allowsDefect })
 
 // ---- Deploys

@@ -5,6 +5,7 @@ export const makeTable = () => {
   let rows = []
   let seq = 0
   let count = 0
+  let owner
   const faults = { rate: 0 }
   const rejected = []
 
@@ -19,6 +20,8 @@ export const makeTable = () => {
   const isIn = (listed, row) => listed.some(({ id, seq }) => id === row.id && seq === row.seq)
 
   const table = {
+    owner: statement(() => owner),
+    claim: (token) => statement(() => owner ??= token),
     backlog: statement(() => ({ rows: committed().length, seconds: 0 })),
     oldest: (limit) =>
       statement(() => committed().slice(0, limit).map(({ body, id, seq }) => ({ seq, id, body, bytes: body.length }))),

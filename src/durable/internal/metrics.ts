@@ -27,7 +27,7 @@ const gauges = {
   lock: gauge("oldest_lock_seconds", "Age of the oldest of these locks."),
   lockWaiters: gauge("lock_waiters", "Messages in the mailboxes of locked actors."),
   inboxRows: gauge("inbox_rows", "Rows that wait in the SQL inbox, up to 100,000."),
-  inboxRow: gauge("oldest_inbox_row_seconds", "Age of the oldest of these rows."),
+  inboxRow: gauge("oldest_inbox_row_seconds", "Age of the oldest of these rows, or of the last count if it fails."),
   storeSilence: gauge("store_silence_seconds", "Time since the store has last answered a heartbeat."),
   storeFill: gauge("store_fill_ratio", "Size of the store divided by its maximum. 0 if it has none.")
 }

@@ -38,8 +38,9 @@ const inboxPatience = 10
 const inboxLines = (hosts: Overview["hosts"], leastSeconds: number): Lines =>
   hosts.flatMap(({ report }) => {
     const { inboxRow: seconds = 0, inboxRows: rows = 0 } = report?.figures ?? {}
-    const count = rows === 1 ? "1 row waits" : `${rows} rows wait`
-    return rows === 0 || seconds < leastSeconds ? [] : `${count} in the SQL inbox, the oldest for ${duration(seconds)}`
+    if (seconds < leastSeconds) return []
+    if (rows === 0) return seconds === 0 ? [] : `The SQL inbox could not be read for ${duration(seconds)}`
+    return `${rows === 1 ? "1 row waits" : `${rows} rows wait`} in the SQL inbox, the oldest for ${duration(seconds)}`
   })
 
 export const problemsOf = ({ hosts, isPaused, partitions, problem, services = [] }: Overview): Lines => {

@@ -25,6 +25,10 @@ export interface Backlog {
 }
 
 export interface Table {
+  /** The token of the cluster that takes the rows, if one has claimed them. */
+  readonly owner: Effect.Effect<string | undefined, SqlError>
+  /** Does nothing if the table has an owner. */
+  readonly claim: (token: string) => Effect.Effect<void, SqlError>
   readonly backlog: Effect.Effect<Backlog, SqlError>
   /** Returns the oldest rows in order. It ends with the row at which they reach `maxBytes`. */
   readonly oldest: (limit: number, maxBytes: number) => Effect.Effect<ReadonlyArray<Row>, SqlError>
@@ -59,7 +63,11 @@ const remove = `WITH removed AS (
   INSERT INTO synod_inbox.rejected (seq, id, created_at, body)
   SELECT seq, id, created_at, body FROM removed WHERE "isRejected"`
 
+const claim = "INSERT INTO synod_inbox.owner (token) VALUES ($1::text) ON CONFLICT DO NOTHING"
+
 export const tableOf = (sql: SqlClient): Table => ({
+  owner: Effect.map(query<[string]>(sql, "SELECT token FROM synod_inbox.owner"), ([row]) => row?.[0]),
+  claim: (token) => Effect.asVoid(query(sql, claim, [token])),
   backlog: Effect.map(
     query<[string, string]>(sql, backlog),
     ([row]) => ({ rows: Number(row![0]), seconds: Math.max(0, Number(row![1])) })

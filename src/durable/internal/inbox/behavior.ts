@@ -1,6 +1,7 @@
 /** Puts the inbox together: its actor, and what it does for the engine of workflows. */
 import { SqlClient } from "@effect/sql/SqlClient"
 import * as Context from "effect/Context"
+import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
@@ -11,11 +12,10 @@ import { isOpenOn } from "../../../edition/OpenTransactions.js"
 import * as Requests from "../../../edition/Requests.js"
 import type { Attachment, Ground } from "../attachments.js"
 import type { Inbox } from "../calls/Inbox.js"
-import { inTime } from "../operations/overview.js"
 import type { Environment } from "../partition/Environment.js"
 import { draftOf } from "../step/self.js"
 import { bodyOf } from "./body.js"
-import { figuresOf, poll, statementMillis } from "./polls.js"
+import { answered, figuresOf, poll } from "./polls.js"
 import { exactlyOnce, sweepRegularly } from "./receipts.js"
 import { Relay, take } from "./relay.js"
 import { query } from "./schema.js"
@@ -27,7 +27,7 @@ class CurrentGround extends Context.Tag("synod/SqlInbox/Ground")<CurrentGround, 
 /** The polls of the relay would otherwise fill the traces of the application. */
 const untraced = <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.withTracerEnabled(effect, false)
 
-/** `beside` runs for as long as the relay polls. */
+/** `beside` runs for as long as the relay polls a table that it owns. */
 export const relayOn = <R>(
   table: Effect.Effect<Table, never, R>,
   intervalMillis: number,
@@ -40,15 +40,20 @@ export const relayOn = <R>(
     const node = yield* ground.node
     // a test that passes days would poll millions of times, so it calls `flush` instead
     if (ground.isCheck || node.env.tasks.isOnTestClock) return
-    yield* fork(poll(node, yield* table, intervalMillis))
-    yield* fork(beside(node.env))
+    const isOwner = yield* Deferred.make<void>()
+    yield* fork(poll(node, yield* table, intervalMillis, isOwner))
+    yield* fork(Effect.zipRight(Deferred.await(isOwner), beside(node.env)))
   })
   const behavior = Relay.on((self) => ({
-    Wake: (listed) => Effect.as(wake, listed),
-    Take: (listed) =>
+    Wake: (state) => Effect.as(wake, state),
+    Identify: (state) => {
+      const token = state.token || draftOf(self).actor.epoch.env.unique()
+      return reply(token, { ...state, token })
+    },
+    Take: (state) =>
       Effect.gen(function*() {
-        const answer = yield* Effect.orDie(inTime(untraced(take(yield* table, draftOf(self), listed)), statementMillis))
-        return reply(answer, answer.batch.length === 0 ? listed : answer.batch)
+        const answer = yield* Effect.orDie(answered(untraced(take(yield* table, draftOf(self), state.listed))))
+        return reply(answer, answer.batch.length === 0 ? state : { ...state, listed: answer.batch })
       })
   }))
   const attachment: Attachment = { servicesOn: (ground) => Context.make(CurrentGround, ground), inbox }

@@ -1,5 +1,6 @@
 /** Drives the relay. It polls, because `NOTIFY` would make the commits of the application wait for each other. */
 import * as Cause from "effect/Cause"
+import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Durations from "../../../time/Durations.js"
 import * as Standstill from "../../../time/Standstill.js"
@@ -7,52 +8,98 @@ import { call, targetOf } from "../calls/calls.js"
 import type { InboxFigures } from "../calls/Inbox.js"
 import { briefOf, Refused } from "../errors.js"
 import type { Node } from "../node.js"
-import { inTime } from "../operations/overview.js"
 import type { Environment } from "../partition/Environment.js"
-import { Relay, relayId, Take } from "./relay.js"
+import { Identify, Relay, relayId, Take } from "./relay.js"
 import type { Table, Taken } from "./Table.js"
 
 /** A statement that takes longer has probably lost its connection. */
-export const statementMillis = 10_000
+const statementMillis = 10_000
+
+const silence =
+  `the SqlClient has not answered within ${statementMillis} ms: its pool is exhausted, or its database is slow`
+
+export const answered = <A, E>(statement: Effect.Effect<A, E>): Effect.Effect<A, E | Error> =>
+  Effect.raceFirst(statement, Effect.flatMap(Durations.sleep(statementMillis), () => Effect.fail(new Error(silence))))
 
 /** The pause after a failure, and while rows wait that the relay cannot take. Also how often a backlog is counted. */
 const slowMillis = 1_000
+
+/**
+ * Fails if the table belongs to another cluster, whose rows this one would take, and whose receipts it would delete. A script
+ * that has the application's URL and none of Synod's settings is such a cluster.
+ */
+const checkOwner = Effect.fnUntraced(function*(node: Node, table: Table, claims: boolean) {
+  const token = (yield* call(targetOf(node, Relay, relayId), new Identify(), "ask", undefined)) as string // see `Identify`
+  if (claims) yield* answered(table.claim(token))
+  if (((yield* answered(table.owner)) ?? token) === token) return
+  const remedy =
+    "Give this process the settings of that cluster, or a database of its own. If that cluster is gone for " +
+    "good, run DELETE FROM synod_inbox.owner"
+  return yield* Effect.fail(new Error(`the inbox of this database belongs to another cluster. ${remedy}`))
+})
 
 /** Relays one batch. Any fiber of any node may do that at any time. */
 const relayBatch = Effect.fnUntraced(function*(node: Node, table: Table) {
   const answer = yield* call(targetOf(node, Relay, relayId), new Take(), "ask", undefined)
   const { batch, unhandled } = answer as { batch: ReadonlyArray<Taken>; unhandled: number } // its Schema has decoded it
-  if (batch.length > 0) yield* inTime(table.remove(batch), statementMillis)
+  if (batch.length > 0) yield* answered(table.remove(batch))
   return { taken: batch.length, unhandled }
 })
 
-/** The last count at each host that polls. `since` is the monotonic time of the oldest row. */
-const backlogs = new WeakMap<Environment, { readonly rows: number; readonly since: number }>()
-
-/** The age goes on growing while the database does not answer. */
-export const figuresOf = (env: Environment): InboxFigures => {
-  const { rows = 0, since = 0 } = backlogs.get(env) ?? {}
-  return { inboxRows: rows, inboxRow: rows === 0 ? 0 : (env.tasks.now() - since) / 1_000 }
+/** `since` is the monotonic time of the oldest row. If the table cannot be read, a row may have come right after the last count. */
+interface Count {
+  readonly rows: number
+  readonly since: number
+  readonly isStale: boolean
 }
 
-export const poll = (node: Node, table: Table, intervalMillis: number): Effect.Effect<never> => {
-  const { env, env: { tasks, ticker } } = node
+/** The last count at each host that polls. */
+const backlogs = new WeakMap<Environment, Count>()
+
+export const figuresOf = (env: Environment): InboxFigures => {
+  const { isStale = false, rows = 0, since = 0 } = backlogs.get(env) ?? {}
+  return { inboxRows: rows, inboxRow: rows === 0 && !isStale ? 0 : (env.tasks.now() - since) / 1_000 }
+}
+
+/** Completes `isOwner` before it takes the first row. */
+export const poll = (
+  node: Node,
+  table: Table,
+  intervalMillis: number,
+  isOwner: Deferred.Deferred<void>
+): Effect.Effect<never> => {
+  const { env, env: { store, tasks, ticker } } = node
   let countedAt = -Infinity
   let isBusy = false
+  let isChecked = false
+  let last: Count = { rows: 0, since: tasks.now(), isStale: false }
 
-  const count = Effect.map(inTime(table.backlog, statementMillis), ({ rows, seconds }) => {
-    if (rows !== (backlogs.get(env)?.rows ?? 0)) ticker.rouse()
-    countedAt = tasks.now()
-    backlogs.set(env, { rows, since: countedAt - 1_000 * seconds })
-    return rows
+  const note = (next: Count): void => {
+    if (next.rows !== last.rows || next.isStale !== last.isStale) ticker.rouse()
+    backlogs.set(env, last = next)
+  }
+
+  const count = Effect.match(answered(table.backlog), {
+    onFailure: () => note({ ...last, isStale: true }),
+    onSuccess: ({ rows, seconds }) => {
+      countedAt = tasks.now()
+      note({ rows, since: countedAt - 1_000 * seconds, isStale: false })
+    }
   })
 
   /** Returns the pause before the next round. */
   const round = Effect.gen(function*() {
     const isCountDue = !isBusy || tasks.now() - countedAt >= slowMillis
-    // if the table cannot be read, the step crashes too, and operators see the relay as stuck
-    const rows = isCountDue ? yield* Effect.orElseSucceed(count, () => undefined) : undefined
+    if (isCountDue) yield* count
+    const rows = isCountDue && !last.isStale ? last.rows : undefined
+    if (!isChecked) {
+      // only the store in memory is exclusive, and its claim would outlast it
+      yield* checkOwner(node, table, store.isExclusive !== true)
+      isChecked = true
+      yield* Deferred.succeed(isOwner, undefined)
+    }
     if (rows === 0 && !isBusy) return intervalMillis
+    // if the table cannot be read, the step crashes too, and operators see the relay as stuck
     const { taken } = yield* relayBatch(node, table)
     isBusy = taken > 1
     if (taken > 0) return isBusy ? 0 : intervalMillis
@@ -80,6 +127,7 @@ const maxFlushPauses = 2_000
 
 /** Relays all committed rows, and waits until their actors have handled them. It needs no Clock that moves. */
 export const flush = Effect.fnUntraced(function*(node: Node, table: Table) {
+  yield* Effect.orDie(checkOwner(node, table, false))
   let fewest = Infinity
   let pauses = 0
   while (true) {

@@ -18,7 +18,7 @@ import { InReceipt } from "../calls/Inbox.js"
 import { briefOf } from "../errors.js"
 import { inTime } from "../operations/overview.js"
 import type { Environment } from "../partition/Environment.js"
-import { statementMillis } from "./polls.js"
+import { answered } from "./polls.js"
 import { query } from "./schema.js"
 import { endedAmong, type Running } from "./work.js"
 
@@ -150,13 +150,12 @@ const review = `WITH page AS (SELECT * FROM json_to_recordset($1::text::json) AS
 
 /** Deletes the receipts that are due for a review, and whose work has ended. */
 export const sweep = Effect.fnUntraced(function*(env: Environment, sql: SqlClient) {
-  const run = <A>(statement: Effect.Effect<A, SqlError>) => inTime(statement, statementMillis)
   while (true) {
-    const receipts = yield* run(query<[string, string]>(sql, due))
+    const receipts = yield* answered(query<[string, string]>(sql, due))
     if (receipts.length === 0) return
     const ended = new Set(yield* endedAmong(env, new Set(receipts.map(([, work]) => work))))
     const page = receipts.map(([key, work]) => ({ key, hasEnded: ended.has(work) }))
-    yield* run(query(sql, review, [JSON.stringify(page)]))
+    yield* answered(query(sql, review, [JSON.stringify(page)]))
     if (receipts.length < pageSize) return
   }
 })

@@ -29,15 +29,17 @@ const Batch = Schema.Array(Schema.Struct({ seq: Schema.String, id: Schema.String
 
 /** Answers with the rows that may be removed, and with the number of earlier sends that have not been handled. */
 export class Take extends Request("Take", { success: Schema.Struct({ batch: Batch, unhandled: Schema.Int }) }) {}
+/** Answers with the token by which the table knows this cluster. */
+export class Identify extends Request("Identify", { success: Schema.String }) {}
 export class Wake extends Message("Wake") {}
 
 export const relayId = "relay"
 
 export const Relay = make("SqlInbox", {
   messages: [],
-  private: [Take, Wake],
-  state: Batch,
-  initial: () => [],
+  private: [Take, Identify, Wake],
+  state: Schema.Struct({ token: Schema.String, listed: Batch }),
+  initial: () => ({ token: "", listed: [] }),
   singletons: [relayId],
   onWake: () => new Wake()
 })
@@ -127,7 +129,7 @@ const takeNew = Effect.fnUntraced(function*(table: Table, draft: Draft, room: nu
   return batch
 })
 
-/** The step of `Take`. `listed` is the state, which is the last batch. */
+/** The step of `Take`. `listed` is the last batch. */
 export const take = Effect.fnUntraced(function*(table: Table, draft: Draft, listed: ReadonlyArray<Taken>) {
   const { epoch, key } = draft.actor
   const unhandled = epoch.owned?.backlog.get(key) ?? 0

@@ -26,6 +26,7 @@ export const migration = `DO $$ BEGIN
       created_at timestamptz NOT NULL DEFAULT now(),
       review_at timestamptz NOT NULL DEFAULT now() + interval '1 minute'
     );
+    CREATE TABLE IF NOT EXISTS synod_inbox.owner (one boolean PRIMARY KEY DEFAULT true CHECK (one), token text NOT NULL);
     CREATE INDEX IF NOT EXISTS receipts_review_at ON synod_inbox.receipts (review_at);
   END IF;
 END $$`
