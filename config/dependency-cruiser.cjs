@@ -296,8 +296,9 @@ const vitest = "^src/lab/testing/Vitest\\.ts$"
 
 const gatewayClient = "^src/gateway/(ActorClient|internal/(client/|rpc/group|routes/wire))"
 
-/** The check of Effect's version runs actors, and precedes the opening of a folder. */
-const alsoAllowed = { storage: ["^src/actor/internal/untestedEffect\\.ts$"] }
+/** The check of Effect's version runs actors, and precedes the opening of a folder or a port. */
+const versionCheck = ["^src/actor/internal/untestedEffect\\.ts$"]
+const alsoAllowed = { network: versionCheck, storage: versionCheck }
 
 const direction = Object.entries(rooms).map(([room, allowed]) => ({
   name: `direction-${room.replace("/", "-")}`,

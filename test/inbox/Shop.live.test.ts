@@ -4,9 +4,8 @@ import { once } from "node:events"
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
-import { setTimeout as sleep } from "node:timers/promises"
 import { fileURLToPath, pathToFileURL } from "node:url"
-import pg from "pg"
+import { Client } from "pg"
 import { edition } from "synod/edition/Workflows"
 import { expect, it, onTestFinished, vi } from "vitest"
 import { binaries, start as startPostgres } from "../../benchmarks/suites/commit/postgres.js"
@@ -43,7 +42,7 @@ it.skipIf(binaries() === undefined)(
     onTestFinished(() => postgres.stop())
     const urlOf = (user, database = "shop") => `postgres://${user}@127.0.0.1:${postgres.port}/${database}`
     const query = async (text, url = urlOf(postgres.username)) => {
-      const client = new pg.Client(url)
+      const client = new Client(url)
       await client.connect()
       return client.query(text).then(({ rows }) => rows).finally(() => client.end())
     }
@@ -84,11 +83,11 @@ it.skipIf(binaries() === undefined)(
     const placed = []
     const failures = []
     let count = 0
-    let isOver = false
+    const over = new AbortController()
     let isDatabaseDown = false
-    onTestFinished(() => void (isOver = true))
+    onTestFinished(() => over.abort())
     const customer = async () => {
-      while (!isOver) {
+      while (!over.signal.aborted) {
         const number = count++
         const ports = instances.flatMap(({ port }) => port ?? [])
         const port = ports[Math.floor(number / 10) % ports.length]
@@ -96,7 +95,7 @@ it.skipIf(binaries() === undefined)(
         const answer = await fetch(`http://127.0.0.1:${port}/${path}`).then((one) => one.text()).catch(() => "killed")
         if (answer === "placed") placed.push(`order-${number}`)
         else if (answer !== "declined" && answer !== "killed") failures.push({ answer, isDatabaseDown })
-        await sleep(100)
+        await new Promise((resolve) => setTimeout(resolve, 100))
       }
     }
     const customers = Promise.all(Array.from({ length: 6 }, customer))
@@ -119,7 +118,7 @@ it.skipIf(binaries() === undefined)(
       await trouble()
     }
     await afterOrders(Math.max(100, 2_000 - placed.length))
-    isOver = true
+    over.abort()
     await customers
 
     const idsIn = async (table) => (await query(`SELECT id FROM ${table} ORDER BY id`)).map(({ id }) => id)
@@ -131,7 +130,7 @@ it.skipIf(binaries() === undefined)(
       expect(await query("SELECT FROM synod_inbox.receipts UNION ALL SELECT FROM synod_inbox.messages")).toEqual([])
     }, { ...patience, interval: 2_000 })
 
-    console.log(`${orders.length} orders of ${count} requests, ${failures.length} failed during the restart`)
+    process.stdout.write(`${orders.length} orders of ${count} requests, ${failures.length} failed during the restart\n`)
     expect(orders.length).toBeGreaterThanOrEqual(2_000)
     expect(orders).toEqual(expect.arrayContaining(placed))
     expect(orders.filter((id) => id.startsWith("declined"))).toEqual([])

@@ -2,7 +2,7 @@
 import * as PgClient from "@effect/sql-pg/PgClient"
 import * as SqlClient from "@effect/sql/SqlClient"
 import { Effect, Layer, ManagedRuntime, Redacted } from "effect"
-import pg from "pg"
+import { Client } from "pg"
 import { ActorStore, DurableActors } from "synod"
 import * as SqlInbox from "synod/durable/SqlInbox"
 import { afterAll, beforeAll, onTestFinished, vi } from "vitest"
@@ -28,7 +28,7 @@ export const databases = () => {
 
   const urlOf = (name) => `postgres://${server.username}@127.0.0.1:${server.port}/${name}`
   const connect = async (name) => {
-    const client = new pg.Client(urlOf(name)).on("error", () => {})
+    const client = new Client(urlOf(name)).on("error", () => {})
     await client.connect()
     onTestFinished(() => client.end())
     return client

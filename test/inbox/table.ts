@@ -29,7 +29,7 @@ export const makeTable = () => {
     remove: (listed) =>
       statement(() => {
         const refused = listed.filter(({ isRejected }) => isRejected)
-        rejected.push(...rows.filter((row) => isIn(refused, row)).map(({ body }) => body))
+        for (const row of rows) if (isIn(refused, row)) rejected.push(row.body)
         rows = rows.filter((row) => !isIn(listed, row))
       })
   }

@@ -4,7 +4,7 @@ import assert from "node:assert/strict"
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
-import pg from "pg"
+import { Client } from "pg"
 import { needsEffect3, pages, pagesOnEffect3, translated } from "../../package/effect3.mjs"
 import { root } from "../../package/manifest.mjs"
 import { samplesOf, writeSamples } from "../../samples.mjs"
@@ -88,7 +88,7 @@ const withDatabase = async (use) => {
   const server = await (await loadPostgres()).start()
   try {
     process.env.DATABASE_URL = `postgres://${server.username}@127.0.0.1:${server.port}/postgres`
-    const client = new pg.Client(process.env.DATABASE_URL)
+    const client = new Client(process.env.DATABASE_URL)
     await client.connect()
     await client.query(/^```sql\n([^`]*)/m.exec(readFileSync(join(root, "docs/guide/your-application.md"), "utf8"))[1])
     await client.end()

@@ -94,8 +94,9 @@ const ofItem = (attempt: typeof CurrentItem.Service): Running => {
 
 /** A retry around several activities runs a successful one again, and that is another change. */
 const earlierSuccesses = ({ run, within }: Scene): number => {
+  if (within === undefined) return 0
   let count = 0
-  for (let attempt = 1; within !== undefined && attempt < within.attempt; attempt++) {
+  for (let attempt = 1; attempt < within.attempt; attempt++) {
     const result = run.history.results.get(keys.activity(within.name, attempt))
     if (result !== undefined && isSuccess(result.exit)) count++
   }
