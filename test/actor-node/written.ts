@@ -44,6 +44,13 @@ export const nodes: ReadonlyArray<Environment> = [
     SYNOD_POSTGRES_SCHEMA: "Bank",
     SYNOD_ADVERTISE: "127.0.0.1:7003",
     SYNOD_TOKENS_FILE: path("tokens.json")
+  },
+  {
+    SYNOD_ID: "Node-a",
+    SYNOD_SECRET: "shared",
+    SYNOD_POSTGRES_URL: "postgres://app@127.0.0.1/bank",
+    SYNOD_POSTGRES_CONNECTIONS: "12",
+    SYNOD_NETWORK: "postgres"
   }
 ]
 
