@@ -5,7 +5,7 @@ import { start } from "../../benchmarks/suites/commit/postgres.js"
 
 export const eventually = <A>(read: () => A | Promise<A>) => expect.poll(read, { timeout: 90_000, interval: 100 })
 
-export const secret = "a secret of the tests"
+const secret = "a secret of the tests"
 
 export const networks = {
   tcp: { listen: "127.0.0.1:0" },
