@@ -90,6 +90,30 @@ const onLog = (fiber: AnyFiber, cause: Cause.Cause<unknown>, message: unknown): 
   if (cause.reasons.length > 0) Globals.current()?.onCause(fiber, cause, message ?? "")
 }
 
+const sourceOf = (operation: unknown): string | undefined => {
+  const body: unknown = Predicate.hasProperty(operation, "~effect/Effect/args") && operation["~effect/Effect/args"]
+  return typeof body === "function" ? String(body) : undefined
+}
+
+const sourceOfLog = sourceOf(Effect.log(""))
+
+const isLog = (operation: unknown): boolean => sourceOfLog !== undefined && sourceOf(operation) === sourceOfLog
+
+/**
+ * Runs the logs at which a turn would end, and returns the next operation. Without them, the code that follows would have been
+ * part of the operation before, and a log must not change the schedule.
+ */
+const afterLogs = (fiber: AnyFiber, operation: unknown): unknown => {
+  const run = (one: unknown): unknown => Reflect.get(one as object, "~effect/Effect/evaluate").call(one, fiber)
+  let next = operation
+  try {
+    while (isLog(next)) next = run(run(next))
+    return next
+  } catch (error) {
+    return Exit.die(error)
+  }
+}
+
 const prototype = Object.getPrototypeOf(Effect.runFork(Effect.void)) as object // Effect does not export the class
 let areFibersWatched = false
 
@@ -137,10 +161,13 @@ export const watchFibers = (): void => {
       return result
     })
   Globals.replace<Method>(prototype, "yieldNow", (real) =>
-    function(...args) {
+    function(effect, priority, isCut, ...rest) {
+      const isWithinTurn = isCut === true && this.currentOpCount > 1 && this.cache.scheduler instanceof Control
+      const next = isWithinTurn ? afterLogs(this, effect) : effect
+      if (typeof next === "symbol") return next // the fiber waits, or has ended
       yielding = this // oxlint-disable-line typescript/no-this-alias
       try {
-        return real.apply(this, [...args])
+        return real.call(this, next, priority, isCut, ...rest)
       } finally {
         yielding = undefined
       }
