@@ -57,6 +57,7 @@ spec:
           env:
             - { name: SYNOD_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: SYNOD_SECRET, valueFrom: { secretKeyRef: { name: bank, key: secret } } }
+            - { name: SYNOD_HANDOVER_TIMEOUT, value: 45s } # with preStop, this fits the grace period
             - { name: SYNOD_HTTP, value: "0.0.0.0:8080" }
             - { name: SYNOD_TOKENS_FILE, value: /tokens/tokens.json } # a change needs no restart
           ports: [{ containerPort: 3000 }, { containerPort: 7000 }, { containerPort: 8080 }]

@@ -92,12 +92,12 @@ export const layer = <const Behaviors extends ReadonlyArray<Behavior<never, unkn
   // a misspelt option stays among the limits also without a value, and is refused there
   const given = Object.entries(options)
     .filter(([name, value]) => !(name in prerequisites) && !(name in defaults && value === undefined))
-  const limits = { ...defaults, ...Object.fromEntries(given), lostAfter: options.lostAfter }
+  const limits = { ...defaults, ...Object.fromEntries(given), ...timesOf(options) }
   // invalid types and limits throw here, and not when the layer is built
   DurableActors.layer(behaviors, limits)
   const actorsOn = (node: Parts) =>
     provideMerge(
-      DurableActors.layer(behaviors, { ...limits, lostAfter: options.lostAfter ?? node.lostAfter }),
+      DurableActors.layer(behaviors, { ...limits, ...timesOf(options, node) }),
       Layer.scoped(ActorStore, storeOn(node, options.partitions))
     )
   const onOwnNode = Layer.scopedContext(Effect.gen(function*() {
@@ -175,20 +175,20 @@ export const layerCaller = <const Types extends ReadonlyArray<Type<never>>>(
   InvalidSettings | ActorStoreError | StartError | NetworkListenError
 > => {
   const limits = Object.fromEntries(Object.entries(options).filter(([name]) => !(name in prerequisites)))
-  const callerWith = (lostAfter: Settings["lostAfter"]) => {
-    const all: DurableActors.Options = { ...limits, lostAfter }
+  const callerWith = (times: Times) => {
+    const all: DurableActors.Options = { ...limits, ...times }
     return DurableActors.layerCaller(types, all)
   }
   // invalid types and limits throw here, and not when the layer is built
-  callerWith(options.lostAfter)
+  callerWith(timesOf(options))
   const callerOn = (node: Parts) =>
-    provideMerge(callerWith(options.lostAfter ?? node.lostAfter), Layer.scoped(ActorStore, storeOn(node)))
+    provideMerge(callerWith(timesOf(options, node)), Layer.scoped(ActorStore, storeOn(node)))
   const onOwnNode = Layer.scopedContext(Effect.gen(function*() {
     const plan = yield* chooseCallerPlan(options, chooseSchema)
     // a `TestCluster` makes each of its nodes a member
     if (plan.store._tag === "Raft" && !plan.store.nodes.includes(plan.id)) {
       const store = Layer.scoped(ActorStore, atMembers(plan, plan.store.nodes))
-      return yield* Requests.outside(Layer.build(provideMerge(callerWith(plan.lostAfter), store)))
+      return yield* Requests.outside(Layer.build(provideMerge(callerWith(timesOf(plan)), store)))
     }
     const node = yield* ownNode(plan)
     return yield* Effect.zipLeft(startOn(node, callerOn(node)), serveOperators(node))
@@ -214,6 +214,14 @@ export const layerCaller = <const Types extends ReadonlyArray<Type<never>>>(
 
 const callerInTest = "ActorNode.layerCaller would call real hosts in this test. Pass ActorNode.layer with the handlers"
 
+type Times = Pick<Settings, "handoverTimeout" | "lostAfter">
+
+/** These settings of a node are also limits of its actors. */
+const timesOf = (options: Times, node?: Parts): Times => ({
+  lostAfter: options.lostAfter ?? node?.lostAfter,
+  handoverTimeout: options.handoverTimeout ?? node?.plan.handoverTimeout
+})
+
 /** Builds the layer of the actors as one of the services of a node. */
 const startOn = <A, E, R>(node: Parts, layerOfActors: Layer.Layer<A | DurableActors.DurableActors, E, R>) =>
   Effect.gen(function*() {
@@ -232,7 +240,9 @@ const startOn = <A, E, R>(node: Parts, layerOfActors: Layer.Layer<A | DurableAct
 
 /** A provided node has already chosen its name, its folder and its peers, so these options could have no effect. */
 const refuseSettings = (options: Settings, of: "layer" | "layerCaller"): Effect.Effect<void, InvalidSettings> => {
-  const given = names.filter((name) => name !== "partitions" && name !== "lostAfter" && options[name] !== undefined)
+  const given = names.filter((name) =>
+    name !== "partitions" && !(name in timesOf(options)) && options[name] !== undefined
+  )
   return given.length === 0
     ? Effect.void
     : refusal(

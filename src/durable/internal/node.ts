@@ -40,6 +40,7 @@ import { addressOf } from "./rows/rowKeys.js"
 import { Capacity } from "./runtime/Capacity.js"
 import { Reads } from "./runtime/Reads.js"
 import { Scheduler } from "./runtime/Scheduler.js"
+import { Shutdown } from "./runtime/Shutdown.js"
 import { Tasks } from "./runtime/Tasks.js"
 import { Ticker } from "./runtime/Ticker.js"
 import { TimeOfDay } from "./runtime/TimeOfDay.js"
@@ -148,7 +149,16 @@ class Parts implements Node, Listener {
     )
     this.export = reporter(env.store.node)
     env.time.onSetBack = () => this.hosting.named.reminders.pullBack()
+    env.shutdown.onChange = () => this.onShutdown()
     env.scheduler.setPaused(true)
+  }
+
+  private onShutdown(): void {
+    const { driver, tasks } = this.env
+    if (!this.isStarted || tasks.isStopped) return
+    this.hosting.named.jobs.onShutdown(this.hosting.partitions.values())
+    // the next view of the hosts decides whether this one withdraws
+    if (driver.peers.isRoleDue && !driver.isStopping) driver.request({ _tag: "Announce" })
   }
 
   readonly figures = (): Figures => {
@@ -329,14 +339,16 @@ class Parts implements Node, Listener {
   /** Hands the partitions over, and waits for the attempts of jobs and the calls of this node, all within a deadline. */
   stop(isHost: boolean, detail = "the node has stopped"): Effect.Effect<void> {
     return Effect.gen(this, function*() {
-      const { caller, env: { driver, settings, tasks }, hosting } = this
+      const { caller, env: { driver, shutdown, tasks }, hosting } = this
       if (this.isStarted && !tasks.isStopped) {
         driver.leave()
+        shutdown.finalize()
         const orderly = Effect.all([isHost ? this.left.await : Effect.void, hosting.named.jobs.moved.idle, caller.idle])
-        const deadline = Standstill.deadline(settings.handoverTimeout + stopMillis)
+        const deadline = Standstill.deadline(shutdown.handoverMillis + stopMillis)
         // this fiber may have been interrupted, so the race needs one of its own
         const race = tasks.run(Effect.race(Effect.asVoid(orderly), deadline))
         yield* Fibers.exitOf(race!)
+        shutdown.report()
       }
       yield* this.end(detail)
     })
@@ -451,7 +463,20 @@ export const make = (
     })
     const capacity = new Capacity(store, tasks, settings.lostAfter)
     const lineage: Lineage = new Lineage(tasks, (detail) => parts.onDisplaced(detail))
-    const shared = { controls, lineage, settings, store, tasks, reads, membership, capacity, releases, timelines }
+    const shutdown = new Shutdown(tasks, settings.handoverTimeout)
+    const shared = {
+      controls,
+      lineage,
+      settings,
+      shutdown,
+      store,
+      tasks,
+      reads,
+      membership,
+      capacity,
+      releases,
+      timelines
+    }
     const driver: Driver = new Driver(shared, () => parts, {
       isHost,
       incarnation: Math.abs(incarnation),

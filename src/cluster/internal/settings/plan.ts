@@ -32,6 +32,8 @@ export interface Plan {
   readonly partitions: number | undefined
   /** In milliseconds. Absent unless it is set. */
   readonly lostAfter?: number | undefined
+  /** In milliseconds. */
+  readonly handoverTimeout?: number | undefined
   /** In milliseconds. `synod node` sets them. Otherwise they follow from `lostAfter`. */
   readonly timeouts?: { readonly election: number; readonly heartbeat: number }
   /** False if the node must find a store. */
@@ -155,7 +157,8 @@ export const planOf = (
     : texts.peers !== undefined
     ? isCaller ? besideMembers(given, texts.id ?? place.freshName) : onRaft(given)
     : single(given, texts.id ?? defaults.id)
-  const lostAfter = lostAfterOf(given)
+  const lostAfter = durationOf(given, "lostAfter", minLostAfter)
+  const handoverTimeout = durationOf(given, "handoverTimeout", 1)
   const keys = keyFilesOf(given, "simulated" in place)
   const http = "simulated" in place ? undefined : httpOf(given, tls)
   return role === undefined || problems.length > 0 ? new InvalidSettings({ problems }) : {
@@ -166,6 +169,7 @@ export const planOf = (
     algorithm: texts.algorithm as Plan["algorithm"], // `checkEach` has checked it
     keys,
     lostAfter,
+    handoverTimeout,
     tcp: role.tcp && { ...role.tcp, memberTls },
     http
   }
@@ -212,12 +216,13 @@ const millisIn = (text: string): number => {
 }
 
 /** The layers check the option themselves, because they throw for it at once. */
-const lostAfterOf = (given: Given): number | undefined => {
-  const { options, texts } = given
-  if (options.lostAfter !== undefined) return Duration.toMillis(options.lostAfter)
-  const form = `a duration of at least ${minLostAfter} ms with its unit, such as 10s or 2500ms`
-  given.expect("lostAfter", form, (text) => millisIn(text) >= minLostAfter)
-  return texts.lostAfter === undefined ? undefined : Math.round(millisIn(texts.lostAfter))
+const durationOf = (given: Given, name: "handoverTimeout" | "lostAfter", least: number): number | undefined => {
+  const option = given.options[name]
+  const text = given.texts[name]
+  if (option !== undefined) return Duration.toMillis(option)
+  const form = `a duration of at least ${least} ms with its unit, such as 10s or 2500ms`
+  given.expect(name, form, (written) => millisIn(written) >= least)
+  return text === undefined ? undefined : Math.round(millisIn(text))
 }
 
 const keyFilesOf = (given: Given, isSimulated: boolean): Plan["keys"] => {

@@ -83,6 +83,12 @@ export interface Settings {
    * timeouts of the network follow it, so raise only this one on busy machines. Defaults to 2.5 seconds.
    */
   readonly lostAfter?: Duration.DurationInput | undefined
+  /**
+   * How long running handlers, jobs, activities and queue items may go on when their host stops. Defaults to 2 seconds.
+   *
+   * @since 0.7.0
+   */
+  readonly handoverTimeout?: Duration.DurationInput | undefined
   /** The three PEM files for TLS between the nodes. */
   readonly memberCertFile?: string | undefined
   readonly memberKeyFile?: string | undefined
@@ -120,6 +126,7 @@ export const prerequisites: { readonly [name in Name]-?: ReadonlyArray<Name> } =
   cluster: [],
   partitions: [],
   lostAfter: [],
+  handoverTimeout: [],
   memberCertFile: ["peers", "postgresUrl"],
   memberKeyFile: ["peers", "postgresUrl"],
   memberCaFile: ["peers", "postgresUrl"],

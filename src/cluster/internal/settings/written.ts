@@ -29,6 +29,7 @@ const kinds: { readonly [name in Name]-?: Kind } = {
   cluster: "text",
   partitions: "text",
   lostAfter: "word",
+  handoverTimeout: "word",
   memberCertFile: "file",
   memberKeyFile: "file",
   memberCaFile: "file",

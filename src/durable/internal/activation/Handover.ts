@@ -64,10 +64,10 @@ export class Handover {
   private timer: AnyFiber | undefined = undefined
 
   constructor(private readonly mover: Mover) {
-    const { settings: { handoverTimeout }, tasks } = mover.env
+    const { shutdown: { handoverMillis }, tasks } = mover.env
     this.closedAt = this.since = tasks.now()
-    this.deadline = this.since + handoverTimeout
-    this.window = Math.min(maxWindowMillis, handoverTimeout / 4)
+    this.deadline = this.since + handoverMillis
+    this.window = Math.min(maxWindowMillis, handoverMillis / 4)
     this.poll()
   }
 

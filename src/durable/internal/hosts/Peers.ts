@@ -4,7 +4,7 @@
  * ```
  * new --connected with all that serve--> serving <--the rule of `Cuts` for some rounds, or `Sickness`--> withdrawn
  * ```
- * A host that must stand by stays new, or becomes new again. So it has no say in the rule of `Cuts`, at any version.
+ * A host that must stand by, or that shuts down, stays new or becomes new again. So it has no say in the rule of `Cuts`, at any version.
  * All waits count the rounds of heartbeats. So a pause of this node or of the store is held against nobody.
  */
 import type { NodeId } from "../../../core/NodeId.js"
@@ -46,6 +46,8 @@ export class Peers {
   private dueRounds = 0
   private steadyRounds = 0
   private withdrawals = 0
+  /** A host that shuts down withdraws only once. Hosts that stop together would otherwise withdraw and return in turns. */
+  private inShutdown: "no" | "withdrawn" | "returned" = "no"
 
   constructor(private readonly env: Dependencies, readonly isHost: boolean) {
     this.isServing = isHost && env.store.isExclusive === true
@@ -91,7 +93,7 @@ export class Peers {
     directory?.list(new Map(this.others.map((host) => [nodeOf(host.id), host.address])))
     // a caller without a replica also uses the channel of the store, and has a new name at each start
     if (isBeat) directory?.sweep(false, [channelOfStore])
-    if (this.isHost && phase === "member" && this.mayServe(id)) this.decide(id, isBeat)
+    if (this.isHost && phase === "member" && !this.withdrawsForShutdown() && this.mayServe(id)) this.decide(id, isBeat)
     if (this.cuts.length > 0) tasks.warn(`cuts ${this.isServing}`, this.problem!)
     return this.isServing !== isServing
   }
@@ -100,6 +102,24 @@ export class Peers {
     const last = this.watched.get(id)
     if (last === undefined || this.isConnected(nodeOf(id))) return { beat, misses: 0 }
     return isBeat && beat !== last.beat ? { beat, misses: last.misses + 1 } : last
+  }
+
+  /** True if a shutdown has begun or ended, and this host may have to change its role. */
+  get isRoleDue(): boolean {
+    return this.isHost && this.others.length > 0 && this.env.shutdown.hasBegun === (this.inShutdown === "no")
+  }
+
+  /** A host that shuts down leaves its actors to the others, for as long as one of them serves. */
+  private withdrawsForShutdown(): boolean {
+    const { env: { shutdown }, inShutdown } = this
+    const withdraws = shutdown.hasBegun && inShutdown !== "returned" && this.others.some((host) => host.isServing)
+    this.inShutdown = withdraws ? "withdrawn" : shutdown.hasBegun && inShutdown !== "no" ? "returned" : "no"
+    if (withdraws) {
+      this.isServing = false
+      this.rank = 0
+    }
+    if (withdraws !== (inShutdown === "withdrawn")) shutdown.setWithdrawn(withdraws)
+    return withdraws
   }
 
   /** Applies the rule of `Standby`, which comes before all others. */
@@ -165,6 +185,7 @@ export class Peers {
   get problem(): string | undefined {
     const { cuts, isHost, isServing, missing, rank, sickness: { cause }, standby } = this
     if (this.env.timelines.problem !== undefined) return this.env.timelines.problem
+    if (this.inShutdown === "withdrawn") return "the node is stopping"
     if (isServing || !isHost || standby.cause !== undefined) {
       return cuts.length === 0 ? standby.cause : `this node has ${this.lackOf(cuts)}`
     }

@@ -4,6 +4,7 @@ import type { Owned, State, StoreReply, StoreRequest } from "../../../protocols/
 import { transactionMark } from "../rows/transactions.js"
 import type { Capacity } from "../runtime/Capacity.js"
 import type { Reads } from "../runtime/Reads.js"
+import type { Shutdown } from "../runtime/Shutdown.js"
 import type { Tasks } from "../runtime/Tasks.js"
 import type { Settings } from "../settings.js"
 import { writesOf } from "../stores/arguments.js"
@@ -30,6 +31,7 @@ export interface Dependencies {
   readonly releases: Releases
   readonly timelines: Timelines
   readonly settings: Settings
+  readonly shutdown: Shutdown
   readonly controls: { isStalled(partition: number): boolean } | undefined
 }
 

@@ -117,6 +117,18 @@ export class Attempt implements RunningJob {
     if (this.fiber !== undefined) interrupt(this.fiber)
   }
 
+  /** Interrupts it, because the time of a handover is over. */
+  cutOff(): void {
+    this.noteCutOff()
+    if (!this.origin.isEnded) this.preempt()
+  }
+
+  noteCutOff(): void {
+    const { epoch, slot } = this.job
+    if (this.origin.isEnded || this.isPreempted) return
+    epoch.env.shutdown.noteInterrupted(slot === undefined ? "job" : "workflow execution")
+  }
+
   private end(exit: Outcome): void {
     const { job: { epoch: { env }, row, status }, origin } = this
     origin.isEnded = true

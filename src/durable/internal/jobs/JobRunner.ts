@@ -120,6 +120,11 @@ export class JobRunner extends JobTable implements Runnable {
     const begin = (): void => {
       const { epoch, suspect } = job
       if (job.status !== "waiting" || epoch.status !== "serving" || !this.services.mayStart(epoch)) return release()
+      if (this.env.shutdown.holdsWork) {
+        job.status = "paused"
+        suspects.putBack(suspect)
+        return release()
+      }
       if (epoch.pauses.holdsJobsOf(job.actorKey)) {
         job.status = "paused"
         suspects.clear(suspect)

@@ -135,6 +135,7 @@ export class Jobs implements Feature {
   readonly runner: JobRunner
   readonly moved: MovedAttempts
   private readonly leases: Leases
+  private readonly env: Host["env"]
 
   readonly requests: RequestHandlers = {
     Attempt: ({ epoch }, delivery, body) => this.leases.onReport(epoch, delivery, body)
@@ -144,6 +145,7 @@ export class Jobs implements Feature {
     // an attempt that begins during a handover must be able to have all its time at this node
     const mayStart = (epoch: Epoch) =>
       epoch.handover === undefined || (!env.driver.isStopping && this.moved.isPossible(epoch))
+    this.env = env
     this.runner = new JobRunner(env, { mayStart, outbox, suspects, spentKeys })
     this.moved = new MovedAttempts(env, caller, spentKeys)
     this.leases = new Leases(this.runner)
@@ -216,10 +218,10 @@ export class Jobs implements Feature {
    * others, because they may be stopping at the same moment, and nobody would then commit the outcomes.
    */
   delaysHandover(epoch: Epoch): boolean {
-    const { driver, settings, tasks } = epoch.env
+    const { settings, shutdown, tasks } = epoch.env
     const jobs = this.runner.all(epoch)
     if (!this.moved.isPossible(epoch)) return jobs.some(({ status }) => status === "running")
-    const isInDoubt = driver.isStopping && tasks.now() - epoch.handover!.since < settings.lostAfter / 4
+    const isInDoubt = shutdown.hasBegun && tasks.now() - epoch.handover!.since < settings.lostAfter / 4
     return isInDoubt && jobs.some(({ attempt }) => attempt !== undefined)
   }
 
@@ -227,14 +229,23 @@ export class Jobs implements Feature {
     for (const attempt of this.runner.attempts) if (attempt.job.epoch === epoch) attempt.onHandover?.()
   }
 
+  /** While a shutdown holds new work back, the attempts that can stop at a safe point do so. */
+  onShutdown(partitions: Iterable<Partition>): void {
+    const { runner } = this
+    if (this.env.shutdown.holdsWork) { for (const attempt of runner.attempts) attempt.onHandover?.() }
+    else for (const { epoch } of partitions) runner.resume(epoch)
+  }
+
   /** The running attempts that still have time continue. The end of the epoch interrupts the others. */
   drain({ epoch }: Partition): void {
     const { settings, tasks } = epoch.env
-    for (const attempt of this.moved.isPossible(epoch) ? this.runner.attempts : []) {
+    const canMove = this.moved.isPossible(epoch)
+    for (const attempt of this.runner.attempts) {
       const { job } = attempt
       if (job.epoch !== epoch || job.attempt !== attempt || job.status === "removed") continue
       const deadline = Math.max(epoch.handover!.deadline, attempt.since + settings.handoverTimeout)
-      if (deadline > tasks.now()) this.moved.add(attempt, deadline)
+      if (canMove && deadline > tasks.now()) this.moved.add(attempt, deadline)
+      else attempt.noteCutOff()
     }
   }
 

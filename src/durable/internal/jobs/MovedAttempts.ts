@@ -53,7 +53,7 @@ class MovedAttempt implements Remote {
         if (exit._tag === "Failure") return
         // the next attempt need not wait for the lease to expire
         this.finish(Effect.succeed({ _tag: "Interrupted" }))
-        this.cutOff()
+        this.attempt.cutOff()
       })
     ]
   }
@@ -130,11 +130,13 @@ class MovedAttempt implements Remote {
   /** Ends it without a report. */
   abandon(): void {
     this.end()
-    this.cutOff()
+    if (!this.attempt.origin.isEnded) this.attempt.preempt()
   }
 
-  private cutOff(): void {
-    if (!this.attempt.origin.isEnded) this.attempt.preempt()
+  /** The same, because no host is left to which it could report. */
+  cutOff(): void {
+    this.attempt.noteCutOff()
+    this.abandon()
   }
 
   private stopFibers(status: MovedAttempt["status"]): void {
@@ -182,7 +184,7 @@ export class MovedAttempts {
   tick(): number {
     const { driver } = this.env
     for (const moved of this.all) {
-      if (!driver.hasSuccessor && driver.state.routes[moved.partition]!.owner === "") moved.abandon()
+      if (!driver.hasSuccessor && driver.state.routes[moved.partition]!.owner === "") moved.cutOff()
     }
     return this.all.size > 0 ? 0 : Infinity
   }

@@ -7,6 +7,7 @@ import type { Interval } from "../rows/sortKeys.js"
 import type { Capacity } from "../runtime/Capacity.js"
 import type { Reads } from "../runtime/Reads.js"
 import type { Scheduler } from "../runtime/Scheduler.js"
+import type { Shutdown } from "../runtime/Shutdown.js"
 import type { Tasks } from "../runtime/Tasks.js"
 import type { Ticker } from "../runtime/Ticker.js"
 import type { TimeOfDay } from "../runtime/TimeOfDay.js"
@@ -58,6 +59,7 @@ export interface Environment {
   readonly store: ActorStoreService
   readonly capacity: Capacity
   readonly tasks: Tasks
+  readonly shutdown: Shutdown
   readonly scheduler: Scheduler
   readonly ticker: Ticker
   readonly time: TimeOfDay

@@ -2,6 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { briefOf } from "../errors.js"
+import { draftOf } from "../step/self.js"
 import { queuePrefix } from "../workflows/execution/data.js"
 import { Execution, ItemTroubled, Signal } from "../workflows/execution/declaration.js"
 import { defectExit } from "../workflows/exits.js"
@@ -24,6 +25,9 @@ const hasEnded = ({ status }: Item): boolean => status === "done" || status === 
 
 /** The item of an execution that holds on defects is never given up, and waits at most this long for its next attempt. */
 const maxHeldMillis = 60_000
+
+/** The reminder that wakes the workers when a paused store is resumed, because none fires until then. No item has this key. */
+const resumeKey = "resume"
 
 export class Step {
   constructor(private readonly self: Self, public state: State, private readonly settings: Settings) {}
@@ -50,6 +54,10 @@ export class Step {
   take({ maxAttempts }: Take) {
     return Effect.gen(this, function*() {
       const { self: { collections: { elements, items, ready } }, state: { event } } = this
+      if (draftOf(this.self).actor.epoch.pauses.holdsAll) {
+        this.self.remind(resumeKey, { after: 0 }, new Due({ key: resumeKey }))
+        return { taken: null, event }
+      }
       const [first] = (yield* ready.size) === 0 ? [] : yield* ready.range({ limit: 1 })
       if (first === undefined) return { taken: null, event }
       const [, key] = first
@@ -102,6 +110,7 @@ export class Step {
 
   due({ key }: Due): Effect.Effect<void> {
     return Effect.gen(this, function*() {
+      if (key === resumeKey) return this.wakeWorkers()
       const { failed, items } = this.self.collections
       const item = Option.getOrThrow(yield* items.get(key))
       if (item.status === "failed") failed.remove(key)
@@ -190,8 +199,12 @@ export class Step {
     return Effect.map(ready.size, (size) => {
       items.set(key, { ...item, status: "ready" })
       ready.set(item.position, key)
-      if (size === 0) this.state = { ...this.state, event: this.self.publish("ready") }
+      if (size === 0) this.wakeWorkers()
     })
+  }
+
+  private wakeWorkers(): void {
+    this.state = { ...this.state, event: this.self.publish("ready") }
   }
 
   private end(key: string, item: Item, status: "done" | "failed"): void {

@@ -1,7 +1,8 @@
-/** A worker's attempt at one item. It renews the lease, and reports an attempt that is slow or keeps failing. */
+/** A worker's attempt at one item. It renews the lease, follows the item's execution, and reports an attempt that is slow or keeps failing. */
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import { withFiber } from "../../../actor/internal/fiber.js"
 import * as Requests from "../../../edition/Requests.js"
 import { observed } from "../../../edition/Workflows.js"
 import * as Durations from "../../../time/Durations.js"
@@ -11,13 +12,19 @@ import { stuckFailures } from "../jobs/troubles.js"
 import { secondsOf } from "../runtime/Waits.js"
 import { executionIdIn, workflowIn } from "../workflows/execution/data.js"
 import { detailOfCause } from "../workflows/exits.js"
+import { heldItems } from "../workflows/items.js"
+import { persistently } from "../workflows/retries.js"
 import { RetryWatch } from "../workflows/RetryWatch.js"
 import { ask } from "./calls.js"
 import { type Lease, Renew } from "./declaration.js"
+import { isWanted } from "./owners.js"
 
 /** The attempt of the worker in which a fiber runs. */
 export class CurrentItem extends Context.Tag("synod/ActorQueues/Item")<CurrentItem, Work>() {}
 Requests.addService(CurrentItem)
+
+/** A worker asks this often whether the execution of its item has been terminated. */
+const lookMillis = 2_000
 
 export class Work {
   private status: "held" | "withdrawn" | "lost" = "held"
@@ -49,11 +56,33 @@ export class Work {
       onOperation
     })
     const { id: itemId, waiter } = this.item
-    return Effect.annotateLogs(watched, {
+    const held = waiter?.isHeld === true ? waiter.deferred : undefined
+    const work = withFiber((fiber) => (heldItems.set(fiber, held), watched))
+    return Effect.annotateLogs(waiter === null ? work : this.whileWanted(work), {
       queue: id,
       itemId,
       ...waiter !== null && { workflow: workflowIn(waiter.execution), executionId: executionIdIn(waiter.execution) }
     })
+  }
+
+  /** The item ends without a result when its execution is terminated. The worker of `DurableQueue` returns nothing. */
+  private whileWanted<A, E, R>(work: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+    const { item, queue } = this
+    const { tasks } = queue.node.env
+    const look = Effect.orDie(persistently(isWanted(queue, item), { isOver: () => tasks.isStopped }))
+    const drop = (what: string) =>
+      Effect.sync(() => {
+        tasks.warn(`dropped ${queue.id} ${what}`, `${this.describe()} ${what}, because that was terminated or deleted`)
+        return undefined as A
+      })
+    const follow: Effect.Effect<A> = Effect.flatMap(
+      Effect.zipRight(
+        Durations.sleep(tasks.leisurely(lookMillis)),
+        Effect.orElseSucceed(isWanted(queue, item), () => true)
+      ),
+      (goesOn) => goesOn ? follow : drop("is interrupted")
+    )
+    return Effect.flatMap(look, (begins) => begins ? Effect.raceFirst(work, follow) : drop("is dropped"))
   }
 
   renewEvery(millis: number): Effect.Effect<void> {

@@ -1,8 +1,10 @@
 /** The workers of one node: they wait for items, renew their leases, and report how each attempt has ended. */
 import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
+import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { withFiber } from "../../../actor/internal/fiber.js"
 import * as Fibers from "../../../edition/Fibers.js"
@@ -13,8 +15,8 @@ import { type Target, targetOf } from "../calls/calls.js"
 import { EventsLost, textOf } from "../errors.js"
 import { events } from "../events/subscriptions.js"
 import type { Node } from "../node.js"
+import { RunningWork } from "../runtime/Shutdown.js"
 import { cached } from "../schemas/manifests.js"
-import { heldItems } from "../workflows/items.js"
 import { listenHere } from "../workflows/neighbours.js"
 import { persistently } from "../workflows/retries.js"
 import { ask } from "./calls.js"
@@ -62,7 +64,8 @@ class Claim {
     const begin = Effect.map(Effect.forkDaemon(Effect.exit(call)), (fiber) => {
       return this.last = Effect.flatten(Effect.flatten(Fibers.exitOf(fiber)))
     })
-    return patiently(this.queue, Effect.flatten(Effect.uninterruptible(begin)))
+    const { shutdown } = this.queue.node.env
+    return patiently(this.queue, Effect.zipRight(shutdown.awaitOpen, Effect.flatten(Effect.uninterruptible(begin))))
   })
 
   readonly wait: Effect.Effect<Lease, Error> = Effect.suspend(() => {
@@ -92,7 +95,27 @@ export class Workers {
   /** The latest of each worker's fiber. */
   private readonly works = new WeakMap<object, Work>()
 
+  /** By the Scope in which workers run, such as that of their layer. */
+  private readonly byScope = new WeakMap<object, RunningWork>()
+
+  /** By the fiber of a worker. */
+  private readonly byFiber = new WeakMap<object, RunningWork>()
+
   constructor(private readonly settings: Settings) {}
+
+  /** The Scope of a worker waits for its running items. That finalizer comes last, so it runs before the worker is interrupted. */
+  enter({ env: { shutdown } }: Node): Effect.Effect<void> {
+    return withFiber((fiber) => {
+      const scope = Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), Scope.Scope))
+      if (scope === undefined) return Effect.void
+      const known = this.byScope.get(scope)
+      const running = known ?? new RunningWork()
+      this.byScope.set(scope, running)
+      this.byFiber.set(fiber, running)
+      const close = Effect.suspend(() => running.all.size === 0 ? Effect.void : shutdown.close(running))
+      return known === undefined ? Scope.addFinalizer(scope, close) : Effect.void
+    })
+  }
 
   take(node: Node, options: TakeOptions): ReturnType<QueueStore["take"]> {
     const { maxAttempts, name } = options
@@ -108,15 +131,13 @@ export class Workers {
         const work = new Work(queue, taken)
         // it ends with the worker, whose Scope Effect 3 leaves open after an interruption at this point
         const renewal = yield* Effect.fork(Effect.interruptible(work.renewEvery(this.settings.lease / 3)))
-        yield* Effect.addFinalizer((
-          exit
-        ) => (Fibers.interrupt(renewal), Standstill.finalizer(this.settle(queue, taken, exit, options))))
-        yield* withFiber((fiber) =>
-          Effect.sync(() => {
-            this.works.set(fiber, work)
-            heldItems.set(fiber, taken.waiter?.isHeld === true ? taken.waiter.deferred : undefined)
-          })
-        )
+        const fiber = yield* withFiber(Effect.succeed)
+        const remove = this.byFiber.get(fiber)?.add({ cutOff: () => node.env.shutdown.noteInterrupted("queue item") })
+        this.works.set(fiber, work)
+        yield* Effect.addFinalizer((exit) => {
+          Fibers.interrupt(renewal)
+          return Effect.map(Standstill.finalizer(this.settle(queue, taken, exit, options)), () => remove?.())
+        })
         const { value }: { readonly value?: unknown } = JSON.parse(taken.element)
         return { id: taken.id, attempt: taken.attempt, element: value }
       })

@@ -51,6 +51,7 @@ export const behaviorOf = (settings: Settings) => {
       const workers = new Workers(settings)
       const services = servicesOf({
         offer: (options) => Effect.flatMap(ground.node, (node) => offer(node, options)),
+        enter: Effect.flatMap(ground.node, (node) => workers.enter(node)),
         take: (options) => Effect.flatMap(ground.node, (node) => workers.take(node, options)),
         watch: (work) => workers.watch(work)
       })

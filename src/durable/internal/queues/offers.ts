@@ -17,6 +17,7 @@ import { sceneOf } from "../workflows/run/Run.js"
 import { maxValueBytesOf } from "../workflows/settings.js"
 import { ask } from "./calls.js"
 import { Offer, Queue, Withdraw } from "./declaration.js"
+import { uniqueIdOf } from "./owners.js"
 
 /** An item that cannot be stored is a defect, because `DurableQueue` would repeat a failure without end. */
 const send = (node: Node, options: OfferOptions, key: string, waiter: Offer["waiter"]) =>
@@ -39,8 +40,7 @@ const sendFromBody = (node: Node, options: OfferOptions): Effect.Effect<boolean>
     const key = keys.deferred(deferred)
     // the queue may have forgotten the id
     if (history.results.has(key)) return Effect.succeed(true)
-    // the item had the same id before a restart, and in an earlier execution with this id
-    const unique = `${options.id} ${incarnation} ${history.repairs}`
+    const unique = uniqueIdOf(options.id, incarnation, history.repairs)
     const isHeld = !Context.get(instance.workflow.annotations, CaptureDefects)
     const once = send(node, options, unique, { execution: actorId, deferred, isHeld })
     const withdraw = ask(targetOf(node, Queue, options.name), new Withdraw({ key: hashed(unique), id: options.id }))

@@ -4,8 +4,8 @@ import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { type AnyWorkflow, type Engine as WorkflowEngine, type Methods, nameOf } from "../../../edition/Workflows.js"
 import type { Ground } from "../attachments.js"
+import type { RunningWork, Shutdown } from "../runtime/Shutdown.js"
 import { cached } from "../schemas/manifests.js"
-import type { Runs } from "./Runs.js"
 import type { Settings } from "./settings.js"
 
 /**
@@ -29,7 +29,8 @@ export interface Registration {
   /** The services of the workflow's layer. */
   readonly context: Context.Context<never>
   readonly engine: WorkflowEngine
-  readonly runs: Runs
+  /** An activity that outlasted the layer would fail for a closed connection, and its workflow would then undo valid work. */
+  readonly runs: RunningWork
 }
 
 interface Evictable {
@@ -78,6 +79,8 @@ export class Engine {
   register(registration: Registration): Effect.Effect<void, never, Scope.Scope> {
     const [name, version] = [nameOf(registration.workflow), versionOf(registration.workflow)]
     const versions = cached(this.registrations, name, () => new Map())
+    const withShutdown = (f: (shutdown: Shutdown) => Effect.Effect<void>) =>
+      this.ground.isCheck ? Effect.void : Effect.flatMap(this.ground.node, ({ env }) => f(env.shutdown))
     const add = Effect.sync(() => {
       if (versions.has(version)) {
         throw new RangeError(
@@ -90,9 +93,12 @@ export class Engine {
     const remove = Effect.suspend(() => {
       versions.delete(version)
       this.closings++
-      return registration.runs.close
+      return withShutdown((shutdown) => shutdown.close(registration.runs))
     })
-    return Effect.acquireRelease(add, () => remove)
+    return Effect.acquireRelease(
+      Effect.zipRight(add, withShutdown((shutdown) => Effect.sync(() => shutdown.resume()))),
+      () => remove
+    )
   }
 
   /** Returns how long a missing body still blocks nothing. `now` is the time since the node's start. A layer takes `closingMillis` to close. */

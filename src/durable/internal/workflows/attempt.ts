@@ -107,9 +107,9 @@ export const attempt = Effect.fnUntraced(function*(job: Job, context: JobContext
     )
   const once = runFrom(false)
   // a model check closes no layer, and would take the list of runs for a state outside of the actors
-  const runs = engine.ground.isCheck ? undefined : found?.runs
+  const remove = engine.ground.isCheck ? undefined : found?.runs.add(place)
   const verdict = yield* Effect.provideService(
-    runs?.include(place, handoverTimeout, once) ?? once,
+    remove === undefined ? once : Effect.ensuring(once, Effect.sync(remove)),
     CurrentOrigin,
     keyless(origin)
   )

@@ -62,7 +62,7 @@ const handlersOf = (self: Self) => {
   return {
     [editionTag]: silent(() => {}),
     Start: answering(handlers.start),
-    Look: answering((step) => step.summary),
+    Look: answering(handlers.look),
     Read: answering((step, { from }: { readonly from: number }) => step.page(from)),
     Signal: answering(handlers.signal),
     Interrupt: answering(handlers.interrupt),

@@ -23,6 +23,7 @@ import {
 } from "../../../edition/Workflows.js"
 import { inboxOf } from "../calls/Inbox.js"
 import type { Environment } from "../partition/Environment.js"
+import { RunningWork } from "../runtime/Shutdown.js"
 import { CurrentOrigin } from "../step/Origin.js"
 import { Client } from "./client.js"
 import { details } from "./defects.js"
@@ -37,7 +38,6 @@ import { activity } from "./run/activities.js"
 import { keyless } from "./run/calls.js"
 import * as operations from "./run/operations.js"
 import { type Scene, sceneOf } from "./run/Run.js"
-import { Runs } from "./Runs.js"
 import { maxValueBytesOf, maxWorkflowLength } from "./settings.js"
 
 const inScene = <A>(f: (scene: Scene | undefined, instance: Instance) => Effect.Effect<A>): Effect.Effect<A> =>
@@ -195,7 +195,7 @@ export const workflowEngineOf = (engine: Engine): WorkflowEngine => {
             body,
             context: engine.ground.ownOf?.(context) ?? context,
             engine: self,
-            runs: new Runs()
+            runs: new RunningWork()
           })
         )
       }),

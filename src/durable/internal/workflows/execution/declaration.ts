@@ -26,8 +26,17 @@ import {
 
 const { Boolean: Flag, Int, Number: Num, String: Text } = Schema
 
-/** `exit` is the result of one that has ended, or the failure of a suspended one. Only `Start` sets `hasOtherPayload`. */
-const Summary = Schema.Struct({ status: Status, exit: Text, event: Num, hasOtherPayload: Schema.optional(Flag) })
+/** `exit` is the result of one that has ended, or the failure of a suspended one. */
+const Summary = Schema.Struct({
+  status: Status,
+  exit: Text,
+  event: Num,
+  /** Only `Start` sets it. */
+  hasOtherPayload: Schema.optional(Flag),
+  /** Only `Look` sets these. */
+  incarnation: Schema.optional(Text),
+  length: Schema.optional(Int)
+})
 export type Summary = typeof Summary.Type
 
 /** Some entries of a history that has `length` of them. */

@@ -53,6 +53,9 @@ export const start = Effect.fnUntraced(function*(step: Step, message: messages.S
   return (step.state.payloadHash ?? payloadHash) === payloadHash ? summary : { ...summary, hasOtherPayload: true }
 })
 
+export const look = ({ circumstances, state: { incarnation, length }, summary }: Step) =>
+  circumstances.isCheck ? summary : Effect.map(summary, (found) => ({ ...found, incarnation, length }))
+
 /**
  * Signals have a budget of their own, so a flood of them cannot block the execution. One with more waits than its state lists
  * gets a second budget, because any signal may be one that it needs.

@@ -3,15 +3,15 @@ import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
 import { Attempt } from "../../jobs/Attempt.js"
 import { type Diagnosis, noteObstacle } from "../../jobs/Job.js"
+import type { Running } from "../../runtime/Shutdown.js"
 import type { Origin } from "../../step/Origin.js"
-import type { Leaver } from "../Runs.js"
 
-export interface Place extends Leaver {
+export interface Place extends Running {
   /** A run needs a concurrency slot to make progress, and gives it back while it only waits. */
   readonly hasSlot: boolean
   readonly acquireSlot: Effect.Effect<void>
   releaseSlot(): void
-  /** True if the partition is moving to another host, or the layer of the workflow is closing. No further activity should then begin here. */
+  /** True if the partition is moving to another host, or the node shuts down. No further activity should then begin here. */
   readonly isLeaving: boolean
   onLeaving(f: () => void): void
   /** True if the quarantine watches this attempt, because hosts were lost while earlier ones ran. */
@@ -35,8 +35,7 @@ export const nowhere: Place = {
   releaseSlot: constVoid,
   isLeaving: false,
   onLeaving: constVoid,
-  leave: constVoid,
-  cut: constVoid,
+  cutOff: constVoid,
   isSuspect: false,
   onProgress: constVoid,
   report: constVoid,
@@ -49,7 +48,6 @@ export const placeOf = ({ job: attempt }: Origin): Place => {
   if (!(attempt instanceof Attempt)) return nowhere
   const { job, services: { spentKeys, suspects } } = attempt
   const slot = job.slot! // the type has a pool
-  let isLeaving = false
   return {
     get hasSlot() {
       return slot.isHeld
@@ -58,14 +56,10 @@ export const placeOf = ({ job: attempt }: Origin): Place => {
     acquireSlot: Effect.async((resume) => slot.acquire("returning", () => resume(Effect.void))),
     releaseSlot: () => slot.release(),
     get isLeaving() {
-      return isLeaving || job.epoch.handover !== undefined
+      return job.epoch.env.shutdown.holdsWork || job.epoch.handover !== undefined
     },
     onLeaving: (f) => attempt.onHandover = f,
-    leave: () => {
-      isLeaving = true
-      attempt.onHandover?.()
-    },
-    cut: () => attempt.preempt(),
+    cutOff: () => attempt.cutOff(),
     get isSuspect() {
       return job.suspect?.status === "admitted"
     },

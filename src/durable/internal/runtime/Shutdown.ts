@@ -1,0 +1,185 @@
+/**
+ * The shutdown of a node, for all kinds of background work.
+ *
+ * A program closes the layers of its workflows and workers, and the services that only they use, before its node. So the shutdown
+ * begins when the first such layer closes: the host hands over its actors and takes no new work, and each layer waits for its
+ * running work. They all share one deadline. A layer can also close while its program goes on, so the node resumes its work if it
+ * is not stopped soon afterwards.
+ */
+import * as Effect from "effect/Effect"
+import { type AnyFiber, interrupt } from "../../../actor/internal/fiber.js"
+import * as Fibers from "../../../edition/Fibers.js"
+import * as Durations from "../../../time/Durations.js"
+import * as Standstill from "../../../time/Standstill.js"
+import type { Tasks } from "./Tasks.js"
+import { secondsOf } from "./Waits.js"
+
+const kinds = ["job", "workflow execution", "queue item"] as const
+export type Kind = typeof kinds[number]
+
+export interface Running {
+  /** Called if the work has not ended at the deadline. */
+  cutOff(): void
+}
+
+/** The work that uses the services of one layer. */
+export class RunningWork {
+  readonly all = new Set<Running>()
+  private onEmpty: (() => void) | undefined = undefined
+
+  /** Counts the work until the result is called. */
+  add(work: Running): () => void {
+    this.all.add(work)
+    return () => {
+      this.all.delete(work)
+      if (this.all.size === 0) this.onEmpty?.()
+    }
+  }
+
+  /** Only one fiber may wait. */
+  readonly empty: Effect.Effect<void> = Effect.async((resume) => {
+    if (this.all.size === 0) resume(Effect.void)
+    else this.onEmpty = () => resume(Effect.void)
+  })
+}
+
+/** The next layer begins to close within this time, so no new work starts between the two. */
+const gapMillis = 250
+
+/** The other finalizers of the application get this time before the node itself stops. */
+const lingerMillis = 5_000
+
+/** A handover that begins after the deadline still gets this time for the handlers of its actors. */
+const minHandoverMillis = 1_000
+
+export class Shutdown {
+  /** Called when `hasBegun` or `holdsWork` may have changed. */
+  onChange = (): void => {}
+  /** The monotonic time. It is set while the shutdown lasts. */
+  private deadline: number | undefined = undefined
+  private isFinal = false
+  private isWithdrawn = false
+  private isHolding = false
+  private closingLayers = 0
+  private timer: AnyFiber | undefined = undefined
+  private readonly open = Effect.unsafeMakeLatch(true)
+  private readonly interrupted = new Map<Kind, number>()
+
+  constructor(private readonly tasks: Tasks, private readonly handoverTimeout: number) {}
+
+  get hasBegun(): boolean {
+    return this.deadline !== undefined
+  }
+
+  /** True if no new work may start at this node. */
+  get holdsWork(): boolean {
+    return this.isFinal || this.isWithdrawn || this.isHolding
+  }
+
+  /** Waits until new work may start. */
+  readonly awaitOpen: Effect.Effect<void> = Effect.suspend(() => this.holdsWork ? this.open.await : Effect.void)
+
+  /** The time that a handover gets if it begins now. */
+  get handoverMillis(): number {
+    const left = (this.deadline ?? Infinity) - this.tasks.now()
+    return Math.min(this.handoverTimeout, Math.max(left, minHandoverMillis))
+  }
+
+  /** Says whether other hosts take this host's actors because of the shutdown. */
+  setWithdrawn(isWithdrawn: boolean): void {
+    this.isWithdrawn = isWithdrawn
+    this.changed()
+  }
+
+  /** Closes a layer. It does not wait for the finalizers of work that it has cut off, because those can record nothing. */
+  close(work: RunningWork): Effect.Effect<void> {
+    return Effect.suspend(() => {
+      if (this.tasks.isStopped) return Effect.void
+      const left = this.begin() - this.tasks.now()
+      this.closingLayers++
+      this.isHolding ||= work.all.size > 0
+      this.changed()
+      const wait = Effect.raceFirst(
+        Effect.interruptible(work.empty),
+        Effect.interruptible(Standstill.deadline(Math.max(0, left)))
+      )
+      // the closing fiber may have been interrupted, so the race needs one of its own
+      const waited = work.all.size === 0 ? Effect.void : Effect.flatMap(Effect.forkDaemon(wait), Fibers.exitOf)
+      return Effect.map(waited, () => {
+        for (const running of work.all) running.cutOff()
+        if (--this.closingLayers === 0) this.resumeLater()
+      })
+    })
+  }
+
+  /** Call it when the node itself stops. */
+  finalize(): void {
+    this.begin()
+    this.isFinal = true
+    this.changed()
+  }
+
+  /** Call it when a layer is built, which shows that the program goes on. */
+  resume(): void {
+    if (!this.hasBegun || this.isFinal || this.closingLayers > 0) return
+    this.stopTimer()
+    this.deadline = undefined
+    this.isHolding = false
+    this.changed()
+    this.report()
+  }
+
+  noteInterrupted(kind: Kind): void {
+    // a handover without a shutdown has no last moment, so its line follows after a while
+    if (this.interrupted.size === 0 && !this.hasBegun) {
+      this.after(minHandoverMillis, () => this.hasBegun || this.report())
+    }
+    this.interrupted.set(kind, (this.interrupted.get(kind) ?? 0) + 1)
+  }
+
+  /** Logs the work that was interrupted since the last report. */
+  report(): void {
+    const counts = kinds.flatMap((kind) => {
+      const count = this.interrupted.get(kind)
+      return count === undefined ? [] : `${count} ${kind}${count === 1 ? "" : "s"}`
+    })
+    this.interrupted.clear()
+    if (counts.length === 0) return
+    this.tasks.log(
+      `a handover has interrupted ${
+        counts.join(", ")
+      }. That work runs again. To let it finish, raise handoverTimeout ` +
+        `(SYNOD_HANDOVER_TIMEOUT), which is ${secondsOf(this.handoverTimeout)}`
+    )
+  }
+
+  private begin(): number {
+    this.stopTimer()
+    return this.deadline ??= this.tasks.now() + this.handoverTimeout
+  }
+
+  private changed(): void {
+    if (this.holdsWork) this.open.unsafeClose()
+    else this.open.unsafeOpen()
+    this.onChange()
+  }
+
+  private resumeLater(): void {
+    // a test need not move its clock for the node to go on
+    if (this.tasks.isOnTestClock) return this.tasks.soon(() => this.resume())
+    this.timer = this.after(gapMillis, () => {
+      this.isHolding = false
+      this.changed()
+      this.timer = this.after(lingerMillis, () => this.resume())
+    })
+  }
+
+  private after(millis: number, f: () => void): AnyFiber | undefined {
+    return this.tasks.run(Durations.sleep(millis), (exit) => exit._tag === "Success" && f())
+  }
+
+  private stopTimer(): void {
+    if (this.timer !== undefined) interrupt(this.timer)
+    this.timer = undefined
+  }
+}
