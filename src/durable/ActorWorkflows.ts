@@ -72,7 +72,8 @@ const executionOf = (workflow: AnyWorkflow | string, executionId: string): Execu
 
 /**
  * Returns a page of the executions, beginning with the blocked and the suspended ones. It reads an index, and wakes none of
- * them. The list is no snapshot: an execution whose status changes meanwhile may be missing, or appear twice.
+ * them. The list is no snapshot: an execution whose status changes meanwhile may be missing, or appear twice. A filtered
+ * page may be short or empty, so read on until the cursor is null.
  *
  * @since 0.5.0
  * @category operations
@@ -80,7 +81,8 @@ const executionOf = (workflow: AnyWorkflow | string, executionId: string): Execu
 export const list = (
   query: ExecutionQuery = {}
 ): Effect.Effect<ExecutionPage, ReadError | QueryRefused, DurableActors> => {
-  assertKnown("list", query, ["status", "workflow", "version", "idempotencyKey", "trouble", "order", "cursor", "limit"])
+  const filters = ["status", "workflow", "version", "idempotencyKey", "trouble", "cause", "since", "until"] as const
+  assertKnown("list", query, [...filters, "order", "cursor", "limit"])
   return Effect.flatMap(operator, (one) => one.list(query))
 }
 

@@ -62,6 +62,8 @@ const page = {
   cursor: optional(Text),
   limit: optional(Schema.NumberFromString.pipe(Schema.int(), Schema.between(1, maxPageSize)))
 }
+const Time = Schema.NumberFromString.pipe(Schema.finite())
+const failures = { cause: optional(Text), since: optional(Time), until: optional(Time) }
 const bounds = { equals: optional(Text), prefix: optional(Text), from: optional(Text), to: optional(Text) }
 const seen = { ...execution, revision: optional(Text) }
 const restart = { ...execution, from: optional(Text), undone: optional(List(Text)) }
@@ -83,7 +85,7 @@ export const routes = {
   find: read("/api/find", "Actors by an index", { type: Text, index: Text, ...bounds, ...page }, ActorPage),
   describe: read("/api/describe", "An actor, and all that it waits for", actor, Description),
   rows: read("/api/rows", "The rows of a collection", { ...actor, collection: Text, ...page }, RowPage),
-  deadLetters: read("/api/dead-letters", "The dead letters of all actors", page, DeadLetterPage),
+  deadLetters: read("/api/dead-letters", "The dead letters of all actors", { ...failures, ...page }, DeadLetterPage),
   due: read("/api/due", "The jobs and the due reminders of all actors", page, DuePage),
   executions: read(
     "/api/executions",
@@ -94,6 +96,7 @@ export const routes = {
       version: optional(Version),
       idempotencyKey: optional(Text),
       trouble: optional(ExecutionTrouble),
+      ...failures,
       order: optional(Schema.Literal("newest", "status")),
       ...page
     },

@@ -159,7 +159,9 @@ const DeadLetter = Struct({
   /** The classes of the first ten later messages of its sender that have passed it. */
   passedBy: Schema.optional(List(Text)),
   /** True if later messages have passed it or may have, or if a retry could repeat the effects of its calls. */
-  needsForce: Schema.optional(Flag)
+  needsForce: Schema.optional(Flag),
+  /** The id of its group. A node of 0.6.0 does not send it. */
+  causeId: Schema.optional(Text)
 })
 export const DeadLetterPage = pageOf(DeadLetter)
 export type DeadLetterPage = typeof DeadLetterPage.Type

@@ -19,7 +19,7 @@ export const executionStatuses = [
 export const ExecutionStatus = Literal(...executionStatuses)
 export type ExecutionStatus = typeof ExecutionStatus.Type
 
-/** A compensation has failed, and needs attention; it has failed with a defect; or it sleeps between failed attempts of an activity. */
+/** A compensation has failed; it has a defect; or an activity keeps failing. */
 export const executionTroubles = ["compensation", "defect", "retries"] as const
 
 export const ExecutionTrouble = Literal(...executionTroubles)
@@ -58,7 +58,11 @@ const summary = {
   /** True from the failure of a compensation until a retry or a dismissal. */
   needsAttention: optional(Flag),
   /** A repair that names it is made only if the history is still the same. */
-  revision: optional(Text)
+  revision: optional(Text),
+  /** The id of the group of its failure or trouble, the time of that, and the label of the release. 0.6.0 sends none of them. */
+  causeId: optional(NullOr(Text)),
+  failedAt: optional(NullOr(Num)),
+  failedIn: optional(NullOr(Text))
 }
 
 const ExecutionSummary = Struct(summary)

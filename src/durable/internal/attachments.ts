@@ -19,6 +19,7 @@ import type { Inbox } from "./calls/Inbox.js"
 import { OperationRefused, type QueryRefused, type Refused, type StepFailed } from "./errors.js"
 import type { JournalRecord } from "./journal/Journal.js"
 import type { Node } from "./node.js"
+import type { FailureFilter } from "./operations/causes.js"
 import type { Listed, PoolOptions } from "./partition/Environment.js"
 import { typeOf } from "./schemas/ActorType.js"
 import type { ActorStoreError } from "./stores/types.js"
@@ -115,7 +116,7 @@ export interface Paging {
   readonly limit?: number | undefined
 }
 
-export interface ExecutionQuery extends Paging {
+export interface ExecutionQuery extends FailureFilter, Paging {
   readonly status?: ExecutionStatus | undefined
   /** The name of a workflow. */
   readonly workflow?: string | undefined

@@ -9,6 +9,7 @@ import { integer } from "../arguments/options.js"
 import { actor, flag, maybe, remote } from "./action.js"
 import type { Problem } from "./connection.js"
 import { countTroubles, findOldestWaits } from "./executions.js"
+import { failureFilters } from "./filters.js"
 import { report } from "./report.js"
 import { type Cell, nameOf, safe, table, time, word } from "./text.js"
 import { descriptionLines, missingMembers, orderOf, overviewLines, problemsOf } from "./views.js"
@@ -162,13 +163,17 @@ export const rows = remote(
     )
 )
 
-export const deadLetters = remote("list the messages and jobs that were given up", paging, (api, given) =>
-  printPages(
-    given,
-    (page) => api.call("deadLetters", page),
-    ["KEY", "TIME", "ACTOR", "MESSAGE", "COUNT", "SENDER", "OVERTAKEN BY", "CAUSE"],
-    (one) => [one.key, time(one.time), nameOf(one), one.tag, one.count, ...orderOf(one), one.cause]
-  ))
+export const deadLetters = remote(
+  "list the messages and jobs that were given up",
+  { ...failureFilters, ...paging },
+  (api, given) =>
+    printPages(
+      given,
+      (page) => api.call("deadLetters", { ...given, ...page }),
+      ["KEY", "TIME", "ACTOR", "MESSAGE", "COUNT", "SENDER", "OVERTAKEN BY", "CAUSE"],
+      (one) => [one.key, time(one.time), nameOf(one), one.tag, one.count, ...orderOf(one), one.cause]
+    )
+)
 
 export const due = remote(
   "list the jobs and the due reminders, which a paused store runs when it is resumed",

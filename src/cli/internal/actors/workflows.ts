@@ -3,20 +3,18 @@ import * as Effect from "effect/Effect"
 import {
   type ExecutionDescription,
   type ExecutionName,
-  executionStatuses,
   type ExecutionSummary,
-  executionTroubles,
   type Span
 } from "../../../contract/actors/executions.js"
 import { barsOf, failureOf, ifBlocked, reasonOf } from "../../../contract/actors/executionTexts.js"
 import { BadInput } from "../../Errors.js"
 import * as Output from "../../Output.js"
 import * as Options from "../arguments/inputs.js"
-import { choice, integer } from "../arguments/options.js"
-import { flag, maybe, remote } from "./action.js"
+import { flag, remote } from "./action.js"
 import { saying } from "./changes.js"
 import type { Api } from "./connection.js"
 import { execution, listNewest, nameOf, resolve } from "./executions.js"
+import { executionFilters } from "./filters.js"
 import { paging, printPages } from "./reads.js"
 import { dismiss, restart, retry, signal } from "./repairs.js"
 import { report } from "./report.js"
@@ -31,24 +29,7 @@ const keyIn = ({ idempotencyKey: key = null }: ExecutionSummary): Cell => key ==
 
 const list = remote(
   "list the executions: those that need an operator, and then the newest",
-  {
-    status: choice("status", executionStatuses).pipe(
-      Options.withDefault(undefined),
-      Options.withDescription("only those with this status")
-    ),
-    workflow: maybe("workflow", "only those of this workflow"),
-    idempotencyKey: maybe("idempotency-key", "only those with this key"),
-    trouble: choice("trouble", executionTroubles).pipe(
-      Options.withDefault(undefined),
-      Options.withDescription("only those with a failed compensation, a defect, or an activity that keeps failing")
-    ),
-    // every command has --version
-    version: integer("workflow-version", { min: 1, max: 1e15 }).pipe(
-      Options.withDefault(undefined),
-      Options.withDescription("only those of this version of that workflow")
-    ),
-    ...paging
-  },
+  { ...executionFilters, ...paging },
   (api, given) =>
     printPages(
       given,

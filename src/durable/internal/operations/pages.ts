@@ -11,10 +11,11 @@ import * as queries from "../indexes/find.js"
 import type { Environment } from "../partition/Environment.js"
 import { pauseKeyOf } from "../partition/Pauses.js"
 import * as records from "../rows/records.js"
-import { actorKey, type Address, generationPrefix, partitionOf, timeOf, unescaped } from "../rows/rowKeys.js"
+import { actorKey, type Address, generationPrefix, ordered, partitionOf, timeOf, unescaped } from "../rows/rowKeys.js"
 import { entryOf } from "../schemas/ActorType.js"
 import { readable, type Row } from "../stores/listings.js"
 import { afterAllKeys } from "../stores/types.js"
+import { checkFilter, type Failure, type FailureFilter, failureOf, isFiltered, isMatch, maxExamined } from "./causes.js"
 import { invalid, listLength, maxListedBytes, oneOf, ownJson, presentJson, storedJson, typeNamed } from "./values.js"
 
 export interface Paging {
@@ -35,6 +36,8 @@ export const allPartitions = ({ store }: Environment): ReadonlyArray<number> =>
 /** A range excludes its bounds, so it begins just below a key that it must have. */
 const justBelow = (key: string): string =>
   key.replace(/.$/, (last) => last === " " ? "" : `${String.fromCharCode(last.charCodeAt(0) - 1)}~~~~`)
+
+const cursorOf = (key: string): string => Buffer.from(key, "latin1").toString("base64url")
 
 /** Merges the rows of some partitions in the order of their keys. A page may be shorter than its limit. */
 const pageOf = (env: Environment, table: Table, prefix: string, paging: Paging, partitions = allPartitions(env)) =>
@@ -61,7 +64,7 @@ const pageOf = (env: Environment, table: Table, prefix: string, paging: Paging, 
       rows: rows.filter(([, key]) => key.startsWith(prefix)),
       cursor: end === undefined && all.length <= limit
         ? null
-        : Buffer.from(rows.at(-1)![1], "latin1").toString("base64url")
+        : cursorOf(rows.at(-1)![1])
     }
   })
 
@@ -170,21 +173,57 @@ export const rows = (env: Environment, query: Paging & Address & { readonly coll
     return { items, cursor: page.cursor } satisfies RowPage
   })
 
+export const letterIn = (value: Uint8Array) => decodeOr(records.deadLetterRow, value, unreadableDeadLetter)
+
+export const failureOfLetter = (key: string, { cause, message, type }: records.DeadLetterRow): Failure =>
+  failureOf([type, message.tag], cause, timeOf(key))
+
 export const deadLetterIn = (env: Environment, [partition, key, value]: Row) => {
-  const letter = decodeOr(records.deadLetterRow, value, unreadableDeadLetter)
+  const letter = letterIn(value)
   const { cause, count = 1, id, message, type } = letter
   const fields = { key: `${partition}/${key}`, type, id, time: timeOf(key), cause, count, tag: message.tag }
   return Effect.zipWith(
     storedJson(env, "message", message),
     orderOf(env, partition, key, letter),
-    (json, order) => ({ ...fields, json, ...order, sender: order.sender ?? null })
+    (json, order) => ({
+      ...fields,
+      json,
+      ...order,
+      sender: order.sender ?? null,
+      causeId: failureOfLetter(key, letter).id
+    })
   )
 }
 
+/** Returns the next dead letters that match. Their keys begin with their times, so it reads none outside of the range. */
+const matchingLetters = Effect.fnUntraced(function*(env: Environment, query: FailureFilter & Paging) {
+  const { since = 0, until = Infinity } = query
+  const limit = yield* limitOf(query)
+  const found: Array<Row> = []
+  let cursor = query.cursor ?? (since >= 1 ? cursorOf(ordered(Math.floor(since))) : undefined)
+  for (let examined = 0; examined < maxExamined;) {
+    const page = yield* pageOf(env, "dead_letters", "", { cursor, limit: examined === 0 ? limit : maxLimit })
+    for (const row of page.rows) {
+      const [, key, value] = row
+      if (timeOf(key) > until) return { rows: found, cursor: null }
+      if (!isMatch(query, failureOfLetter(key, letterIn(value)))) continue
+      if (found.length === limit) return { rows: found, cursor: cursorOf(found.at(-1)![1]) }
+      found.push(row)
+    }
+    if (page.cursor === null) return { rows: found, cursor: null }
+    cursor = page.cursor
+    examined += page.rows.length
+  }
+  return { rows: found, cursor: cursor ?? null }
+})
+
 /** The oldest come first. */
-export const deadLetters = (env: Environment, paging: Paging) =>
+export const deadLetters = (env: Environment, query: FailureFilter & Paging) =>
   Effect.gen(function*() {
-    const { cursor, rows } = yield* pageOf(env, "dead_letters", "", paging)
+    yield* checkFilter(query)
+    const { cursor, rows } = yield* isFiltered(query)
+      ? matchingLetters(env, query)
+      : pageOf(env, "dead_letters", "", query)
     const items = yield* Effect.forEach(rows, (row) => deadLetterIn(env, row), { concurrency: 16 })
     return { items, cursor } satisfies DeadLetterPage
   })

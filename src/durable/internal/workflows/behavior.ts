@@ -19,6 +19,7 @@ import * as repairs from "./execution/repairs.js"
 import { type Self, Step } from "./execution/Step.js"
 import { workflowEngineOf } from "./methods.js"
 import { notifyNeighbours } from "./neighbours.js"
+import { noteOnset } from "./operations/failures.js"
 import { operatorOf } from "./operations/operator.js"
 import * as permits from "./permits/handlers.js"
 import { maxValueBytesOf, type Settings } from "./settings.js"
@@ -39,6 +40,7 @@ const handlersOf = (self: Self) => {
       const finish = (value: A): B => {
         if (step.state.event !== state.event) notifyNeighbours(env, self.id)
         if (!isCheck) {
+          noteOnset(env, state, step)
           countTransition(env, state, step.state)
           if (hasProperty(value, "hasOtherPayload")) warnOfOtherPayload(env, self.id, state)
         }

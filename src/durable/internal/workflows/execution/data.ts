@@ -251,6 +251,8 @@ export const State = Schema.Struct({
   isRetrying: Schema.optional(Flag),
   /** Why its runs get no further, until one of them does. */
   trouble: Schema.optional(Schema.Struct({ text: Text, isInCompensation: Flag })),
+  /** When its last trouble or failure began, and the label of that host's release. */
+  onset: Schema.optional(Schema.Struct({ at: Num, release: Schema.optional(Text) })),
   /** The last queue item that has failed or taken long, until it has a result. */
   itemTrouble: Schema.optional(Schema.Struct({ key: Text, text: Text, isFailing: Flag })),
   /** The signal for which it has waited longest at its last rest. */
@@ -287,6 +289,22 @@ export const categoryOf = (state: State): string => {
       : status
   }
   return status === "waiting" && (isRetrying === true || itemTroubleOf(state) !== undefined) ? "retries" : status
+}
+
+/** Joins an activity and its error in the `trouble` of a state. Any other such trouble is a defect. */
+export const keepsFailing = " keeps failing: "
+
+/**
+ * Returns why an operator may care for an execution. Unlike the category, it includes the running ones that get no further, as
+ * with `CaptureDefects` set to false. `failed` stands for a declared error.
+ */
+export const troubleOf = (state: State) => {
+  const { status, trouble } = state
+  if (status === "blocked" || status === "suspended") return status
+  if (status === "waiting") return categoryOf(state) === "retries" ? "retries" : undefined
+  if (status === "failed") return categoryOf(state) as "compensation" | "defect" | "failed" // those of this status
+  if (status !== "running" || trouble === undefined) return undefined
+  return trouble.text.includes(keepsFailing) ? "retries" : trouble.isInCompensation ? "compensation" : "defect"
 }
 
 export const maxToldParents = 16

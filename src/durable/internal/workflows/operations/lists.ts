@@ -10,13 +10,15 @@ import {
 import type { ExecutionQuery } from "../../attachments.js"
 import * as queries from "../../indexes/find.js"
 import type { Node } from "../../node.js"
+import { checkFilter, isFiltered, isMatch, maxExamined } from "../../operations/causes.js"
 import { limitOf } from "../../operations/pages.js"
 import { invalid } from "../../operations/values.js"
 import { hashed } from "../../rows/rowKeys.js"
 import { typeOf } from "../../schemas/ActorType.js"
-import { awaitedSince, categoryOf } from "../execution/data.js"
+import { awaitedSince, troubleOf } from "../execution/data.js"
 import { Execution } from "../execution/declaration.js"
 import { executionIdOf } from "../execution/ids.js"
+import { failureIn } from "./failures.js"
 import { foreignCursor, summaryOf } from "./reads.js"
 import { checkName, findStored, nameIn, type PresentState } from "./stored.js"
 
@@ -47,7 +49,34 @@ const workflowsIn = Effect.fnUntraced(function*(node: Node, index: Index, first:
   }
 })
 
-const statusesOf = ({ status }: ExecutionQuery) => executionStatuses.filter((one) => one === (status ?? one))
+/** No execution with another status has a failure. */
+const failing: ReadonlyArray<string> = ["blocked", "suspended", "running", "waiting", "failed"]
+
+const statusesOf = (query: ExecutionQuery) =>
+  executionStatuses.filter((one) =>
+    query.status === undefined ? !isFiltered(query) || failing.includes(one) : one === query.status
+  )
+
+/** The index does not tell the running executions with a trouble from the others. */
+const categoriesOf = (query: ExecutionQuery): ReadonlyArray<string> => {
+  if (query.trouble !== undefined) return [query.trouble, "running"]
+  return isFiltered(query)
+    ? [...executionTroubles, "blocked", "suspended", "failed", "running"]
+    : [...executionTroubles, ...executionStatuses]
+}
+
+/** A search for failures comes to the running executions last, because most of them are healthy. */
+const rankOf = (query: ExecutionQuery, category: string): number => {
+  if (urgent.includes(category)) return urgent.indexOf(category)
+  return urgent.length + Number(category === "running" && (query.trouble !== undefined || isFiltered(query)))
+}
+
+const matches = (query: ExecutionQuery, state: PresentState): boolean => {
+  if (query.trouble !== undefined && troubleOf(state) !== query.trouble) return false
+  if (!isFiltered(query)) return true
+  const failure = failureIn(state)
+  return failure !== undefined && isMatch(query, failure)
+}
 
 /** Returns more than `limit` if there is another page. The cursor names the status too. */
 const byStatus = Effect.fnUntraced(function*(node: Node, query: ExecutionQuery, limit: number) {
@@ -71,12 +100,12 @@ const timedCursor = /^(\d)~(\d{1,16}(?:\.\d{1,20})?)~([^~]+)~(.+)$/
 
 /** Merges one range for each category and workflow. A hash of those two orders the executions of one millisecond. */
 const byStart = Effect.fnUntraced(function*(node: Node, query: ExecutionQuery, limit: number) {
-  const { cursor, status, trouble, workflow } = query
+  const { cursor, status, workflow } = query
   const [, lastRank = "-1", lastTime, lastRange = "", lastCursor] = timedCursor.exec(cursor ?? "") ?? []
   if (cursor !== undefined && lastTime === undefined) return yield* foreignCursor()
   let found: Array<Found & { readonly rank: number; readonly range: string }> = []
-  for (const category of trouble === undefined ? [...executionTroubles, ...executionStatuses] : [trouble]) {
-    const rank = urgent.includes(category) ? urgent.indexOf(category) : urgent.length
+  for (const category of categoriesOf(query)) {
+    const rank = rankOf(query, category)
     if (status !== undefined && status !== (statusOf[category] ?? category)) continue
     if (rank < Number(lastRank) || rank > (found[limit]?.rank ?? Infinity)) continue
     for (const name of workflow === undefined ? yield* workflowsIn(node, "started", category) : [workflow]) {
@@ -101,7 +130,7 @@ const byStart = Effect.fnUntraced(function*(node: Node, query: ExecutionQuery, l
 
 /** A key has at most one execution of each workflow, so they all fit on one page. */
 const byKey = Effect.fnUntraced(function*(node: Node, query: ExecutionQuery, key: string) {
-  const { status, trouble, version, workflow } = query
+  const { status, version, workflow } = query
   // the only execution of a workflow may move to a status that the first pass has left behind
   const statuses = [...executionStatuses, "running", "waiting", "blocked", "suspended"]
   const names = workflow === undefined
@@ -114,7 +143,7 @@ const byKey = Effect.fnUntraced(function*(node: Node, query: ExecutionQuery, key
   }
   return found.filter(({ state }) =>
     state.status === (status ?? state.status) && state.version === (version ?? state.version) &&
-    (trouble === undefined || categoryOf(state) === trouble)
+    matches(query, state)
   ).sort((a, b) => b.state.startedAt - a.state.startedAt)
 })
 
@@ -133,20 +162,41 @@ const faultOf = (query: ExecutionQuery): string | undefined => {
 const search = (node: Node, query: ExecutionQuery, limit: number) => {
   const { cursor, order, trouble, version } = query
   if (trouble !== undefined || timedCursor.test(cursor ?? "")) return byStart(node, query, limit)
-  if (order !== "newest" || version !== undefined || cursor !== undefined) return byStatus(node, query, limit)
+  const isByStart = order === "newest" || (order === undefined && isFiltered(query))
+  if (!isByStart || version !== undefined || cursor !== undefined) return byStatus(node, query, limit)
   // a host of 0.5.0 does not keep the index of the starts
   return Effect.catchTag(byStart(node, query, limit), "QueryRefused", () => byStatus(node, query, limit))
 }
+
+const batchSize = 500
+
+/** Reads on until it has a page of executions that match, or has examined enough of them. */
+const matching = Effect.fnUntraced(function*(node: Node, query: ExecutionQuery, limit: number) {
+  const found: Array<Found> = []
+  let { cursor } = query
+  for (let examined = 0; examined < maxExamined;) {
+    const size = examined === 0 ? limit : batchSize
+    const page = yield* search(node, { ...query, cursor }, size)
+    found.push(...page.filter(({ state }) => matches(query, state)))
+    if (found.length > limit) return { found: found.slice(0, limit), cursor: found[limit - 1]!.cursor }
+    if (page.length <= size) return { found, cursor: null }
+    cursor = page.at(-1)!.cursor
+    examined += page.length
+  }
+  return { found, cursor: cursor ?? null }
+})
 
 export const list = Effect.fnUntraced(function*(node: Node, query: ExecutionQuery) {
   const { idempotencyKey: key, workflow = "" } = query
   const [size, fault] = [yield* limitOf(query), faultOf(query)]
   if (fault !== undefined) return yield* invalid(fault)
   yield* checkName(workflow)
-  const found = key === undefined ? yield* search(node, query, size) : yield* byKey(node, query, key)
-  const limit = key === undefined ? size : found.length
-  const items = yield* Effect.forEach(found.slice(0, limit), ({ id, state }) => summaryOf(node, id, state))
-  return { items, cursor: found.length > limit ? found[limit - 1]!.cursor : null } satisfies ExecutionPage
+  yield* checkFilter(query)
+  const { cursor, found } = key === undefined
+    ? yield* matching(node, query, size)
+    : { found: yield* byKey(node, query, key), cursor: null }
+  const items = yield* Effect.forEach(found, ({ id, state }) => summaryOf(node, id, state))
+  return { items, cursor } satisfies ExecutionPage
 })
 
 /** Returns the oldest wait for a signal of each workflow. */

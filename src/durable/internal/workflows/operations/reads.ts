@@ -7,6 +7,7 @@ import { limitOf } from "../../operations/pages.js"
 import { invalid, listLength } from "../../operations/values.js"
 import { causeIn, hasEnded } from "../execution/data.js"
 import { hasDefects } from "../exits.js"
+import { failureIn } from "./failures.js"
 import { findStored, missing, nameIn, type PresentState, revisionOf, storedOf, valuesOf } from "./stored.js"
 import { timelineOf, waitOf } from "./timeline.js"
 
@@ -21,6 +22,7 @@ const failureKindOf = Effect.fnUntraced(function*(node: Node, actorId: string, s
 
 export const summaryOf = Effect.fnUntraced(function*(node: Node, actorId: string, state: PresentState) {
   const { bytes, endedAt, isInterrupted, length, startedAt, status, version, waits } = state
+  const failure = failureIn(state)
   return {
     ...nameIn(actorId),
     version: status === "early" ? null : version,
@@ -37,7 +39,10 @@ export const summaryOf = Effect.fnUntraced(function*(node: Node, actorId: string
     traceId: state.trace?.traceId ?? null,
     failureKind: (yield* failureKindOf(node, actorId, state)) ?? null,
     needsAttention: state.needsAttention === true,
-    revision: revisionOf(state)
+    revision: revisionOf(state),
+    causeId: failure?.id ?? null,
+    failedAt: failure?.time ?? null,
+    failedIn: (failure && state.onset?.release) ?? null
   } satisfies ExecutionSummary
 })
 
