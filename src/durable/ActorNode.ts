@@ -97,7 +97,11 @@ export const layer = <const Behaviors extends ReadonlyArray<Behavior<never, unkn
   DurableActors.layer(behaviors, limits)
   const actorsOn = (node: Parts) =>
     provideMerge(
-      DurableActors.layer(behaviors, { ...limits, ...timesOf(options, node) }),
+      DurableActors.layer(behaviors, {
+        ...limits,
+        ...timesOf(options, node),
+        release: options.release ?? node.plan.release
+      }),
       Layer.scoped(ActorStore, storeOn(node, options.partitions))
     )
   const onOwnNode = Layer.scopedContext(Effect.gen(function*() {
@@ -241,7 +245,7 @@ const startOn = <A, E, R>(node: Parts, layerOfActors: Layer.Layer<A | DurableAct
 /** A provided node has already chosen its name, its folder and its peers, so these options could have no effect. */
 const refuseSettings = (options: Settings, of: "layer" | "layerCaller"): Effect.Effect<void, InvalidSettings> => {
   const given = names.filter((name) =>
-    name !== "partitions" && !(name in timesOf(options)) && options[name] !== undefined
+    name !== "partitions" && name !== "release" && !(name in timesOf(options)) && options[name] !== undefined
   )
   return given.length === 0
     ? Effect.void

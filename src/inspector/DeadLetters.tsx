@@ -1,16 +1,35 @@
+import { useLayoutEffect, useState } from "preact/hooks"
 import type { DeadLetterPage } from "../contract/actors/data.js"
 import * as changes from "./changes.js"
 import { useReading } from "./data/reading.js"
+import { go, type Params } from "./data/routes.js"
 import { ChangeButton } from "./parts/Change.js"
+import { FailureFields, failureFilterOf } from "./parts/filters.js"
+import { submitted } from "./parts/forms.js"
 import { Badge, Card, Empty, Heading } from "./parts/layout.js"
 import { Pages, Table } from "./parts/tables.js"
 import { ActorLink, Cause, Message, Time } from "./parts/values.js"
 
-export const DeadLettersView = ({ cursor }: { cursor: string | undefined }) => (
+const Search = ({ params }: { params: Params }) => {
+  const [draft, setDraft] = useState(params)
+  useLayoutEffect(() => setDraft(params), [params])
+  return (
+    <form role="search" onSubmit={submitted(() => go("dead-letters", { ...draft, cursor: undefined }))}>
+      <FailureFields draft={draft} setDraft={setDraft} />
+      <button class="primary">Search</button>
+    </form>
+  )
+}
+
+export const DeadLettersView = ({ params }: { params: Params }) => (
   <>
     <Heading title="Dead letters" text="Messages and jobs that get no further attempt. The oldest come first." />
     <Card>
-      <Pages reading={useReading("deadLetters", { cursor })} empty={<Empty title="No dead letters" />}>
+      <Search params={params} />
+      <Pages
+        reading={useReading("deadLetters", { ...failureFilterOf(params), cursor: params["cursor"] })}
+        empty={<Empty title="No dead letters" />}
+      >
         {(letters) => <DeadLetters letters={letters} />}
       </Pages>
     </Card>

@@ -110,7 +110,7 @@ const View = ({ overview, params, samples, view }: Route & { overview: Overview;
     case "execution":
       return <ExecutionView params={params} />
     case "dead-letters":
-      return <DeadLettersView cursor={params["cursor"]} />
+      return <DeadLettersView params={params} />
     default:
       return (
         <Empty title="This page does not exist">

@@ -29,6 +29,10 @@ describe("synod actors workflows", () => {
       status: 0,
       stdout: expect.stringContaining("Suspended executions: 1.")
     })
+    const strict = await actors("status --strict")
+    expect(strict.stdout).toContain("troubled executions and dead letters: ")
+    const [, listing] = /synod actors (workflows list --workflow Payout --status suspended --cause \w+)/.exec(strict.stdout)
+    expect((await actors(`${listing} --since 1h --json`)).stdout.trim().split("\n")).toHaveLength(1)
 
     expect(refusal(await commandAt(url, "reader")(`workflows interrupt Payout ${waiting}`))).toMatch(/role write/)
     expect((await actors(`workflows interrupt Payout ${waiting} --json`)).stdout).toBe(`{"changed":true}\n`)

@@ -323,7 +323,12 @@ story("a timeline shows an activity that has called actors and has no result", f
     { kind: "end" }
   ])
   yield* a.run(finish("b"))
-  expect((yield* lines("b")).slice(2)).toEqual(["activity debit succeeded", "compensate failed", "end failed"])
+  expect((yield* lines("b")).slice(2)).toEqual([
+    "activity debit succeeded",
+    "compensate",
+    "compensate debit succeeded",
+    "end failed"
+  ])
 })
 
 /** The execution "poison" ends its host, and "slow" has an activity that never ends. */

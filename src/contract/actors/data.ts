@@ -3,6 +3,7 @@
  * it cannot be shown. Times are milliseconds since 1970.
  */
 import * as Schema from "effect/Schema"
+import { ExecutionStatus, executionTroubles } from "./executions.js"
 
 const { Array: List, Boolean: Flag, Literal, NullOr, Number: Num, String: Text, Struct } = Schema
 const Json = NullOr(Text)
@@ -46,6 +47,27 @@ const OpenTransaction = Struct({
 })
 export type OpenTransaction = typeof OpenTransaction.Type
 
+/** The executions of one workflow, or the dead letters of one type and message, that have one trouble and one cause. */
+const CauseGroup = Struct({
+  /** The filter `cause` of the lists takes it. It is null for the rest that has no room in a report. */
+  id: NullOr(Text),
+  /** `failed` stands for a declared error. */
+  trouble: Literal("blocked", "suspended", ...executionTroubles, "failed", "dead letter"),
+  /** The workflow with the `status` of the executions, or the type of actors with the `tag` of the messages. */
+  name: Text,
+  status: NullOr(ExecutionStatus),
+  tag: NullOr(Text),
+  cause: Text,
+  count: Num,
+  first: Num,
+  last: Num,
+  /** The idempotency key or the id of the last execution, or the id of the last actor. */
+  example: Text,
+  /** The labels of up to three releases in which the executions have failed. */
+  releases: List(Text)
+})
+export type CauseGroup = typeof CauseGroup.Type
+
 /** What a node knows of its own work. Counters and histograms begin at its start. */
 export const HostReport = Struct({
   /** The seconds since its start, on the monotonic clock. */
@@ -65,7 +87,20 @@ export const HostReport = Struct({
   /** The oldest come first. */
   transactions: Schema.optional(List(OpenTransaction)),
   /** The names of the lists above that are cut. */
-  incomplete: Schema.optional(List(Text))
+  incomplete: Schema.optional(List(Text)),
+  // a host of 0.6.0 sends none of the following
+  /** The label that the application has given to its release. */
+  label: Schema.optional(Text),
+  /** The failures in its partitions. Only those in `partitions` are counted whole. */
+  causes: Schema.optional(
+    Struct({
+      groups: List(CauseGroup),
+      partitions: List(Num),
+      isCounting: Flag,
+      hasAllDeclared: Flag,
+      problem: NullOr(Text)
+    })
+  )
 })
 export type HostReport = typeof HostReport.Type
 

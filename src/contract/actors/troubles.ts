@@ -1,5 +1,5 @@
 /** Joins the reports of all hosts, so that `synod actors status` and the inspector judge them alike. */
-import type { HostReport, OpenTransaction } from "./data.js"
+import type { CauseGroup, HostReport, OpenTransaction, Overview } from "./data.js"
 
 /** A send that carries a part of a transaction has this type as its sender, and the id of the attempt. It is no actor. */
 export const isTransaction = ({ type }: { readonly type: string }): boolean => type === "(transaction)"
@@ -17,7 +17,7 @@ export const troublesOf = (reports: ReadonlyArray<HostReport>) => {
     isComplete: !reports.some(({ incomplete }) => incomplete?.includes(name))
   })
   const oldestFirst = (a: { readonly seconds: number }, b: { readonly seconds: number }) => b.seconds - a.seconds
-  const total = (countOf: (report: HostReport) => number) => reports.reduce((sum, one) => sum + countOf(one), 0)
+  const total = (partOf: (report: HostReport) => number) => reports.reduce((sum, one) => sum + partOf(one), 0)
   const sends = reports.flatMap(({ waitingSends = [] }) => waitingSends)
   return {
     stuck: joined("stuck", reports.flatMap(({ stuck }) => stuck).sort(oldestFirst)),
@@ -38,4 +38,89 @@ export const troublesOf = (reports: ReadonlyArray<HostReport>) => {
     lockCount: total(({ figures }) => figures["lockedActors"] ?? 0),
     waiterCount: total(({ figures }) => figures["lockWaiters"] ?? 0)
   }
+}
+
+/** A declared error, such as a declined card, is a result of the business. It is shown last, and is no trouble. */
+export const isDeclared = ({ trouble }: CauseGroup): boolean => trouble === "failed"
+
+export const maxReleases = 3
+
+/** Makes one group of those with one id. The largest come first, and declared errors last. */
+export const joinGroups = (groups: ReadonlyArray<CauseGroup>): ReadonlyArray<CauseGroup> => {
+  const joined = new Map<string, CauseGroup>()
+  for (const group of groups) {
+    const key = group.id ?? `${group.trouble} ${group.status}`
+    const other = joined.get(key)
+    joined.set(
+      key,
+      other === undefined ? group : {
+        ...group.last > other.last ? group : other,
+        count: other.count + group.count,
+        first: Math.min(other.first, group.first),
+        releases: [...new Set([...other.releases, ...group.releases])].sort().slice(0, maxReleases)
+      }
+    )
+  }
+  return [...joined.values()].sort((a, b) =>
+    Number(isDeclared(a)) - Number(isDeclared(b)) || b.count - a.count || a.first - b.first
+  )
+}
+
+/** Keeps this many groups, and joins the others by their troubles, so that the totals stay true. */
+export const firstGroups = (groups: ReadonlyArray<CauseGroup>, limit: number): ReadonlyArray<CauseGroup> => {
+  const kept = new Set(groups.filter(({ id }) => id !== null).slice(0, limit))
+  return joinGroups(
+    groups.map((group) => kept.has(group) ? group : { ...group, id: null, name: "", tag: null, cause: "other causes" })
+  )
+}
+
+const maxGroups = 50
+
+const gapOf = ({ hosts, partitions }: Overview): string | null => {
+  const counted = hosts.flatMap(({ report }) => report?.causes?.partitions ?? [])
+  if (counted.length === partitions.length && new Set(counted).size === counted.length) return null
+  const reasons = hosts.filter(({ partitions }) => partitions > 0).flatMap(({ node, report }) => {
+    if (report === null) return `${node} has sent no report`
+    if (report.causes === undefined) return `${node} runs Synod 0.6.0 or earlier`
+    if (report.causes.problem !== null) return `${node} cannot count: ${report.causes.problem}`
+    return report.causes.isCounting ? `${node} is still counting` : []
+  })
+  return reasons[0] ?? "some partitions are moving, or have no host"
+}
+
+/** Returns the troubled executions and the dead letters of the whole store. `gap` says why the counts are incomplete. */
+export const causesOf = (overview: Overview) => {
+  const parts = overview.hosts.flatMap(({ report }) => report?.causes ?? [])
+  return {
+    groups: firstGroups(joinGroups(parts.flatMap(({ groups }) => groups)), maxGroups),
+    gap: gapOf(overview),
+    isCounting: parts.some(({ isCounting }) => isCounting),
+    hasAllDeclared: parts.every(({ hasAllDeclared }) => hasAllDeclared)
+  }
+}
+
+export type Causes = ReturnType<typeof causesOf>
+
+export const countOf = ({ groups }: Causes, trouble: CauseGroup["trouble"]): number =>
+  groups.reduce((sum, group) => group.trouble === trouble ? sum + group.count : sum, 0)
+
+/** Returns the filter of the list that has the members of a group. */
+export const filterOf = ({ id, name, status }: CauseGroup): Readonly<Record<string, string>> => (
+  { ...status !== null && { workflow: name, status }, cause: id ?? "" }
+)
+
+const phrases = {
+  blocked: "blocked",
+  suspended: "suspended",
+  compensation: "a compensation has failed",
+  defect: "failed with a defect",
+  retries: "retrying",
+  failed: "failed",
+  "dead letter": "dead letter"
+}
+
+/** Says what the members of a group are, such as `Payout, suspended`. */
+export const titleOf = ({ name, status, tag, trouble }: CauseGroup): string => {
+  const phrase = status === "running" && trouble === "defect" ? "held by a defect" : phrases[trouble]
+  return name === "" ? phrase : `${tag === null ? name : `${tag} for ${name}`}, ${phrase}`
 }

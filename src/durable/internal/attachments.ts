@@ -20,7 +20,8 @@ import { OperationRefused, type QueryRefused, type Refused, type StepFailed } fr
 import type { JournalRecord } from "./journal/Journal.js"
 import type { Node } from "./node.js"
 import type { FailureFilter } from "./operations/causes.js"
-import type { Listed, PoolOptions } from "./partition/Environment.js"
+import type { Source } from "./operations/Tally.js"
+import type { Environment, Listed, PoolOptions } from "./partition/Environment.js"
 import { typeOf } from "./schemas/ActorType.js"
 import type { ActorStoreError } from "./stores/types.js"
 import type { Code, Type } from "./types.js"
@@ -189,6 +190,8 @@ export interface Attachment {
   /** `by` is the name of the operator, for the log. */
   readonly operatorOf?: (node: Node, by: string) => WorkflowOperator
   readonly presentation?: Presentation
+  /** Its failures, which the reports of hosts count by their causes. */
+  readonly tallied?: Source
 }
 
 /**
@@ -213,6 +216,11 @@ export const listedOf = ({ attachment, declared }: Entry, code: Code | undefined
 export const findWorkflows = (node: Node, by: string): WorkflowOperator | undefined => {
   const types: ReadonlyArray<Attached> = [...node.env.types.values()]
   return types.find(({ attachment }) => attachment?.operatorOf !== undefined)?.attachment?.operatorOf?.(node, by)
+}
+
+export const talliedIn = (env: Environment): ReadonlyArray<Source> => {
+  const types: ReadonlyArray<Attached> = [...env.types.values()]
+  return types.flatMap(({ attachment }) => attachment?.tallied ?? [])
 }
 
 /** Each way to a repair begins with this. A node without the engine of workflows refuses none. */

@@ -71,6 +71,12 @@ export interface Options {
   /** Whether spans follow messages to their handlers. Defaults to false. */
   readonly tracing?: boolean | undefined
   /**
+   * A label for the code of this node, such as its commit. Hosts and failures show its first 100 characters.
+   *
+   * @since 0.7.0
+   */
+  readonly release?: string | undefined
+  /**
    * A caller that is idle for this time is forgotten within twice the time.
    *
    * @internal
@@ -108,14 +114,22 @@ const counts = {
 }
 
 /** Durations are in milliseconds. */
-export type Settings = Readonly<typeof durations & typeof counts> & { readonly tracing: boolean }
+export type Settings = Readonly<typeof durations & typeof counts> & {
+  readonly tracing: boolean
+  readonly release?: string | undefined
+}
 
 /** Throws a `RangeError` for an unknown or invalid option. */
 export const settingsOf = (options: Options): Settings => {
-  const settings = { ...durations, ...counts, tracing: options.tracing ?? false }
+  const settings = {
+    ...durations,
+    ...counts,
+    tracing: options.tracing ?? false,
+    release: options.release?.slice(0, 100) || undefined
+  }
   assertKnown("durable actors", options, Object.keys(settings))
   for (const [name, value] of Object.entries(options)) {
-    if (value === undefined || name === "tracing") continue
+    if (value === undefined || name === "tracing" || name === "release") continue
     const number: unknown = name in durations ? Duration.toMillis(value) : value
     if (typeof number !== "number" || !(number >= 1)) {
       throw new RangeError(`durable actors: ${name} must be at least 1, got ${String(number)}`)

@@ -1,5 +1,5 @@
 import type { Overview } from "../../contract/actors/data.js"
-import { duration, number } from "../data/text.js"
+import { duration, number, visible } from "../data/text.js"
 import { Badge, Card, Empty } from "../parts/layout.js"
 import { Table } from "../parts/tables.js"
 
@@ -41,7 +41,12 @@ export const Hosts = (overview: Overview) => (
           </span>
         )],
         ["Status", (host) => statusOf(overview, host)],
-        ["Release", ({ release }) => <code class="quiet">{release}</code>],
+        [
+          "Release",
+          ({ release, report }) => (
+            <code class="quiet">{report?.label === undefined ? release : `${visible(report.label)} (${release})`}</code>
+          )
+        ],
         ["Partitions", ({ partitions }) => partitions, "number"],
         ["Awake", figure("awake", number), "number"],
         ["Oldest send", figure("send", duration), "number"],

@@ -3,6 +3,7 @@ import { hasDurableActors } from "../../contract/actors/services.js"
 import { type Sample, sum } from "../data/samples.js"
 import { counted, duration, number } from "../data/text.js"
 import { Heading } from "../parts/layout.js"
+import { Causes } from "./Causes.js"
 import { Chart } from "./Chart.js"
 import { Hosts, Partitions } from "./Hosts.js"
 import { Attention, Busiest, LastingTransactions, WaitingSends } from "./Notable.js"
@@ -43,6 +44,7 @@ const WithActors = ({ overview, samples }: Props) => {
   return (
     <>
       <Heading title="Overview" text={facts.join(" · ")} />
+      <Causes {...overview} />
       <div class="thirds">
         <Chart
           title="Rate"

@@ -59,6 +59,7 @@ const Summary = ({ found }: { found: ExecutionDescription }) => {
         </span>
       )}
       {version !== null && `Version ${version} · `}
+      {found.failedIn && `Release ${visible(found.failedIn)} · `}
       {traceId && `Trace ${visible(traceId)} · `}
       <a href={linkTo("actor", { type: executionType, id: actorIdOf(name) })}>Its actor</a>
     </>
@@ -127,7 +128,7 @@ const Timeline = ({ spans }: { spans: ReadonlyArray<Span> }) => {
   return (
     <Table
       rows={spans}
-      keyOf={({ name, position }) => position ?? name}
+      keyOf={({ kind, name, position }) => [position, kind, name]}
       columns={[
         ["Time", ({ startedAt }) => startedAt !== null && <Time millis={startedAt} />, "tight"],
         ["Step", ({ attempt, child, isSetAside, kind, name, repair }) => (

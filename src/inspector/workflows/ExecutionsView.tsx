@@ -5,6 +5,7 @@ import { reasonOf } from "../../contract/actors/executionTexts.js"
 import { useReading } from "../data/reading.js"
 import { go, type Params } from "../data/routes.js"
 import { idText } from "../data/text.js"
+import { FailureFields, failureFilterOf } from "../parts/filters.js"
 import { Field, options, submitted, verbatim } from "../parts/forms.js"
 import { Card, Empty, Heading } from "../parts/layout.js"
 import { Pages, Table } from "../parts/tables.js"
@@ -41,6 +42,7 @@ const Search = ({ params }: { params: Params }) => {
           </select>
         </Field>
       ))}
+      <FailureFields draft={draft} setDraft={setDraft} />
       <button class="primary">Search</button>
     </form>
   )
@@ -52,6 +54,7 @@ export const ExecutionsView = ({ params }: { params: Params }) => {
     status: status as ExecutionStatus | undefined, // the node refuses any other
     trouble: trouble as ExecutionTrouble | undefined,
     idempotencyKey,
+    ...failureFilterOf(params),
     order: "newest",
     workflow,
     version: version === undefined ? undefined : Number(version),

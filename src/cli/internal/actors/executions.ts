@@ -1,7 +1,8 @@
 /** How the command names an execution, and counts those that have a trouble. */
 import * as Effect from "effect/Effect"
 import type { Input } from "../../../contract/actors/api.js"
-import type { ExecutionName } from "../../../contract/actors/executions.js"
+import type { ExecutionName, ExecutionTrouble } from "../../../contract/actors/executions.js"
+import { type Causes, countOf } from "../../../contract/actors/troubles.js"
 import { BadInput } from "../../Errors.js"
 import * as Options from "../arguments/inputs.js"
 import type { Api, Problem } from "./connection.js"
@@ -46,20 +47,28 @@ export const resolve = (
 
 const titles = [
   ["compensation", "Executions whose compensation has failed"],
-  ["defect", "Executions that have failed with a defect"],
+  ["defect", "Executions that have a defect"],
   ["retries", "Executions that keep retrying an activity, or have a failing or slow queue item"]
 ] as const
 
+const countOne = (api: Api, whole: Causes | undefined, trouble: ExecutionTrouble) =>
+  whole !== undefined
+    ? Effect.succeed({ count: countOf(whole, trouble), isComplete: true })
+    : Effect.map(
+      api.call("executions", { trouble, limit: 100 }),
+      ({ cursor, items }) => ({ count: items.length, isComplete: cursor === null })
+    )
+
 /** Returns undefined during an upgrade from 0.5.0, whose hosts lack the index. */
-export const countTroubles = (api: Api) =>
+export const countTroubles = (api: Api, whole: Causes | undefined) =>
   Effect.forEach(
     titles,
     ([trouble, title]) =>
-      Effect.map(api.call("executions", { trouble, limit: 100 }), ({ cursor, items: { length: count } }) => ({
-        json: { trouble, count, isComplete: cursor === null },
+      Effect.map(countOne(api, whole, trouble), ({ count, isComplete }) => ({
+        json: { trouble, count, isComplete },
         lines: count === 0 ? [] : [
           `${title}: ${count}${
-            cursor === null ? "" : " or more"
+            isComplete ? "" : " or more"
           }. \`synod actors workflows list --trouble ${trouble}\` lists them.`
         ]
       }))

@@ -2,11 +2,13 @@
 import * as Effect from "effect/Effect"
 import { maxPageSize } from "../../../contract/actors/api.js"
 import { hasDurableActors } from "../../../contract/actors/services.js"
+import { causesOf, countOf } from "../../../contract/actors/troubles.js"
 import { CheckFailed } from "../../Errors.js"
 import * as Output from "../../Output.js"
 import * as Options from "../arguments/inputs.js"
 import { integer } from "../arguments/options.js"
 import { actor, flag, maybe, remote } from "./action.js"
+import { causeLines, countedOverview, strictProblems } from "./causes.js"
 import type { Problem } from "./connection.js"
 import { countTroubles, findOldestWaits } from "./executions.js"
 import { failureFilters } from "./filters.js"
@@ -15,19 +17,25 @@ import { type Cell, nameOf, safe, table, time, word } from "./text.js"
 import { descriptionLines, missingMembers, orderOf, overviewLines, problemsOf } from "./views.js"
 
 export const status = remote(
-  "show the services of a node, the hosts, the stuck actors and the waiting sends",
-  {},
-  (api, { json }) =>
+  "show the services of a node, the hosts, the failures by cause, the stuck actors and the waiting sends",
+  { strict: flag("strict", "also exit with 1 if there is a troubled execution or a dead letter") },
+  (api, { json, strict }) =>
     Effect.gen(function*() {
-      const overview = yield* api.call("overview", {})
+      const overview = yield* countedOverview(api)
       const health = yield* api.call("health", {})
       const ofMembers = yield* Effect.match(api.call("members", {}), {
         onFailure: ({ message }) => [message],
         onSuccess: (members) => missingMembers(members, overview)
       })
       const problems = [...new Set([...health.problems, ...problemsOf(overview), ...ofMembers])]
+      const causes = hasDurableActors(overview) ? causesOf(overview) : undefined
+      if (strict && causes !== undefined) problems.push(...strictProblems(causes))
+      // while the hosts have no whole count, as during an upgrade, the lists give one up to 100
+      const whole = causes?.gap === null ? causes : undefined
       const deadLetters = overview.problem !== null || !hasDurableActors(overview) ?
         null :
+        whole !== undefined ?
+        { count: countOf(whole, "dead letter"), isComplete: true } :
         yield* Effect.match(api.call("deadLetters", { limit: 100 }), {
           onFailure: ({ message }) => {
             problems.push(`the dead letters cannot be read: ${message}`)
@@ -38,11 +46,13 @@ export const status = remote(
       // a suspended execution has no job, so no host reports it as stuck
       const suspendedExecutions = overview.problem !== null || overview.hasWorkflows !== true ?
         undefined :
+        whole !== undefined ?
+        { count: countOf(whole, "suspended"), isComplete: true } :
         yield* Effect.match(api.call("executions", { status: "suspended", limit: 100 }), {
           onFailure: ({ message }) => void problems.push(`the executions cannot be read: ${message}`),
           onSuccess: ({ cursor, items }) => ({ count: items.length, isComplete: cursor === null })
         })
-      const troubles = suspendedExecutions && (yield* countTroubles(api))
+      const troubles = suspendedExecutions && (yield* countTroubles(api, whole))
       const waits = troubles && (yield* findOldestWaits(api))
       report(
         json,
@@ -52,9 +62,10 @@ export const status = remote(
           deadLetters,
           suspendedExecutions,
           troubledExecutions: troubles?.map((one) => one.json),
-          oldestWaits: waits?.json
+          oldestWaits: waits?.json,
+          causes
         },
-        overviewLines(overview, problems, deadLetters, suspendedExecutions).toSpliced(
+        overviewLines(overview, problems, deadLetters, suspendedExecutions, causes && causeLines(causes)).toSpliced(
           1,
           0,
           ...troubles?.flatMap((one) => one.lines) ?? [],

@@ -153,7 +153,8 @@ export const overviewLines = (
   overview: Overview,
   problems: Lines,
   letters: Count | null,
-  suspended?: Count
+  suspended?: Count,
+  causes: Lines = []
 ): Lines => {
   const { hosts, isPaused, node, partitions, services = [], types } = overview
   const reports = hosts.flatMap(({ report }) => report ?? [])
@@ -183,13 +184,14 @@ export const overviewLines = (
     ...inboxLines(hosts, 0).filter((line) => !problems.includes(line)).map((line) => `${line}.`),
     ...countLines("Dead letters", letters, "dead-letters"),
     ...countLines("Suspended executions", suspended, "workflows list"),
+    ...causes,
     ...withoutRepeats(services, [
       ...section("Problems", problems, [], (problem) => [problem]),
       ...section("Services", services, ["SERVICE", "STATUS", "LEADER", "DATA", "PROBLEMS"], serviceRow)
     ]),
     ...section("Hosts", hosts, headings, ({ node, partitions, problem, release, report, takesActors }) => [
       word(node),
-      release || undefined,
+      report?.label === undefined ? release || undefined : `${word(report.label)} (${release})`,
       problem !== null
         ? "failing"
         : overview.problem !== null

@@ -91,6 +91,8 @@ const summaryLines = (found: ExecutionDescription): ReadonlyArray<string> => {
     ["Version", found.version],
     ["Status", found.isPaused ? `${found.status}, and its actor is paused` : found.status],
     ["Reason", reasonIn(found)],
+    ["Cause id", found.causeId ?? null],
+    ["Release", found.failedIn ?? null],
     ["Started", timeOf(found.startedAt)],
     ["Ended", timeOf(found.endedAt)],
     ["History", `${found.entries} entries, ${found.bytes} bytes`],
@@ -104,7 +106,10 @@ const summaryLines = (found: ExecutionDescription): ReadonlyArray<string> => {
 
 /** A line of the timeline has only the beginning of an error, so this prints the stack and the causes of the last one. */
 const failureLines = (spans: ReadonlyArray<Span>): ReadonlyArray<string> => {
-  const lines = spans.findLast((one) => one.outcome === "failed" && !one.isSetAside)?.detail?.split("\n") ?? []
+  const lines =
+    spans.findLast((one) =>
+      (one.outcome === "failed" || one.kind === "compensate") && one.detail !== null && !one.isSetAside
+    )?.detail?.split("\n") ?? []
   return lines.length <= 1 ? [] : ["", "Last failure", ...lines.map((line) => `  ${safe(line)}`)]
 }
 

@@ -34,6 +34,7 @@ export interface Plan {
   readonly lostAfter?: number | undefined
   /** In milliseconds. */
   readonly handoverTimeout?: number | undefined
+  readonly release?: string | undefined
   /** In milliseconds. `synod node` sets them. Otherwise they follow from `lostAfter`. */
   readonly timeouts?: { readonly election: number; readonly heartbeat: number }
   /** False if the node must find a store. */
@@ -170,6 +171,7 @@ export const planOf = (
     keys,
     lostAfter,
     handoverTimeout,
+    release: texts.release,
     tcp: role.tcp && { ...role.tcp, memberTls },
     http
   }

@@ -89,6 +89,12 @@ export interface Settings {
    * @since 0.7.0
    */
   readonly handoverTimeout?: Duration.DurationInput | undefined
+  /**
+   * A label for the code of this node, such as its commit. Hosts of durable actors and failures of workflows show it.
+   *
+   * @since 0.7.0
+   */
+  readonly release?: string | undefined
   /** The three PEM files for TLS between the nodes. */
   readonly memberCertFile?: string | undefined
   readonly memberKeyFile?: string | undefined
@@ -127,6 +133,7 @@ export const prerequisites: { readonly [name in Name]-?: ReadonlyArray<Name> } =
   partitions: [],
   lostAfter: [],
   handoverTimeout: [],
+  release: [],
   memberCertFile: ["peers", "postgresUrl"],
   memberKeyFile: ["peers", "postgresUrl"],
   memberCaFile: ["peers", "postgresUrl"],

@@ -30,6 +30,7 @@ const kinds: { readonly [name in Name]-?: Kind } = {
   partitions: "text",
   lostAfter: "word",
   handoverTimeout: "word",
+  release: "text",
   memberCertFile: "file",
   memberKeyFile: "file",
   memberCaFile: "file",

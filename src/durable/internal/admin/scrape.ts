@@ -4,11 +4,13 @@ import type { Scope } from "effect/Scope"
 import type { Admin } from "../../../cluster/internal/Services.js"
 import type { Histogram } from "../../../contract/actors/data.js"
 import { executionTroubles, type OldestWaits } from "../../../contract/actors/executions.js"
+import { type Causes, causesOf, countOf } from "../../../contract/actors/troubles.js"
 import type * as Prometheus from "../../../http/prometheus.js"
 import * as Durations from "../../../time/Durations.js"
 import { findWorkflows } from "../attachments.js"
 import { healthOf } from "../health.js"
 import type { Node } from "../node.js"
+import { overview } from "../operations/overview.js"
 import type { Usage } from "../stores/types.js"
 import { sizesOf } from "./sizes.js"
 
@@ -16,18 +18,18 @@ import { sizesOf } from "./sizes.js"
 const measureMillis = 10_000
 const waitMillis = 1_000
 
-type Counts = ReadonlyArray<readonly [trouble: string, count: number]>
+/** The first request begins the count at each host, so a measurement waits a little for that. */
+const pausesMillis = [20, 80, 200, 500]
 
-/** These executions have no run, so no host knows them. Counting reads their states, and so stops at 100. */
-const troublesOf = (node: Node): Effect.Effect<Counts> => {
-  const workflows = findWorkflows(node, "a scrape")
-  if (workflows === undefined) return Effect.succeed([])
-  return Effect.forEach([...executionTroubles, "suspended" as const], (one) =>
-    Effect.map(
-      workflows.list({ ...one === "suspended" ? { status: one } : { trouble: one }, limit: 100 }),
-      ({ items }) => [one, items.length] as const
-    )).pipe(Effect.orElseSucceed(() => []))
-}
+const countCauses = Effect.fnUntraced(function*(node: Node) {
+  let causes = causesOf(yield* overview(node))
+  for (const millis of pausesMillis) {
+    if (!causes.isCounting) break
+    yield* Durations.sleep(millis)
+    causes = causesOf(yield* overview(node))
+  }
+  return causes
+})
 
 const waitsOf = (node: Node): Effect.Effect<OldestWaits> => {
   const [workflows, none] = [findWorkflows(node, "a scrape"), { items: [] }]
@@ -39,7 +41,7 @@ export const makeScrape = (node: Node): Effect.Effect<Admin["metrics"], never, S
     const [scope, now] = [yield* Effect.scope, yield* Durations.makeStopwatch]
     const sizes = Effect.orElseSucceed(sizesOf(node.env.store), (): Usage["tables"] => ({}))
     let tables: Usage["tables"] = {}
-    let troubles: Counts = []
+    let causes: Causes | undefined
     let waits: OldestWaits = { items: [] }
     let dueAt = 0
     const measure = Effect.suspend(() => {
@@ -48,7 +50,7 @@ export const makeScrape = (node: Node): Effect.Effect<Admin["metrics"], never, S
       return Effect.ensuring(
         Effect.all([
           Effect.map(sizes, (found) => void (tables = found)),
-          Effect.map(troublesOf(node), (found) => void (troubles = found)),
+          Effect.map(countCauses(node), (found) => void (causes = found)),
           Effect.map(waitsOf(node), (found) => void (waits = found))
         ], { discard: true }),
         Effect.sync(() => dueAt = now() + measureMillis)
@@ -56,14 +58,14 @@ export const makeScrape = (node: Node): Effect.Effect<Admin["metrics"], never, S
     })
     return Effect.gen(function*() {
       yield* Effect.timeoutOption(Effect.fromFiber(yield* Effect.forkIn(measure, scope)), waitMillis)
-      return familiesOf(node, tables, troubles, waits)
+      return familiesOf(node, tables, causes, waits)
     })
   })
 
 const familiesOf = (
   node: Node,
   tables: Usage["tables"],
-  troubles: Counts,
+  causes: Causes | undefined,
   waits: OldestWaits
 ): ReadonlyArray<Prometheus.Family | Prometheus.Histogram> => {
   const labels = { node: node.env.store.node }
@@ -82,10 +84,24 @@ const familiesOf = (
       "Estimated size of each table of the whole store.",
       Object.entries(tables).map(([table, value]) => ({ labels: { ...labels, table }, value }))
     ),
-    ...troubles.length === 0 ? [] : [gauge(
+    ...causes === undefined ? [] : [
+      gauge("failures_complete", "1 if the counts of failures include all partitions.", [
+        { labels, value: Number(causes.gap === null) }
+      ]),
+      gauge(
+        "failures",
+        "Failed or troubled executions and dead letters of the whole store, by their 50 most frequent causes.",
+        causes.groups.map(({ count, id, name, status, trouble }) => (
+          { labels: { ...labels, trouble, status: status ?? "", name, cause: id ?? "other" }, value: count }
+        ))
+      )
+    ],
+    ...causes === undefined || findWorkflows(node, "a scrape") === undefined ? [] : [gauge(
       "troubled_executions",
-      "Executions of the whole store with each trouble, counted up to 100.",
-      troubles.map(([trouble, value]) => ({ labels: { ...labels, trouble }, value }))
+      "Executions of the whole store with each trouble.",
+      [...executionTroubles, "suspended" as const].map((trouble) => (
+        { labels: { ...labels, trouble }, value: countOf(causes, trouble) }
+      ))
     )],
     ...waits.items.length === 0 ? [] : [gauge(
       "oldest_signal_wait_seconds",

@@ -74,13 +74,11 @@ class Query {
     private readonly env: Environment,
     private readonly type: ActorType,
     private readonly index: Index,
-    private readonly interval: Interval
+    private readonly interval: Interval,
+    partitions: ReadonlyArray<number>
   ) {
     const key = buildKey(type.name)
-    this.buildKeys = Array.from(
-      { length: env.store.partitions },
-      (_, partition) => ({ table: "counters", partition, key })
-    )
+    this.buildKeys = partitions.map((partition) => ({ table: "counters", partition, key }))
     this.left = interval.limit
   }
 
@@ -238,11 +236,12 @@ export const find = <K>(
   env: Environment,
   type: ActorType,
   name: string,
-  { cursor, ...range }: Options<K>
+  { cursor, ...range }: Options<K>,
+  partitions: ReadonlyArray<number> = Array.from({ length: env.store.partitions }, (_, i) => i)
 ): Stream.Stream<Found<unknown>, ActorStoreError | QueryRefused> => {
   const index = type.indexes.find((one) => one.name === name)
   if (index === undefined) throw new TypeError(`${type.name} has no index ${JSON.stringify(name)}`)
-  const query = new Query(env, type, index, intervalOf(range))
+  const query = new Query(env, type, index, intervalOf(range), partitions)
   const page = Effect.map(query.next, Option.map((found) => [Chunk.unsafeFromArray(found), undefined] as const))
   const begin = Effect.zipRight(
     noteOutsideRead(`reads the index ${name} of ${type.name}`),

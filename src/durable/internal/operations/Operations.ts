@@ -17,6 +17,7 @@ import { openTransactionsOf } from "../transactions/reports.js"
 import { erase, type Eraser } from "./erase.js"
 import { explanationOf } from "./receivers.js"
 import { activityOf, stepOf, troubledOf } from "./reports.js"
+import { causesAt } from "./tallies.js"
 import { listLength, revisionOf } from "./values.js"
 import type { WaitingSends } from "./WaitingSends.js"
 
@@ -113,6 +114,8 @@ export class Operations implements Feature {
     }
     return {
       ...this.ofNode(),
+      ...this.env.settings.release !== undefined && { label: this.env.settings.release },
+      causes: causesAt(Array.from(partitions.values(), ({ epoch }) => epoch), limit),
       uptime: this.env.tasks.now() / 1_000,
       stepSeconds: history.durations.snapshot(),
       busiest: history.busiest().slice(0, limit / 5),

@@ -86,6 +86,8 @@ export class Epoch {
   readonly dueWatchers: Partial<Record<Table, DueWatcher>> = {}
   /** Sees the writes of each step. It is set only while troubles of an earlier owner are listed. */
   onWrites: ((writes: ReadonlyArray<Row>) => void) | undefined = undefined
+  /** They see the writes of each step too. There are none until an operator asks for the counts of failures. */
+  readonly writeWatchers: Array<(writes: ReadonlyArray<Row>) => void> = []
   private readonly waiting = new Ring<readonly [ticket: number, then: () => void]>()
   private isMarked: boolean
   /** The value of `StoreLink.served` at which the age was 0. */
@@ -174,6 +176,7 @@ export class Epoch {
   private announce(writes: ReadonlyArray<Row>): ReadonlyArray<Row> {
     const { dueWatchers } = this
     this.onWrites?.(writes)
+    for (const watch of this.writeWatchers) watch(writes)
     const due = writes.filter(({ table, value }) => value !== undefined && dueWatchers[table] !== undefined)
     if (writes.length > 0 && this.isUpgraded) {
       this.storeClock(due.length === 0 ? Infinity : this.env.time.now() > this.latestTime + 5_000 ? 0 : 1_000)

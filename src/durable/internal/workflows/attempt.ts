@@ -87,6 +87,8 @@ export const attempt = Effect.fnUntraced(function*(job: Job, context: JobContext
   const [engine, origin] = [yield* CurrentEngine, yield* CurrentOrigin]
   const { epoch, epoch: { env: { settings: { handoverTimeout, lostAfter }, tasks } } } = origin
   const name = workflowIn(context.id)
+  // reports then speak of its run, and not of the job behind it
+  if (job.heldFor !== null && !engine.ground.isCheck) placeOf(origin).onKey(undefined)
   if (job.heldFor !== null && job.job === attentionNumber) {
     return yield* new Parked({ message: job.heldFor, until: Durations.sleep(Infinity), obstacle: job.heldFor })
   }

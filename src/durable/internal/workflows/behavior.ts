@@ -19,7 +19,7 @@ import * as repairs from "./execution/repairs.js"
 import { type Self, Step } from "./execution/Step.js"
 import { workflowEngineOf } from "./methods.js"
 import { notifyNeighbours } from "./neighbours.js"
-import { noteOnset } from "./operations/failures.js"
+import { failedExecutions, noteOnset } from "./operations/failures.js"
 import { operatorOf } from "./operations/operator.js"
 import * as permits from "./permits/handlers.js"
 import { maxValueBytesOf, type Settings } from "./settings.js"
@@ -98,6 +98,7 @@ export const behaviorOf = (settings: Settings) => {
   const attachment: Attachment = {
     pool: { size: settings.maxRunning, groupOf: workflowIn, intake: "Start", className: classOf(typeName, "Run") },
     operatorOf,
+    tallied: failedExecutions,
     servicesOn: (ground) => {
       // any time can pass between two steps of a check, so each execution could be deleted before its caller has seen its end
       const own = ground.isCheck ? { ...settings, retention: Infinity, earlySignalLifetime: Infinity } : settings

@@ -185,6 +185,9 @@ export const plainPrefix = `${clockPrefix}#`
 /** Effect stores the result of a durable race as a deferred with this prefix. */
 export const racePrefix = "raceAll/"
 
+/** Effect 4 gives this prefix to the activities and the sleeps with which `Activity.retry` follows its Schedule. */
+export const retryPrefix = "Activity.retry/"
+
 /** The worker of a `DurableQueue` completes a deferred with this prefix. */
 export const queuePrefix = "DurableQueue/"
 
@@ -251,6 +254,8 @@ export const State = Schema.Struct({
   isRetrying: Schema.optional(Flag),
   /** Why its runs get no further, until one of them does. */
   trouble: Schema.optional(Schema.Struct({ text: Text, isInCompensation: Flag })),
+  /** The activity that has failed without a result. It applies while the execution is suspended, or has a `trouble`. */
+  failing: Schema.optional(Text),
   /** When its last trouble or failure began, and the label of that host's release. */
   onset: Schema.optional(Schema.Struct({ at: Num, release: Schema.optional(Text) })),
   /** The last queue item that has failed or taken long, until it has a result. */

@@ -96,6 +96,9 @@ export class Join extends Message("Join", { parent: Text }) {}
 /** A run passes the idempotency key if it knows it, and the actor does not. */
 const key = Schema.optional(Text)
 
+/** The activity that has failed without a result. */
+const failing = Schema.optional(Text)
+
 export class Begin extends Request("Begin", {
   payload: { job: Int, incarnation: Text },
   success: Schema.NullOr(
@@ -133,6 +136,7 @@ export class Rest extends Request("Rest", {
     /** Why a waiting one makes no progress. */
     trouble: Schema.optional(Text),
     failureKind: Schema.optional(FailureKind),
+    failing,
     key
   },
   success: Schema.NullOr(Flag)
@@ -141,7 +145,7 @@ export class Block
   extends Request("Block", { payload: { run: Int, cause: Text, isActive: Flag }, success: Schema.NullOr(Flag) })
 {}
 export class Troubled extends Request("Troubled", {
-  payload: { run: Int, text: Text, isInCompensation: Flag },
+  payload: { run: Int, text: Text, isInCompensation: Flag, failing },
   success: Schema.NullOr(Flag)
 }) {}
 export class End extends Request("End", {

@@ -32,6 +32,10 @@ const noteKey = (step: Step, key: string | undefined): void => {
   if (key !== undefined && key !== step.state.key && key.length <= maxKeyLength) step.set({ key })
 }
 
+const noteFailing = (step: Step, failing: string | undefined): void => {
+  if (failing !== step.state.failing) step.set({ failing })
+}
+
 const currentSpan = withFiber((fiber) => Effect.succeed(Spans.realSpan(Fibers.spanOf(fiber))))
 
 export const start = Effect.fnUntraced(function*(step: Step, message: messages.Start) {
@@ -266,6 +270,7 @@ export const rest = (step: Step, message: messages.Rest) => {
   step.set({ status, waits, detail, failure: failure.length > maxFailureLength ? "" : failure, isActive })
   if (trouble !== "" || state.isRetrying === true) step.set({ isRetrying: trouble !== "" })
   if (failureKind !== undefined) step.set({ failureKind })
+  if (status === "suspended") noteFailing(step, message.failing)
   noteKey(step, key)
   if (state.trouble !== undefined && status !== "running") step.set({ trouble: undefined })
   const awaited = step.circumstances.isCheck ? undefined : waits.find(isSignal)
@@ -277,9 +282,10 @@ export const rest = (step: Step, message: messages.Rest) => {
   return true
 }
 
-export const troubled = (step: Step, { isInCompensation, run, text }: messages.Troubled) => {
+export const troubled = (step: Step, { failing, isInCompensation, run, text }: messages.Troubled) => {
   const { state, state: { trouble } } = step
   if (state.run !== run) return null
+  noteFailing(step, failing)
   if (trouble?.text !== text || trouble.isInCompensation !== isInCompensation) {
     step.set({ trouble: { text, isInCompensation } })
   }

@@ -6,14 +6,18 @@ import type { Span, Wait } from "../../../../contract/actors/executions.js"
 import { maxListedBytes } from "../../operations/values.js"
 import { cached } from "../../schemas/manifests.js"
 import {
+  causeIn,
   clockPrefix,
+  type Compensation,
   compensations,
   type Entry,
   forces,
   hasEnded,
   keys,
   racePrefix,
-  type State
+  retryPrefix,
+  type State,
+  troubleOf
 } from "../execution/data.js"
 import { detailOfExit, exitOf, interruptedExit, isSuccess } from "../exits.js"
 import { nameIn } from "./stored.js"
@@ -52,6 +56,11 @@ const resultOf = (text: string): Pick<Span, "detail" | "json" | "outcome"> => {
   return { outcome: "succeeded", ...shown(exit._tag === "Success" ? JSON.stringify(exit.value) : undefined) }
 }
 
+const reasonToCompensate = (exit: string): string => {
+  if (exit === interruptedExit) return "compensations begin, because of an interruption"
+  return isSuccess(exit) ? "finalizers begin" : `compensations begin, because of: ${detailOfExit(exit)}`
+}
+
 const blank = { name: "", attempt: null, outcome: null, dueAt: null, detail: null, json: null, child: null } as const
 
 const childOf = (
@@ -67,6 +76,8 @@ class Timeline {
     string,
     { readonly position: number; readonly at: number; readonly types: Set<string> }
   >()
+  /** The names of the activities, children and signals of this page, by their positions. */
+  private readonly steps = new Map<number, string>()
   /** The times at which the body has got results. The first is the last one before this page. */
   private readonly times: Array<number>
 
@@ -110,6 +121,8 @@ class Timeline {
     }
     const unfinished = (activity: string) =>
       cached(this.unfinished, activity, () => ({ position, at, types: new Set<string>() }))
+    if (kind === "activity" || kind === "signal") this.steps.set(position, name)
+    if (kind === "child" || kind === "start" || kind === "detach") this.steps.set(position, nameIn(name).workflow)
     switch (kind) {
       case "payload":
         this.times[0] = at
@@ -151,8 +164,12 @@ class Timeline {
         line({ kind, detail: kind === "resume" && number !== forces.none ? "with force" : null })
         break
       case "ending":
+        // its exit is that of the body, and no outcome of a compensation
+        line({ kind: "compensate", detail: reasonToCompensate(value) })
+        break
       case "result":
-        line({ kind: kind === "ending" ? "compensate" : "end", ...resultOf(value) })
+        for (const one of entry.compensations ?? []) if (one.undoes || one.hasFailed) line(this.outcomeOf(one))
+        line({ kind: "end", ...resultOf(value) })
         break
       case "time":
       case "skip":
@@ -179,6 +196,19 @@ class Timeline {
     if (isTurn && turn !== null) this.times.push(at)
   }
 
+  /** The names of steps on earlier pages are missing. */
+  private outcomeOf({ after, hasFailed, results, undoes }: Compensation): Partial<Span> & Pick<Span, "kind"> {
+    const own = this.spans.filter(({ kind, position }) => kind === "activity" && results.includes(position!))
+    const steps = own.filter(({ name }) => !name.startsWith(retryPrefix))
+      .map(({ name, outcome }) => `${name} (${outcome})`)
+    return {
+      kind: "compensate",
+      name: undoes ? this.steps.get(after) ?? "(an earlier step)" : "(a finalizer)",
+      outcome: hasFailed ? "failed" : "succeeded",
+      detail: steps.length === 0 ? null : `ran ${steps.join(", ")}`
+    }
+  }
+
   /** What a repair has set aside does not go on, and a later step of the same name gets a line of its own. */
   private abandonAll(endedAt: number): void {
     this.unfinished.clear()
@@ -200,6 +230,28 @@ class Timeline {
   }
 }
 
+/** A retry has one line for each attempt, and one for a pause that still lasts. */
+const isShown = ({ kind, name, outcome }: Span): boolean =>
+  !name.startsWith(retryPrefix) || (kind === "sleep" && outcome === "open")
+
+/** The history has no result of the activity that holds or suspends its execution, so its line comes from the state. */
+const withFailing = (spans: ReadonlyArray<Span>, state: State, at: number): ReadonlyArray<Span> => {
+  const { failing: name, status } = state
+  const trouble = troubleOf(state)
+  if (name === undefined || trouble === undefined || (status !== "running" && status !== "suspended")) return spans
+  const own = spans.findLast((span) => span.kind === "activity" && span.name === name && span.isSetAside !== true)
+  // `Activity.retry` records each of its attempts
+  if (trouble === "retries" && own?.outcome === "failed") return spans
+  const open = own?.outcome === "open" ? own : undefined
+  const failed: Span = {
+    ...open ?? { ...blank, position: null, kind: "activity", name, startedAt: at },
+    outcome: trouble === "retries" ? "open" : "failed",
+    endedAt: trouble === "retries" ? null : state.onset?.at ?? at,
+    detail: [causeIn(state), open?.detail].filter(Boolean).join("; ")
+  }
+  return open === undefined ? [...spans, failed] : spans.map((span) => span === open ? failed : span)
+}
+
 /** `next` is undefined at the end of the history. */
 export const timelineOf = (
   state: State,
@@ -218,9 +270,11 @@ export const timelineOf = (
   const signals = isLast && state.status === "waiting"
     ? state.waits.map(waitOf).filter((one) => one.kind === "signal")
     : []
+  const lines = timeline.linesAt(state).map((span) => span.outcome === "open" ? { ...span, ...unended } : span)
+    .filter(isShown)
   return {
     items: [
-      ...timeline.linesAt(state).map((span) => span.outcome === "open" ? { ...span, ...unended } : span),
+      ...isLast ? withFailing(lines, state, mark.at) : lines,
       ...signals.map(({ name }): Span => (
         { ...blank, position: null, ...named(name), outcome: "open", startedAt: mark.at, endedAt: null }
       ))

@@ -8,7 +8,7 @@ import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import * as Durations from "../../../../time/Durations.js"
 import { briefOf } from "../../errors.js"
-import { anyKey, describeKey, entryOf, isSleep, keys, plainPrefix } from "../execution/data.js"
+import { anyKey, describeKey, entryOf, isSleep, keepsFailing, keys, plainPrefix } from "../execution/data.js"
 import { Block, End, Rest, Resume, Troubled } from "../execution/declaration.js"
 import type { Body, Outcome } from "./Body.js"
 import { noteWritten } from "./divergences.js"
@@ -337,17 +337,22 @@ export class Driver {
   }
 
   /** Stores why a running execution gets no further. */
-  private report(text: string): Effect.Effect<void> {
+  private report(text: string, failing: string | undefined): Effect.Effect<void> {
     const { phase, setup: { engine, isDry, link } } = this.run
     if (engine.ground.isCheck || isDry === true) return Effect.void
-    return Effect.asVoid(link.line.ask(new Troubled({ run: link.run, text, isInCompensation: phase === "ending" })))
+    return Effect.asVoid(
+      link.line.ask(new Troubled({ run: link.run, text, isInCompensation: phase === "ending", failing }))
+    )
   }
 
   private reportRetries(): Move | undefined {
     const { history: { length }, reports: { failing } } = this.run
     if (failing === undefined || this.troubledAt === length) return undefined
     this.troubledAt = length
-    return this.report(`${describeKey(keys.activity(failing.name, 1))} keeps failing: ${failing.error}`)
+    return this.report(
+      `${describeKey(keys.activity(failing.name, 1))}${keepsFailing}${failing.error}`,
+      failing.name.slice(0, 200)
+    )
   }
 
   private awaitActivities(): Move {
@@ -436,7 +441,7 @@ export class Driver {
   })
 
   private rest(
-    fields: Pick<Rest, "failure" | "failureKind" | "leaves" | "status" | "waits">,
+    fields: Pick<Rest, "failing" | "failure" | "failureKind" | "leaves" | "status" | "waits">,
     onRest: () => Move
   ): Move {
     const { run, run: { history, reports: { key, trouble }, setup: { link } } } = this
@@ -503,7 +508,10 @@ export class Driver {
     if (stop._tag === "Again") return Effect.succeed(stop)
     if (this.forgetTime()) return this.write()
     if (stop._tag === "Crash") {
-      return Effect.as(this.report(`it has died of a defect, and is tried again: ${briefOf(stop.cause)}`), stop)
+      return Effect.as(
+        this.report(`it has died of a defect, and is tried again: ${briefOf(stop.cause)}`, this.run.reports.failed),
+        stop
+      )
     }
     const { failure } = stop
     // what would wake it has already come
@@ -517,6 +525,7 @@ export class Driver {
           waits: [],
           failure,
           failureKind: stop.isDefect === true ? "defect" : "error",
+          failing: this.run.reports.failed,
           leaves: true
         },
       () => Effect.succeed({ _tag: "Done" })

@@ -12,7 +12,7 @@ import type { Environment } from "../../partition/Environment.js"
 import type { Wait } from "../../runtime/Waits.js"
 import type { Origin } from "../../step/Origin.js"
 import type { Engine } from "../Engine.js"
-import { clockPrefix, describeKey, workflowIn } from "../execution/data.js"
+import { clockPrefix, describeKey, retryPrefix, workflowIn } from "../execution/data.js"
 import { type AnyExit, describeExit, detailOfCause, detailOfExit, hasDefects, isSuccess } from "../exits.js"
 import { type ActivityOutcome, metricsOf, type WorkflowMetrics } from "../metrics.js"
 import { subjectOf } from "../transitions.js"
@@ -53,7 +53,7 @@ export interface Streak {
 }
 
 /** Effect makes activities of its own for short sleeps, and for the Schedule of `Activity.retry`. */
-const isOfEffect = (name: string): boolean => name.startsWith(clockPrefix) || name.startsWith("Activity.retry/")
+const isOfEffect = (name: string): boolean => name.startsWith(clockPrefix) || name.startsWith(retryPrefix)
 
 const timesOf = (count: number): string => count === 1 ? "once" : `${count} times`
 
@@ -65,6 +65,8 @@ const reasonOf = ({ count, error, name }: Streak): string =>
 export class Reports {
   /** The idempotency key, if it is known. */
   key: string | undefined = undefined
+  /** The last activity, if it has failed without a result. */
+  failed: string | undefined = undefined
   /** Both are undefined in a model check and in the check of a deploy. */
   private readonly env: Environment | undefined
   private readonly metrics: WorkflowMetrics | undefined
@@ -122,6 +124,7 @@ export class Reports {
       ? "defect"
       : "failure"
     this.metrics?.onActivity(name, outcome, this.run.setup.now() - since)
+    if (outcome !== "interrupted") this.failed = stored === undefined ? name.slice(0, 200) : undefined
     // the failure of one without a result ends the run, which reports it
     if (stored === undefined || outcome === "success" || outcome === "interrupted") return
     this.warnOf(name, attempt, outcome === "defect" ? "died" : "failed", detailOfExit(stored))
