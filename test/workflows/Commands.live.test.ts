@@ -31,7 +31,9 @@ describe("synod actors workflows", () => {
     })
     const strict = await actors("status --strict")
     expect(strict.stdout).toContain("troubled executions and dead letters: ")
-    const [, listing] = /synod actors (workflows list --workflow Payout --status suspended --cause \w+)/.exec(strict.stdout)
+    const [, listing] = /synod actors (workflows list --workflow Payout --status suspended --cause \w+)/.exec(
+      strict.stdout
+    )
     expect((await actors(`${listing} --since 1h --json`)).stdout.trim().split("\n")).toHaveLength(1)
 
     expect(refusal(await commandAt(url, "reader")(`workflows interrupt Payout ${waiting}`))).toMatch(/role write/)

@@ -25,6 +25,9 @@ it.skipIf(chromium === undefined)(`the inspector lists, draws and steers executi
   }
 
   await page.goto(`${url}/#token=${secretOf("writer")}`)
+  await page.getByLabel("Failures by cause").getByRole("link").click()
+  await page.getByRole("link", { name: broken }).waitFor()
+  expect(await page.getByRole("link", { name: waiting }).count()).toBe(0)
   await follow("Workflows")
   await sees("<img src=x onerror=alert(1)>\\u001b[2J")
   await follow(broken)

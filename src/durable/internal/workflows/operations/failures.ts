@@ -67,12 +67,20 @@ export const failedExecutions: Source = {
     const type = typeOf(Execution.declared)
     const index = type.indexes.find(({ name }) => name === "started")!
     const all = (category: string) =>
-      find(env, type, index.name, { prefix: [category], limit: category === "failed" ? maxDeclared : undefined }, [
+      find<ReadonlyArray<string>>(env, type, index.name, {
+        prefix: [category],
+        limit: category === "failed" ? maxDeclared : undefined
+      }, [
         partition
       ])
     // the first query has checked the index, so one read can show which of the others would find nothing
     const ranges = laterCategories.map((category) => (
-      { ...index.rowsOf(intervalOf({ prefix: [category] })), table: "actors", partition, limit: 1 } as const
+      {
+        ...index.rowsOf(intervalOf<ReadonlyArray<string>>({ prefix: [category] })),
+        table: "actors",
+        partition,
+        limit: 1
+      } as const
     ))
     const present = Effect.map(
       Effect.suspend(() => env.store.scan(ranges)),
