@@ -57,9 +57,10 @@ story("the counts are true beyond a page, and follow failures, repairs and moves
   yield* run(a, "bank", 5, 15)
   const before = yield* counted(a)
   expect(before.gap).toBe(null)
+  expect((yield* operatorAt(a).overview()).hosts.map(({ report }) => report.label)).toEqual(["bad", "bad"])
   expect(countsOf(before)).toEqual([
-    `110 defect: TypeError: no IBAN for "#"`,
-    "20 defect: Error: HTTP 502 for bank-#",
+    `110 defect: no IBAN for "#"`,
+    "20 defect: HTTP 502 for bank-#",
     "21 failed: declined"
   ])
   for (const group of before.groups) {
@@ -89,6 +90,8 @@ story("the counts are true beyond a page, and follow failures, repairs and moves
 let rowsRead = 0
 const counting = (store) => ({
   ...store,
+  // a scrape would otherwise read rows to measure the tables
+  sizes: Effect.succeed({}),
   get: (keys) => Effect.tap(store.get(keys), () => rowsRead += keys.filter(({ table }) => table === "actors").length),
   scan: (ranges) =>
     Effect.tap(store.scan(ranges), (pages) => {

@@ -326,7 +326,7 @@ story("a timeline shows an activity that has called actors and has no result", f
   expect((yield* lines("b")).slice(2)).toEqual([
     "activity debit succeeded",
     "compensate",
-    "compensate debit succeeded",
+    "compensate first succeeded",
     "end failed"
   ])
 })

@@ -14,7 +14,7 @@ const beforeName =
   /(\b(reading|setting|property|field|activity|sleep|race|deferred|patch|queue|column|relation|constraint|table|module) |"(_tag|code|name|type|reason|message|error)": ?|\[)$/i
 
 /** The status of an HTTP response, and the code of an error, tell errors apart. */
-const beforeCode = /\b(HTTP|status|statusCode|code|answered|responded|returned)( with)?\W{1,3}$/i
+const beforeCode = /\b(HTTP|status|statusCode|code|answered|says|responded|returned)( with)?\W{1,3}$/i
 const reasonPhrase = /^ [A-Z][A-Za-z]/
 
 const withoutValue = (text: string, at: number, line: string): string => {
