@@ -22,7 +22,7 @@ const all = (read) =>
     let cursor
     do {
       const page = yield* read(cursor)
-      items.push(...page.items)
+      for (const item of page.items) items.push(item)
       cursor = page.cursor ?? undefined
     } while (cursor !== undefined)
     return items

@@ -19,6 +19,7 @@ const moment = (name: string, what: string) =>
   Options.text(name).pipe(
     Options.withValue("time"),
     Options.parse((text) => {
+      // oxlint-disable-next-line no-restricted-properties -- options are parsed before any Effect runs
       const millis = timeIn(text, Date.now())
       return millis === undefined
         ? Options.refuse(

@@ -29,7 +29,7 @@ export const status = remote(
       })
       const problems = [...new Set([...health.problems, ...problemsOf(overview), ...ofMembers])]
       const causes = hasDurableActors(overview) ? causesOf(overview) : undefined
-      if (strict && causes !== undefined) problems.push(...strictProblems(causes))
+      for (const one of strict && causes !== undefined ? strictProblems(causes) : []) problems.push(one)
       // while the hosts have no whole count, as during an upgrade, the lists give one up to 100
       const whole = causes?.gap === null ? causes : undefined
       const deadLetters = overview.problem !== null || !hasDurableActors(overview) ?

@@ -177,7 +177,7 @@ const matching = Effect.fnUntraced(function*(node: Node, query: ExecutionQuery, 
   for (let examined = 0; examined < maxExamined;) {
     const size = examined === 0 ? limit : batchSize
     const page = yield* search(node, { ...query, cursor }, size)
-    found.push(...page.filter(({ state }) => matches(query, state)))
+    for (const one of page) if (matches(query, one.state)) found.push(one)
     if (found.length > limit) return { found: found.slice(0, limit), cursor: found[limit - 1]!.cursor }
     if (page.length <= size) return { found, cursor: null }
     cursor = page.at(-1)!.cursor
