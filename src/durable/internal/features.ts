@@ -28,7 +28,7 @@ export const featuresOf = (host: Host, caller: Caller, figures: () => NodeFigure
   const keptStates = new KeptStates()
   const collections = new Collections(host, keptStates)
   const reminders = new Reminders(host, collections)
-  const events = new Events(host, reminders)
+  const events = new Events(host, reminders, collections)
   const keys = new Keys(host, caller)
   const order = new Order(host)
   const jobs = new Jobs(host, quarantine, keys, caller)

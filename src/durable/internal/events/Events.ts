@@ -1,7 +1,10 @@
 /** Events: a numbered log for each actor, to which its steps publish, and which subscribers on any node follow. */
+import * as Effect from "effect/Effect"
 import type { Actor } from "../activation/types.js"
+import type { Collections } from "../collections/Collections.js"
 import type { Feature, Host, Partition, RequestHandlers, Self } from "../Feature.js"
 import type { Delivery } from "../partition/Epoch.js"
+import { PerEpoch } from "../partition/PerEpoch.js"
 import type { Reminders } from "../reminders/Reminders.js"
 import { withOffset } from "../rows/eventNumbers.js"
 import { eventRow } from "../rows/records.js"
@@ -12,20 +15,27 @@ import type { Restored, RestoredPart } from "../step/prepared.js"
 import type { Subject } from "../step/Subject.js"
 import { eventOffsetKey } from "../stores/lineage.js"
 import { EventsPart, isDeleted, purge } from "./EventsPart.js"
+import { Remains } from "./Remains.js"
 import { type Poll, refreshMillis, Subscribers } from "./Subscribers.js"
+import { Sweep } from "./Sweep.js"
 
 export class Events implements Feature {
   /** By the keys of their actors. */
   private readonly subscribers = new Map<string, Subscribers>()
   /** The views whose polling has been logged, each with the name of its type. */
   private readonly polledViews = new Set<string>()
+  private readonly remains = new Remains()
+  private readonly sweeps: PerEpoch<Sweep>
 
   readonly requests: RequestHandlers = {
     Poll: (partition, delivery, body) => this.poll(partition, delivery, body),
     Watch: (partition, delivery, body) => this.poll(partition, delivery, body)
   }
 
-  constructor(private readonly host: Host, private readonly reminders: Reminders) {
+  constructor(private readonly host: Host, private readonly reminders: Reminders, collections: Collections) {
+    const turns = Effect.unsafeMakeSemaphore(1)
+    const edit = (draft: Draft) => draft.part(this).sweep()
+    this.sweeps = new PerEpoch((epoch) => new Sweep({ collections, epoch, host, turns }, edit))
     reminders.onFire(purge, (draft, row, dueAt) => draft.part(this).continuePurge(row, dueAt))
   }
 
@@ -59,6 +69,10 @@ export class Events implements Feature {
       if (subscribers.isUnused(now)) this.subscribers.delete(key)
     }
     return rest
+  }
+
+  heartbeat({ epoch }: Partition): void {
+    this.sweeps.of(epoch).heartbeat()
   }
 
   keepsAwake({ key }: Actor): boolean {
@@ -112,6 +126,6 @@ export class Events implements Feature {
   }
 
   newPart(draft: Draft): EventsPart {
-    return new EventsPart(draft, this.reminders, this.subscribers)
+    return new EventsPart(draft, this.reminders, this.subscribers, this.remains)
   }
 }

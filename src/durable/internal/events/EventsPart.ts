@@ -2,16 +2,18 @@
  * What one step does to the events of its actor. The row of the actor has the positions of the first and the last stored one.
  *
  * The events of a deleted actor remain for a minute, so that its subscribers get the last ones. A reminder then removes them
- * in portions. Its name is `purge/n`, where n is the last event to remove. Synod 0.3.0 wrote it without a number.
+ * in portions. Its name is `purge/n`, where n is the last event to remove. Synod 0.3.0 wrote it without a number. The step that
+ * removes the last one replaces the row with its `Remains`.
  */
 import { maxKeyLength } from "../../../protocols/durable-actors/Rows.js"
 import { removal, type Row } from "../partition/Epoch.js"
 import type { Reminders } from "../reminders/Reminders.js"
 import { numberAt, withOffset } from "../rows/eventNumbers.js"
 import * as records from "../rows/records.js"
-import { eventKey, purgedKey } from "../rows/rowKeys.js"
+import { eventKey } from "../rows/rowKeys.js"
 import type { Draft, StepPart } from "../step/Draft.js"
 import { eventOffsetKey } from "../stores/lineage.js"
+import { hasOnlyNumbers, type Remains } from "./Remains.js"
 import type { Subscribers } from "./Subscribers.js"
 
 export const purge = "purge"
@@ -24,11 +26,13 @@ export const isDeleted = ({ reminders, state }: records.ActorRow): boolean =>
 
 export class EventsPart implements StepPart {
   private readonly published: Array<records.Value> = []
+  private applyRemains: (() => void) | undefined = undefined
 
   constructor(
     private readonly draft: Draft,
     private readonly reminders: Reminders,
-    private readonly subscribers: ReadonlyMap<string, Subscribers>
+    private readonly subscribers: ReadonlyMap<string, Subscribers>,
+    private readonly remains: Remains
   ) {}
 
   /** Returns the number of the event. */
@@ -36,7 +40,7 @@ export class EventsPart implements StepPart {
     const { draft, draft: { actor: { epoch, key, type } } } = this
     const value = type.write("event", "", event)
     const lastEvent = draft.row.lastEvent + 1
-    const offset = epoch.env.membership.notes.get(eventOffsetKey) ?? 0
+    const offset = Math.max(epoch.env.membership.notes.get(eventOffsetKey) ?? 0, this.remains.floorOf(draft))
     const eventOffsets = withOffset(draft.row.eventOffsets, lastEvent, offset)
     this.published.push(value)
     draft.rows.push({ table: "events", key: eventKey(key, lastEvent), value: records.eventRow.encode(value) })
@@ -82,11 +86,20 @@ export class EventsPart implements StepPart {
   erase(): void {
     const { draft } = this
     if (this.removeUpTo(draft.row.lastEvent)) return
-    const { eventOffsets, firstEvent, lastEvent } = draft.row = { ...draft.row }
-    const numbers = { id: "", state: undefined, reminders: [], firstEvent, lastEvent, eventOffsets }
-    if (lastEvent > 0) draft.replace(purgedKey(draft.actor.key), records.actorRow.encode(numbers), 0)
+    draft.row = { ...draft.row }
     draft.isErased = true
     draft.delete()
+  }
+
+  /** One step of a `Sweep`. The actor may have been used again since its row was read. */
+  sweep(): void {
+    const { draft } = this
+    if (hasOnlyNumbers(draft.row)) draft.row = { ...draft.row }
+  }
+
+  /** A part of a transaction keeps its row, because a prepared step cannot update the memory of `Remains`. */
+  private get isInTransaction(): boolean {
+    return this.draft.input.transactionTimeout !== undefined
   }
 
   removals(): ReadonlyArray<Row> {
@@ -102,12 +115,20 @@ export class EventsPart implements StepPart {
     if (capacity.isScarce) this.removeUpTo(draft.row.lastEvent)
     const { firstEvent, lastEvent, reminders } = draft.row
     const name = `${purge}/${lastEvent}`
-    if (firstEvent > lastEvent || reminders.some(([other]) => other === name)) return
+    const needsStep = firstEvent <= lastEvent || (lastEvent > 0 && this.isInTransaction && !capacity.isScarce)
+    if (!needsStep || reminders.some(([other]) => other === name)) return
     const due = time.now() + (capacity.isScarce ? 0 : purgeAfterMillis)
     draft.part(this.reminders).schedule(due, { type: type.name, id, name, repeat: undefined, message: undefined })
   }
 
+  finish(): void {
+    const { draft, draft: { actor: { epoch }, isErased, row } } = this
+    const isGone = isErased ? row.lastEvent > 0 : hasOnlyNumbers(row) && epoch.isUpgraded && !this.isInTransaction
+    if (isGone) this.applyRemains = this.remains.replaceRow(draft)
+  }
+
   apply(): void {
+    this.applyRemains?.()
     const { actor, before, input, isDeleted, row, writesState } = this.draft
     if (row === before && !writesState) return
     const kind = isDeleted || input.state !== undefined ? "replacement" : input.source === "wake" ? "wake" : "step"

@@ -9,6 +9,7 @@
 import { isNote, type View, type Write } from "../../../protocols/durable-actors/Rows.js"
 import { nodeOf, type Owned, type State, type Stored } from "../../../protocols/durable-actors/Types.js"
 import { stored } from "../rows/records.js"
+import { sweepTripwirePrefix } from "../rows/rowKeys.js"
 import type { Tasks } from "../runtime/Tasks.js"
 import type { Heartbeat, TimeOfDay } from "../runtime/TimeOfDay.js"
 import { counter, type Host, hostsIn, notesIn, rowIn } from "./notes.js"
@@ -56,6 +57,9 @@ export class Membership {
   notes: ReadonlyMap<string, number> = new Map()
   others: ReadonlyArray<Host> = []
   readonly tripwire = new Tripwire()
+  readonly sweepTripwire = new Tripwire(sweepTripwirePrefix)
+  /** Since this monotonic time, this node has seen no host of Synod 0.6.0 or earlier. */
+  private unmixedSince = Infinity
   private hasFormatRow = false
   /** The monotonic time from which this node may write the row `#format`. */
   private upgradeAt = Infinity
@@ -120,7 +124,7 @@ export class Membership {
     }
     const latest = owned.reduce((most, one) => Math.max(most, one === undefined ? 0 : soonForgotten(one)), 0)
     if (latest > this.stamp()) writes.push(counter("#caughtUp", 2 * (latest + 1) - this.time.now()))
-    return [...writes, ...this.tripwire.writes(id)]
+    return [...writes, ...this.tripwire.writes(id), ...this.sweepTripwire.writes(id)]
   }
 
   /** The others remove the notes of a silent host. If it returns, it lacks them for a round, and would look like one of 0.4.0. */
@@ -163,7 +167,10 @@ export class Membership {
       })
     )
     this.observer.onHosts(this.others)
-    this.tripwire.observe(this.notes, this.others)
+    this.tripwire.observe(this.notes, this.others.every(({ isEarlier }) => !isEarlier))
+    const isMixed = !this.isUpgraded || this.others.some(({ version }) => version < 7)
+    this.unmixedSince = isMixed ? Infinity : Math.min(this.unmixedSince, this.tasks.now())
+    this.sweepTripwire.observe(this.notes, this.tasks.now() - this.unmixedSince >= upgradeAfterMillis)
     this.time.observe(heartbeats, since)
     const delay = view.partitions.every(({ epoch }) => epoch === 0) ? 0 : upgradeAfterMillis
     this.upgradeAt = earlier.size > 0 ? Infinity : Math.min(this.upgradeAt, this.tasks.now() + delay)

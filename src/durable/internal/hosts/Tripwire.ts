@@ -4,17 +4,21 @@
  *
  * When all hosts are later ones, one of them writes a note into `members` whose name begins like that of a host's note. A host
  * of 0.4.0 takes it for a leftover, and deletes it before it serves a partition. A new tripwire gets another name.
+ *
+ * With another `prefix`, which only later versions spare, it does the same for the hosts before those versions.
  */
 import { hash } from "../../../protocols/durable-actors/Placement.js"
 import type { Write } from "../../../protocols/durable-actors/Rows.js"
 import { tripwirePrefix } from "../rows/rowKeys.js"
-import { counter, type Host, type Notes } from "./notes.js"
+import { counter, type Notes } from "./notes.js"
 
 export class Tripwire {
   /** Hosts that start together may each write one. */
   private names: ReadonlyArray<string> = []
   private isDue = false
   private views = 0
+
+  constructor(private readonly prefix = tripwirePrefix) {}
 
   /** The name of a tripwire that is in the store, if there is one. */
   get name(): string | undefined {
@@ -26,15 +30,16 @@ export class Tripwire {
     return this.names.includes(name)
   }
 
-  observe(notes: Notes, others: ReadonlyArray<Host>): void {
+  /** `isWanted` must be false while an earlier host runs. */
+  observe(notes: Notes, isWanted: boolean): void {
     this.views++
-    this.names = [...notes.keys()].filter((key) => key.startsWith(tripwirePrefix))
-      .map((key) => key.slice(tripwirePrefix.length))
-    this.isDue = this.names.length === 0 && others.every(({ isEarlier }) => !isEarlier)
+    this.names = [...notes.keys()].filter((key) => key.startsWith(this.prefix))
+      .map((key) => key.slice(this.prefix.length))
+    this.isDue = this.names.length === 0 && isWanted
   }
 
   /** Returns what the host with this id adds to a round. */
   writes(id: string): ReadonlyArray<Write<Uint8Array>> {
-    return this.isDue ? [counter(tripwirePrefix + hash(id, this.views).toString(36), 1)] : []
+    return this.isDue ? [counter(this.prefix + hash(id, this.views).toString(36), 1)] : []
   }
 }

@@ -6,8 +6,9 @@
  * #host/tag/at/address  its port
  * #host/tag/cut/tag     1, while it cannot reach that host
  * #host/tag/failing     1, while its commits or reads keep failing
- * #host/tag/version     5 for Synod 0.5.0, and 6 from 0.6.0 on
+ * #host/tag/version     5 for Synod 0.5.0, 6 for 0.6.0, and 7 from 0.7.0 on
  * #host/since/name      1. It belongs to no host: see `Tripwire.ts`
+ * #host/since-7/name    the same, for `events/Sweep.ts`
  * ```
  * The row of a host that waits says that it is leaving, so each version gives it no partitions. Its rank tells the two apart.
  */
@@ -16,7 +17,7 @@ import type { Candidate } from "../../../protocols/durable-actors/Cuts.js"
 import { hash } from "../../../protocols/durable-actors/Placement.js"
 import { isNote, type View, type Write } from "../../../protocols/durable-actors/Rows.js"
 import { stored } from "../rows/records.js"
-import { tripwirePrefix } from "../rows/rowKeys.js"
+import { sweepTripwirePrefix, tripwirePrefix } from "../rows/rowKeys.js"
 
 type V = Uint8Array
 
@@ -104,7 +105,7 @@ export const notesOf = (
   { address, cuts = [], isFailing, rank }: Partial<Pick<Host, "address" | "cuts" | "isFailing" | "rank">>
 ): Notes => {
   const own = prefix + tagOf(id)
-  const notes = new Map([[`${own}/version`, 6]])
+  const notes = new Map([[`${own}/version`, 7]])
   if (rank !== undefined) notes.set(own, rank)
   if (isFailing === true) notes.set(`${own}/failing`, 1)
   if (address !== undefined && publishable.test(address.host)) notes.set(`${own}/at/${address.host}`, address.port)
@@ -116,7 +117,8 @@ export const notesOf = (
 export const corrections = (found: Notes, own: Notes, others: ReadonlyArray<Host>): ReadonlyArray<Write<V>> => {
   const tags = new Set(others.map(({ id }) => tagOf(id)))
   const stale = [...found.keys()].filter((key) =>
-    key.startsWith(prefix) && !key.startsWith(tripwirePrefix) && !own.has(key) && !tags.has(key.split("/")[1]!)
+    key.startsWith(prefix) && ![tripwirePrefix, sweepTripwirePrefix].some((kept) => key.startsWith(kept)) &&
+    !own.has(key) && !tags.has(key.split("/")[1]!)
   )
   return [
     ...[...own].filter(([key, value]) => found.get(key) !== value).map(([key, value]) => counter(key, value)),

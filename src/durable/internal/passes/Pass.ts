@@ -54,6 +54,12 @@ export class Pass {
     })
   }
 
+  /** The bounds of the keys of the actors. The least key follows `after`, and belongs to the empty id. */
+  get range(): { readonly after: string; readonly before: string } {
+    const name = part(this.type.name)
+    return { after: `${name}.${"~".repeat(300)}`, before: endOf(name) }
+  }
+
   /** Reads the next actors, and the Schemas of their states. Further ones lie behind `end`. */
   actors(
     after: string,
@@ -61,8 +67,7 @@ export class Pass {
   ): Work<{ readonly rows: ReadonlyArray<ActorRow>; readonly end: string | undefined }> {
     const { site: { epoch: { env: { carriers, formats, reads }, partition } }, type, type: { name } } = this
     return Effect.gen(this, function*() {
-      // the least key of an actor follows this bound, and belongs to the empty id
-      const range = { after: after || `${part(name)}.${"~".repeat(300)}`, before: endOf(part(name)) }
+      const range = { ...this.range, after: after || this.range.after }
       const [page] = yield* reads.patient.scan([{ table: "actors", partition, limit, ...range }])
       const rows = page!.rows.filter(([key]) => key.startsWith(actorKey(name, "")))
         .flatMap(([key, value]) => this.attempt(`the row ${key}`, () => actorRow.decode(value)) ?? [])

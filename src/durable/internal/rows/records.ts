@@ -197,8 +197,8 @@ const actorFields = {
 }
 
 /**
- * A row of `actors`. `reminders` has the key of the row of each. A deleted actor that has published events keeps a row
- * without a state, so that their numbers never repeat.
+ * A row of `actors`. `reminders` has the key of the row of each. A deleted actor keeps a row without a state for as long as
+ * it has events. See `events/Remains.ts` for what follows.
  */
 const ActorRow = Struct({
   ...actorFields,
@@ -567,6 +567,12 @@ export const pauseRow = layoutOf(Struct({ ...actor, isPurging: Flag }), 2)
 
 /** A row `~discard/session/number`, `~paused` or `~purged` of `counters`. */
 export const markRow = layoutOf(Struct({}), 2)
+
+/** The row `~floor` of `counters`: the highest number of an event of the executions that have gone. */
+export const floorRow = layoutOf(Num, 2)
+
+/** The row `~swept` of `counters`: the last key of `actors` that a sweep has done. It counts while the `tripwire` is intact. */
+export const sweepRow = layoutOf(Struct({ tripwire: Text, position: Text }), 2)
 
 /** A row `~migration/type` of `counters`: the conversion for a `request` continues in a `table`, `after` a key. */
 const Progress = Struct({

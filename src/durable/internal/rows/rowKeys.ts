@@ -95,7 +95,7 @@ export const reminderNames = ""
 
 export const entryKey = (entry: string, id: string): string => `${entry}/${part(id)}`
 
-/** The row of `actors` in which a purged actor leaves the numbers of its events, so that they never repeat. */
+/** The row of `actors` in which a deleted or purged actor leaves the numbers of its events, so that they never repeat. */
 export const purgedKey = (actorKey: string): string => `%p/${hashed(actorKey)}`
 
 /** The row of `counters` that holds all jobs and reminders of its partition. A restore can write it. */
@@ -103,3 +103,6 @@ export const pauseKey = "~paused"
 
 /** Begins the keys of the rows of `members` that show whether a host of Synod 0.4.0 has served: see `hosts/Tripwire.ts`. */
 export const tripwirePrefix = "#host/since/"
+
+/** The same for a host of 0.6.0 or earlier. */
+export const sweepTripwirePrefix = "#host/since-7/"

@@ -24,6 +24,8 @@ export interface StepPart {
   removals?(): ReadonlyArray<Row>
   /** Adds rows to the draft, and changes nothing else. If it throws or refuses, the step is dropped. `outcome` is its answer. */
   write?(outcome: Uint8Array): Refused | undefined | void
+  /** All parts have written, and the row of the actor has its next state. Adds what stands for that row if it need not be stored. */
+  finish?(): void
   /** Adds rows that need not be a part of this step, as far as `room` bytes allow. The rest must wait, or precede it. */
   fill?(room: number): void
   /** The step has been submitted. Updates the memory of the node, so that the next step sees this one. It cannot fail. */
@@ -87,6 +89,8 @@ export class Draft {
   isDeleted = false
   /** True if a purge also removes the row that a deleted actor otherwise keeps. */
   isErased = false
+  /** True if the step stores the numbers of the actor's events in place of its row. */
+  dropsRow = false
   /** True if the step only turns its message into a dead letter. */
   isDeadLetter = false
   /** True if the step is that of a view whose handler reads the time. */

@@ -96,7 +96,10 @@ const write = ({ epoch, key, memory, type }: Stepper, draft: Draft, outcome: Uin
   }
   let { rowBytes } = memory
   if (draft.row !== draft.before) {
-    const value = draft.isErased || records.isBlank(draft.row) ? undefined : records.actorRow.encode(draft.row)
+    for (const part of draft.parts) part?.finish?.()
+    const value = draft.isErased || draft.dropsRow || records.isBlank(draft.row)
+      ? undefined
+      : records.actorRow.encode(draft.row)
     draft.rows.push({ table: "actors", key, value })
     rowBytes = value?.length ?? 0
   }
