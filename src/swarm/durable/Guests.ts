@@ -63,13 +63,15 @@ export class Guests {
     return this.ids.filter((id) => !this.purged.has(id))
   }
 
-  /** The first row of a guest in the store. */
-  get remains(): string | undefined {
+  /** The first row of a guest in the store. `others` counts the other actors, each of which may have deleted itself. */
+  remains(others: number): string | undefined {
     for (const table of ownedTables) {
       const row = this.store.rowsOf(table).find(([key, value]) => `${key}${Buffer.from(value)}`.includes("guest-"))
       if (row !== undefined) return `${table} has the row ${row[0]}`
     }
     const left = this.store.keysOf("actors").filter((key) => key.startsWith("%p/")).length
-    return left > this.purged.size ? `${this.purged.size} purges have left ${left} numbers of events` : undefined
+    return left > this.purged.size + others
+      ? `${this.purged.size} purges have left ${left} numbers of events`
+      : undefined
   }
 }

@@ -107,7 +107,10 @@ export class Operator {
       Effect.suspend(() => obstacleOf(Effect.forEach(guests.present, (id) => this.purgeGuest(id))))
     )
     yield* eventually(law, resume)
-    yield* eventually("a purged actor leaves no row", Effect.sync(() => guests.remains))
+    yield* eventually(
+      "a purged actor leaves no row",
+      Effect.sync(() => guests.remains(this.cells.plans.everyActor.length))
+    )
   })
 
   private perform(task: (typeof tasks)[number]): Effect.Effect<string | undefined> {

@@ -1,8 +1,11 @@
 /** The laws of an idle cluster: the store returns to the size of its states, and the nodes forget their work. */
 import * as Effect from "effect/Effect"
 import { DurableActors } from "../../../durable/DurableActors.js"
+import { floorKey } from "../../../durable/internal/events/Remains.js"
+import { sweepKey } from "../../../durable/internal/events/Sweep.js"
 import { fencePrefix } from "../../../durable/internal/fences/Fences.js"
 import { purgesKey } from "../../../durable/internal/partition/Pauses.js"
+import { sweepTripwirePrefix } from "../../../durable/internal/rows/rowKeys.js"
 import { ownedTables } from "../../../protocols/durable-actors/Rows.js"
 import type { Cells } from "../Cells.js"
 import { boardRows } from "../gateway/Site.js"
@@ -78,6 +81,8 @@ export const excess = (
   for (const table of [...ownedTables, "members"] as const) {
     const rows = keysOf(table).filter((key) => !(stage.allows("collections") && shelfRows.test(key)))
       .filter((key) => !key.startsWith("%p/") && key !== purgesKey) // `Guests` counts what purges leave
+      .filter((key) => key !== floorKey && key !== sweepKey) // a partition has at most one of each
+      .filter((key) => !key.startsWith(sweepTripwirePrefix))
       .filter((key) => !fences.includes(key))
       .filter((key) => key !== "#lost") // this one row stays for ten minutes after the loss of a host
     const most = (needed[table] ?? 0) + (abuse[table] ?? 0)

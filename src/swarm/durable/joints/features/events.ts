@@ -4,7 +4,7 @@ import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import * as DurableActor from "../../../../durable/DurableActor.js"
 import { actorRow } from "../../../../durable/internal/rows/records.js"
-import { actorKey } from "../../../../durable/internal/rows/rowKeys.js"
+import { actorKey, purgedKey } from "../../../../durable/internal/rows/rowKeys.js"
 import { eventOffsetKey, noteIn } from "../../../../durable/internal/stores/lineage.js"
 import { together } from "../../../workloads/callers.js"
 import type { Finding } from "../../Finding.js"
@@ -28,7 +28,8 @@ interface Subscription {
 export const noteRestoredEvents = ({ design: { actors }, fleet, history }: Run): void => {
   const [rows, notes] = [new Map(fleet.store!.rowsOf("actors")), fleet.store!.members]
   const events = new Map(actors.map((actor) => {
-    const row = rows.get(actorKey("Specimen", actor))
+    const key = actorKey("Specimen", actor)
+    const row = rows.get(key) ?? rows.get(purgedKey(key))
     return [actor, row === undefined ? 0 : actorRow.decode(row).lastEvent]
   }))
   history.restores.push({ clock: history.clock, events, offset: noteIn({ members: notes }, eventOffsetKey) })
