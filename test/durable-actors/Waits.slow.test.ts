@@ -91,13 +91,6 @@ for (const [kind, subject] of Object.entries(subjects)) {
   })
 }
 
-story("a job that finds no place is logged", function*({ host, logged }) {
-  const Slow = puppet("Slow", { run: (self) => self.run(work("hang")) }, { jobOptions: { Work: { concurrency: 1 } } })
-  const a = yield* host("a", [Slow], { warnAfter: 5_000 })
-  yield* Effect.zipRight(a.run(Effect.replicateEffect(call(Slow, "x", "run"), 2)), Effect.sleep(7_000))
-  expect(logged(/the wait of the jobs Work of Slow for a concurrency slot/)).toHaveLength(1)
-})
-
 story("a call behind a slow send does not keep a slow node busy", function*({ host }) {
   const Shop = puppet("Shop", {
     slow: () => Effect.as(Effect.sleep("1 hour"), "slow"),

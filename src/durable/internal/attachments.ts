@@ -186,6 +186,7 @@ export interface WorkflowOperator {
 export interface Attachment {
   readonly inbox?: Inbox
   readonly pool?: PoolOptions
+  readonly checkOptions?: Listed["checkOptions"]
   readonly servicesOn: (ground: Ground) => Context.Context<never>
   /** `by` is the name of the operator, for the log. */
   readonly operatorOf?: (node: Node, by: string) => WorkflowOperator
@@ -209,7 +210,7 @@ type Attached = Listed & { readonly attachment?: Attachment | undefined }
 export const attachmentOf = ({ attachment }: Entry): Attachment | undefined => attachment
 
 export const listedOf = ({ attachment, declared }: Entry, code: Code | undefined): Attached => (
-  { type: typeOf(declared), code, pool: attachment?.pool, attachment }
+  { type: typeOf(declared), code, pool: attachment?.pool, checkOptions: attachment?.checkOptions, attachment }
 )
 
 /** Returns undefined for a node without the engine of workflows. */

@@ -10,12 +10,14 @@ import { Indexes } from "./indexes/Indexes.js"
 import { Jobs } from "./jobs/Jobs.js"
 import { KeptStates } from "./kept-states/KeptStates.js"
 import { Keys } from "./keys/Keys.js"
+import { Backlogs } from "./operations/Backlogs.js"
 import { Discards } from "./operations/Discards.js"
 import { Failures } from "./operations/Failures.js"
 import { Finalizers } from "./operations/Finalizers.js"
 import { History } from "./operations/History.js"
 import { type NodeFigures, Operations } from "./operations/Operations.js"
 import { TroubleNotes } from "./operations/TroubleNotes.js"
+import { WaitingItems } from "./operations/WaitingItems.js"
 import { WaitingSends } from "./operations/WaitingSends.js"
 import { Order } from "./order/Order.js"
 import { Quarantine } from "./quarantine/Quarantine.js"
@@ -37,6 +39,8 @@ export const featuresOf = (host: Host, caller: Caller, figures: () => NodeFigure
   const failures = new Failures(host)
   const sends = new WaitingSends(host, caller)
   const troubleNotes = new TroubleNotes(sends)
+  const waitingItems = new WaitingItems(host)
+  const backlogs = new Backlogs(host.env, [jobs.runner, waitingItems])
   // The parts of a step write in this order, and each sees the writes of those before it.
   return {
     fences: new Fences(), // before the quarantine, which takes a call that it admits to have begun
@@ -51,6 +55,7 @@ export const featuresOf = (host: Host, caller: Caller, figures: () => NodeFigure
     keys, // after all that write, because a call that changes nothing stores no automatic key
     discards: new Discards(host, { jobs, keptStates, reminders }), // before the order, which declines the sends that it holds
     order, // after the keys, because its notes are no change of the actor
+    waitingItems, // after the keys, for the same reason
     transactions, // after all that write, because a part stores what they have added
     conversions: new Conversions(host, { collections, jobs, transactions }),
     deadLetters: new DeadLetters(host, jobs, order),
@@ -58,8 +63,10 @@ export const featuresOf = (host: Host, caller: Caller, figures: () => NodeFigure
     finalizers: new Finalizers(host),
     failures,
     troubleNotes,
+    backlogs,
     operations: new Operations(
       {
+        backlogs,
         events,
         failures,
         history,

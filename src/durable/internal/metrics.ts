@@ -1,6 +1,8 @@
 /** The Effect metrics of a node of durable actors. Each has the tag `node`. */
 import * as Metric from "effect/Metric"
+import type { HostReport } from "../../contract/actors/data.js"
 import * as Metrics from "../../edition/Metrics.js"
+import { cached } from "./schemas/manifests.js"
 
 const gauge = (name: string, description: string) => Metric.gauge(`synod_durable_${name}`, { description })
 const counter = (name: string, description: string) =>
@@ -61,5 +63,46 @@ export const reporter = (node: string): (figures: Figures) => void => {
       if (figures[name] !== before[name]) update(metric, figures[name]! - (before[name] ?? 0))
     }
     before = figures
+  }
+}
+
+export type Backlog = NonNullable<HostReport["backlogs"]>[number]
+
+const backlog = gauge("backlog", "Jobs, executions or items that wait for a slot or a worker, by kind and name.")
+const backlogAge = gauge("oldest_backlog_seconds", "Age of the oldest of these waits.")
+
+/** Maximum number of names for one kind. All further ones share a label. */
+const maxNames = 100
+
+interface Series {
+  readonly recorder: Metrics.Recorder
+  waiting: number
+  oldestSeconds: number
+}
+
+/** Returns a function that sets the gauges of the backlogs, and those of drained ones to 0. Call that in a fiber. */
+export const backlogReporter = (node: string): (backlogs: ReadonlyArray<Backlog>) => void => {
+  const kinds = new Map<string, Map<string, Series>>()
+  const seriesOf = ({ kind, name }: Backlog): Series => {
+    const names = cached(kinds, kind, () => new Map<string, Series>())
+    const label = names.has(name) || names.size < maxNames ? name : "(other)"
+    return cached(
+      names,
+      label,
+      () => ({ recorder: Metrics.recorder({ node, kind, name: label }), waiting: 0, oldestSeconds: 0 })
+    )
+  }
+  return (backlogs) => {
+    for (const one of backlogs) {
+      const series = seriesOf(one)
+      series.waiting += one.waiting
+      series.oldestSeconds = Math.max(series.oldestSeconds, one.oldestSeconds)
+    }
+    for (const series of [...kinds.values()].flatMap((names) => [...names.values()])) {
+      series.recorder.update(backlog, series.waiting)
+      series.recorder.update(backlogAge, series.oldestSeconds)
+      series.waiting = 0
+      series.oldestSeconds = 0
+    }
   }
 }

@@ -309,10 +309,17 @@ class Parts implements Node, Listener {
             reads.insist({ isOpen: true }, recordSurvival(this.env), () => {})
           }
         }
+        if (isHost) this.checkOptions()
         return driver.start()
       }
       this.refuse(problem)
     })
+  }
+
+  private checkOptions(): void {
+    const { env, hosting } = this
+    hosting.named.jobs.runner.places.checkOptions()
+    for (const { checkOptions } of env.types.values()) if (checkOptions !== undefined) env.tasks.run(checkOptions(env))
   }
 
   private refuse(problem: IncompatibleActor): void {

@@ -6,6 +6,7 @@ import type { Epoch, Row } from "../partition/Epoch.js"
 import type { Suspects } from "../quarantine/Suspects.js"
 import * as records from "../rows/records.js"
 import { actorKey } from "../rows/rowKeys.js"
+import type { BacklogSource, Waiting } from "../runtime/backlog.js"
 import { cached } from "../schemas/manifests.js"
 import type { Outbox } from "../step/Outbox.js"
 import { chargeOf, type Job, nameIn } from "./Job.js"
@@ -20,7 +21,7 @@ const fullNameOf = ({ actorKey, key }: Job): string | undefined => {
   return name === undefined ? undefined : `${actorKey}/${name}`
 }
 
-export class JobTable {
+export class JobTable implements BacklogSource {
   size = 0
   readonly letters = new WeakMap<Epoch, JobLetters>()
   readonly places: Places<Job>
@@ -39,6 +40,24 @@ export class JobTable {
     const now = this.env.tasks.now()
     const oldest = Array.from(this.epochs.values(), ([first]) => first?.[1].since ?? now)
     return (now - Math.min(now, ...oldest)) / 1_000
+  }
+
+  get hasBacklog(): boolean {
+    return this.places.hasBacklog || [...this.pools.values()].some((pool) => pool.hasBacklog)
+  }
+
+  /** Only the runs of workflows have a pool. Their activities and compensations wait for its slots. */
+  *backlog(): Iterable<Waiting> {
+    for (const [{ pauses }, jobs] of this.epochs) {
+      for (const { actorKey, className, queuedAt, slot, status } of jobs.values()) {
+        const since = slot !== undefined ? slot.waitingSince : status === "queued" ? queuedAt : undefined
+        if (since === undefined) continue
+        const isPaused = pauses.holdsJobsOf(actorKey)
+        yield slot !== undefined
+          ? { kind: "workflow", name: slot.group, count: 1, since, isIntended: isPaused }
+          : { kind: "job", name: className, count: 1, since, isIntended: isPaused || this.places.isAtLimit(className) }
+      }
+    }
   }
 
   /** `name` is escaped. */
@@ -129,9 +148,10 @@ export class JobTable {
   }
 
   private slotOf({ id, type }: records.JobRow): Slot | undefined {
-    const { scheduler, types } = this.env
+    const { scheduler, tasks, types } = this.env
     const options = types.get(type)?.pool
-    return options && new Slot(cached(this.pools, type, () => new Pool(options.size, scheduler)), options.groupOf(id))
+    return options &&
+      new Slot(cached(this.pools, type, () => new Pool(options.size, scheduler, tasks.now)), options.groupOf(id))
   }
 
   /** Stores a job in another format. An attempt that runs continues. */

@@ -6,7 +6,6 @@
 import { Ring } from "../../../actor/internal/Ring.js"
 import { tagOf } from "../../../edition/Schemas.js"
 import type { Environment } from "../partition/Environment.js"
-import type { Wait } from "../runtime/Waits.js"
 
 export interface Placed {
   readonly actorKey: string
@@ -23,8 +22,6 @@ interface JobClass<A extends Placed> {
   readonly runningByActor: Map<string, number>
   /** The actors in the order of their turns. */
   readonly waiting: Map<string, Ring<A>>
-  /** Lasts from the last start of a job, while others wait. */
-  wait: Wait | undefined
 }
 
 export const classOf = (type: string, tag: string): string => `${tag} of ${type}`
@@ -45,19 +42,35 @@ export class Places<A extends Placed> {
     for (const [name, concurrency] of declared) this.classOf(name, concurrency, Math.min(share, concurrency))
   }
 
+  /** Warns of each `concurrency` that the places of this host cannot give. */
+  checkOptions(): void {
+    const { settings: { maxRunningJobs }, tasks } = this.env
+    const reserves = [...this.classes.values()].reduce((sum, { reserved }) => sum + reserved, 0)
+    for (const { concurrency, name, reserved } of this.classes.values()) {
+      const most = maxRunningJobs - Math.min(reserves - reserved, Math.floor(maxRunningJobs / 2))
+      if (concurrency === Infinity || concurrency <= most) continue
+      const others = most < maxRunningJobs ? `, with ${maxRunningJobs - most} reserved for other classes of jobs` : ""
+      tasks.log(
+        `the jobs ${name} have a concurrency of ${concurrency}, but a host runs at most ${most} of them at once. ` +
+          `Raise maxRunningJobs, which is ${maxRunningJobs}${others}`
+      )
+    }
+  }
+
   private classOf(name: string, concurrency = Infinity, reserved = 0): JobClass<A> {
     const found = this.classes.get(name) ??
-      { name, concurrency, reserved, running: 0, runningByActor: new Map(), waiting: new Map(), wait: undefined }
+      { name, concurrency, reserved, running: 0, runningByActor: new Map(), waiting: new Map() }
     this.classes.set(name, found)
     return found
   }
 
   offer(job: A): void {
     const jobClass = this.classOf(job.className)
+    // the end of a delay is no step, so a node that rests would not see the backlog
+    if (jobClass.waiting.size === 0) this.env.ticker.rouse()
     const ring = jobClass.waiting.get(job.actorKey) ?? new Ring<A>()
     ring.push(job)
     jobClass.waiting.set(job.actorKey, ring)
-    if (jobClass.wait === undefined) this.watch(jobClass)
   }
 
   /** Removes the waiting jobs of an actor that are not wanted. */
@@ -66,16 +79,6 @@ export class Places<A extends Placed> {
     const ring = jobClass.waiting.get(actorKey)
     ring?.retain(isWanted)
     if (ring?.length === 0) jobClass.waiting.delete(actorKey)
-    if (jobClass.waiting.size === 0) this.watch(jobClass)
-  }
-
-  private watch(jobClass: JobClass<A>): void {
-    const { waits } = this.env
-    const describe = () =>
-      `the wait of the jobs ${jobClass.name} for a concurrency slot (${this.running} jobs run; see ` +
-      "maxRunningJobs, and concurrency in jobOptions)"
-    waits.end(jobClass.wait)
-    jobClass.wait = jobClass.waiting.size === 0 ? undefined : waits.begin("job", describe)
   }
 
   private next(): readonly [JobClass<A>, actorKey: string] | undefined {
@@ -102,6 +105,11 @@ export class Places<A extends Placed> {
     return running + 1 > concurrency
   }
 
+  get hasBacklog(): boolean {
+    for (const { waiting } of this.classes.values()) if (waiting.size > 0) return true
+    return false
+  }
+
   get hasNext(): boolean {
     return this.next() !== undefined
   }
@@ -113,7 +121,6 @@ export class Places<A extends Placed> {
     const job = ring.shift()!
     jobClass.waiting.delete(actorKey)
     if (ring.length > 0) jobClass.waiting.set(actorKey, ring)
-    this.watch(jobClass)
     this.count(job, 1)
     return job
   }

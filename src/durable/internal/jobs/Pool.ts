@@ -14,21 +14,36 @@ interface Group extends Record<Turn, Map<Slot, () => void>> {
   running: number
 }
 
+/** A group gets another slot while it has fewer than this many times the free ones. */
+const shareFactor = 8
+
+/** Returns how many slots a group gets of a pool that it has to itself. */
+export const mostOfOneGroup = (size: number): number => Math.ceil(size * shareFactor / (shareFactor + 1))
+
 export class Pool implements Runnable {
   readonly group = ""
   private running = 0
   private readonly groups = new Map<string, Group>()
 
-  constructor(private readonly size: number, private readonly scheduler: Scheduler) {}
+  constructor(
+    private readonly size: number,
+    private readonly scheduler: Scheduler,
+    private readonly now: () => number
+  ) {}
 
   private next(): Group | undefined {
-    const most = 8 * (this.size - this.running)
+    const most = shareFactor * (this.size - this.running)
     let best: Group | undefined
     for (const group of this.groups.values()) {
       const isEligible = group.returning.size + group.new.size > 0 && group.running < most
       if (isEligible && group.running < (best?.running ?? Infinity)) best = group
     }
     return best
+  }
+
+  get hasBacklog(): boolean {
+    for (const group of this.groups.values()) if (group.returning.size + group.new.size > 0) return true
+    return false
   }
 
   get isReady(): boolean {
@@ -43,12 +58,14 @@ export class Pool implements Runnable {
     group.running++
     this.running++
     slot.isHeld = true
+    slot.waitingSince = undefined
     start()
   }
 
   add(slot: Slot, turn: Turn, start: () => void): void {
     const blank = (): Group => ({ running: 0, returning: new Map(), new: new Map() })
     cached(this.groups, slot.group, blank)[turn].set(slot, start)
+    slot.waitingSince ??= this.now()
     this.scheduler.add(this)
   }
 
@@ -57,6 +74,7 @@ export class Pool implements Runnable {
     if (group === undefined) return
     group.returning.delete(slot)
     group.new.delete(slot)
+    slot.waitingSince = undefined
     if (slot.isHeld) {
       slot.isHeld = false
       group.running--
@@ -70,6 +88,8 @@ export class Pool implements Runnable {
 /** One job's claim on a pool. */
 export class Slot {
   isHeld = false
+  /** The monotonic time since which it has waited for a slot, while it does. */
+  waitingSince: number | undefined = undefined
 
   constructor(private readonly pool: Pool, readonly group: string) {}
 

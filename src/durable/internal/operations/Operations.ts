@@ -14,6 +14,7 @@ import { actorKey, pauseKey } from "../rows/rowKeys.js"
 import { nameOf } from "../runtime/Waits.js"
 import { readable } from "../stores/listings.js"
 import { openTransactionsOf } from "../transactions/reports.js"
+import type { Backlogs } from "./Backlogs.js"
 import { erase, type Eraser } from "./erase.js"
 import { explanationOf } from "./receivers.js"
 import { activityOf, stepOf, troubledOf } from "./reports.js"
@@ -22,6 +23,7 @@ import { listLength, revisionOf } from "./values.js"
 import type { WaitingSends } from "./WaitingSends.js"
 
 interface Operated extends Eraser {
+  readonly backlogs: Backlogs
   readonly sends: WaitingSends
 }
 
@@ -105,7 +107,9 @@ export class Operations implements Feature {
       Array.from(epoch.pauses.actors.values(), ({ id, type }) => ({ type, id }))
     )
     const open = [...partitions.values()].flatMap((one) => [...openTransactionsOf(this.parts.transactions, one)])
+    const backlogs = this.parts.backlogs.survey()
     const isCut = {
+      backlogs: backlogs.length > limit,
       transactions: open.length > limit,
       stuck: stuck.length > limit || failures.isCut,
       slow: slow.length > limit,
@@ -124,6 +128,7 @@ export class Operations implements Feature {
       waitingSends: sends.items.slice(0, limit),
       paused: paused.slice(0, limit),
       transactions: open.sort((a, b) => b.seconds - a.seconds).slice(0, limit),
+      backlogs: backlogs.slice(0, limit),
       incomplete: Object.entries(isCut).flatMap(([name, is]) => is ? [name] : [])
     }
   }

@@ -1,4 +1,5 @@
 /** What the parts of a node share. */
+import type * as Effect from "effect/Effect"
 import type { Driver } from "../hosts/Driver.js"
 import type { Membership } from "../hosts/Membership.js"
 import type { Timelines } from "../hosts/Timelines.js"
@@ -42,6 +43,8 @@ export interface Listed {
   readonly code: Code | undefined
   /** Set if the jobs of the type run in a pool of their own. */
   readonly pool?: PoolOptions | undefined
+  /** Warns of the options of the type that cannot take effect. A host runs it at its start. */
+  readonly checkOptions?: ((env: Environment) => Effect.Effect<void>) | undefined
 }
 
 export interface PoolOptions {

@@ -30,6 +30,10 @@ const maxHeldMillis = 60_000
 const resumeKey = "resume"
 
 export class Step {
+  /** The positions of the items that this step has added to the ready ones, and has removed from them. */
+  readonly added: Array<number> = []
+  readonly removed: Array<number> = []
+
   constructor(private readonly self: Self, public state: State, private readonly settings: Settings) {}
 
   offer({ delay, element, id, key, reopens, waiter }: Offer): Effect.Effect<boolean> {
@@ -94,7 +98,7 @@ export class Step {
       const isValid = item !== undefined && !hasEnded(item) &&
         (outcome === "success" ? lease > item.position : lease === item.lease)
       if (!isValid) return Effect.void
-      if (item.status === "ready") this.self.collections.ready.remove(item.position)
+      this.leaveReady(item)
       if (outcome === "success") return Effect.sync(() => this.end(key, item, "done"))
       if (item.isWithdrawn === true) return this.drop(key, item)
       if (outcome === "interruption") {
@@ -131,7 +135,7 @@ export class Step {
 
   withdraw({ id, key }: Withdraw): Effect.Effect<boolean> {
     return Effect.gen(this, function*() {
-      const { items, ready } = this.self.collections
+      const { items } = this.self.collections
       const item = yield* this.find(key)
       if (item === undefined) {
         const done: Item = { id, status: "done", position: 0, lease: 0, attempts: 0, maxAttempts: 0, waiter: null }
@@ -139,7 +143,7 @@ export class Step {
       } else if (item.status === "leased") {
         if (item.isWithdrawn !== true) items.set(key, { ...item, isWithdrawn: true })
       } else if (!hasEnded(item)) {
-        if (item.status === "ready") ready.remove(item.position)
+        this.leaveReady(item)
         yield* this.drop(key, item)
       }
       return item?.status === "leased"
@@ -189,7 +193,7 @@ export class Step {
   }
 
   private lease(key: string, item: Item): void {
-    if (item.status === "ready") this.self.collections.ready.remove(item.position)
+    this.leaveReady(item)
     this.keep(key, { ...item, status: "leased" }, this.settings.lease)
   }
 
@@ -199,12 +203,19 @@ export class Step {
     return Effect.map(ready.size, (size) => {
       items.set(key, { ...item, status: "ready" })
       ready.set(item.position, key)
+      this.added.push(item.position)
       if (size === 0) this.wakeWorkers()
     })
   }
 
   private wakeWorkers(): void {
     this.state = { ...this.state, event: this.self.publish("ready") }
+  }
+
+  private leaveReady({ position, status }: Item): void {
+    if (status !== "ready") return
+    this.self.collections.ready.remove(position)
+    this.removed.push(position)
   }
 
   private end(key: string, item: Item, status: "done" | "failed"): void {

@@ -7,6 +7,7 @@ import { servicesOf } from "../../../edition/Queues.js"
 import type { Attachment, Ground } from "../attachments.js"
 import { inboxOf } from "../calls/Inbox.js"
 import { draftOf } from "../step/self.js"
+import { queuePrefix } from "../workflows/execution/data.js"
 import { notifyNeighbours } from "../workflows/neighbours.js"
 import { Queue, type State } from "./declaration.js"
 import { offer } from "./offers.js"
@@ -30,8 +31,16 @@ export const behaviorOf = (settings: Settings) => {
   const run = <A>(self: Self, state: State, handle: (step: Step) => Effect.Effect<A>) =>
     Effect.gen(function*() {
       const step = new Step(self, state.counter === 0 ? started(self, state) : state, settings)
+      const found = yield* self.collections.ready.size
       const value = yield* handle(step)
-      if (step.state.event !== state.event) notifyNeighbours((yield* (yield* CurrentGround).node).env, self.id)
+
+      const ground = yield* CurrentGround
+      const node = yield* ground.node
+      if (step.state.event !== state.event) notifyNeighbours(node.env, self.id)
+      if (!ground.isCheck) {
+        const name = self.id.startsWith(queuePrefix) ? self.id.slice(queuePrefix.length) : self.id
+        node.hosting.named.waitingItems.record(draftOf(self), { name, found, added: step.added, removed: step.removed })
+      }
       return { value, next: step.state }
     })
   const behavior = Queue.on((self) => {

@@ -459,6 +459,9 @@ const Failures = Struct({ count: Num, firstAt: Num, lastAt: Num, delay: Num })
 export type Failures = typeof Failures.Type
 export const failuresRow = layoutOf(Failures, 2)
 
+/** A row `~backlog/hash` of `counters`: the actor and the name of a queue, its ready items, and the time of day of the oldest. */
+export const backlogRow = layoutOf(Struct({ type: Text, id: Text, name: Text, count: Num, firstAt: Num }), 2)
+
 /** A row `~fence/hash` of `counters`: the lowest number that a client's call may have, and the partition's age when it was set. */
 export const fenceRow = layoutOf(Struct({ number: Num, age: Num }), 2)
 

@@ -8,6 +8,8 @@ export interface Wait {
   readonly since: number
   /** Returns the subject of a sentence, with the type, the id and the message. */
   readonly describe: () => string
+  /** True while the program has asked for the wait, which is then not logged. */
+  readonly isIntended: (() => boolean) | undefined
   reportAt: number
 }
 
@@ -30,9 +32,9 @@ export class Waits {
 
   constructor(private readonly tasks: Tasks, private readonly warnAfter: number) {}
 
-  begin(kind: Kind, describe: () => string): Wait {
+  begin(kind: Kind, describe: () => string, isIntended?: () => boolean): Wait {
     const since = this.tasks.now()
-    const wait = { kind, since, describe, reportAt: since + this.warnAfter }
+    const wait = { kind, since, describe, isIntended, reportAt: since + this.warnAfter }
     this.all[kind].add(wait)
     return wait
   }
@@ -80,6 +82,7 @@ export class Waits {
         if (age < this.warnAfter) break
         if (now < wait.reportAt) continue
         wait.reportAt = now + age
+        if (wait.isIntended?.() === true) continue
         if (++count <= maxLines) this.tasks.log(`${wait.describe()} has not ended after ${secondsOf(age)}`)
       }
       if (count > maxLines) this.tasks.log(`${count - maxLines} further ${kind}s take long`)

@@ -61,10 +61,12 @@ class Waiting {
 }
 
 /** The layers of workflows are built after their node, and closed before it. For this time, a missing body blocks nothing. */
-const graceMillis = 10_000
+export const graceMillis = 10_000
 
 export class Engine {
   readonly waiting: Waiting
+  /** The topics of the retries of which the node has warned. */
+  readonly futileRetries = new Set<string>()
   /** By the names of the workflows, and by their versions. */
   private readonly registrations = new Map<string, Map<number, Registration>>()
   private readonly watchers = new Map<string, Set<() => void>>()
@@ -110,6 +112,11 @@ export class Engine {
 
   find(name: string, version: number): Registration | undefined {
     return this.registrations.get(name)?.get(version)
+  }
+
+  /** True also after its layer has closed. */
+  hasRegistered(name: string): boolean {
+    return this.registrations.has(name)
   }
 
   versionsOf(name: string): ReadonlyArray<number> {

@@ -21,6 +21,7 @@ import { workflowEngineOf } from "./methods.js"
 import { notifyNeighbours } from "./neighbours.js"
 import { failedExecutions, noteOnset } from "./operations/failures.js"
 import { operatorOf } from "./operations/operator.js"
+import { checkOptions } from "./options.js"
 import * as permits from "./permits/handlers.js"
 import { maxValueBytesOf, type Settings } from "./settings.js"
 import { countTransition, warnOfOtherPayload } from "./transitions.js"
@@ -97,6 +98,7 @@ export const behaviorOf = (settings: Settings) => {
   trustedTypes.add(Execution.declared)
   const attachment: Attachment = {
     pool: { size: settings.maxRunning, groupOf: workflowIn, intake: "Start", className: classOf(typeName, "Run") },
+    checkOptions,
     operatorOf,
     tallied: failedExecutions,
     servicesOn: (ground) => {

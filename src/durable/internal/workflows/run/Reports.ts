@@ -103,10 +103,12 @@ export class Reports {
 
   // ---- Activities that run
 
-  onBegin(running: Begun): void {
+  onBegin(running: Begun & { readonly nested: number; readonly concurrent: number }): void {
     const { env } = this
     if (env === undefined || isOfEffect(running.name)) return
-    this.waits.set(running, env.waits.begin("job", () => `${activityOf(running.name)} of ${this.subject}`))
+    // its own fiber waits for the engine, as for its turn at a rate limit. An inner activity is logged by itself
+    const isWaiting = () => running.nested > running.concurrent
+    this.waits.set(running, env.waits.begin("job", () => `${activityOf(running.name)} of ${this.subject}`, isWaiting))
     env.ticker.rouse()
   }
 

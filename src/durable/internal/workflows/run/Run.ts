@@ -16,6 +16,7 @@ import type { Origin } from "../../step/Origin.js"
 import { type Detail, details } from "../defects.js"
 import type { Engine } from "../Engine.js"
 import { type Entry, entryOf, isItem, keys, type Turn } from "../execution/data.js"
+import { FutileRetries } from "./FutileRetries.js"
 import type { History, Result } from "./History.js"
 import type { Link } from "./Link.js"
 import type { Place } from "./Place.js"
@@ -120,6 +121,7 @@ export class Run {
   readonly starts: Starts
   readonly reports: Reports
   readonly retries: Retries = new Retries(this, (fiber) => sceneOf(fiber)?.within)
+  readonly futileRetries: FutileRetries = new FutileRetries(this)
   /** How much of a defect its history keeps. */
   readonly detail: Detail
   /** The length of the history when the run began. */

@@ -196,7 +196,7 @@ export const activity = (
       }
     )
   })
-  warnOfReuse(run, key)
+  if (!run.futileRetries.check(key, within)) warnOfReuse(run, key)
   if (attempt === 1) run.reports.onStep(name)
   const result = isClock
     ? resultOf(scene, key, turn)

@@ -85,9 +85,10 @@ export const deferred = (scene: Scene, instance: Instance, given: AnyDeferred): 
   const { run, run: { history, races, turns } } = scene
   const [key, turn] = [keys.deferred(given.name), run.turnOf(scene, instance)]
   run.reports.onStep(given.name)
+  const isRetried = run.futileRetries.check(key, scene.within)
   // Effect looks the result of a race up before the race begins. That is no wait
   if (given.name.startsWith(racePrefix)) {
-    warnOfReuse(run, key)
+    if (!isRetried) warnOfReuse(run, key)
     if (!history.results.has(key) || (history.racesToReplay.has(key) && !turns.hasPassed(key))) {
       races.begin(key, instance, turn)
       return Effect.succeed(undefined)
@@ -186,6 +187,7 @@ export const child = (scene: Scene, instance: Instance, given: Child): Effect.Ef
     ? write(undefined)
     : Effect.flatMap(payload, (value) => begin(scene, key, turn, () => write(value)))
   if (!isAwaited) return start
+  run.futileRetries.check(key, scene.within)
   const result = Effect.flatMap(
     Effect.suspend(() => resultOf(scene, key, run.turnOf(scene, instance))),
     ({ exit }) =>

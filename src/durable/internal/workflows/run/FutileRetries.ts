@@ -1,0 +1,59 @@
+/** Warns of a retry in a body that can never run its work again, because each attempt gets the recorded failure. */
+import * as Fibers from "../../../../edition/Fibers.js"
+import { iterationOf, repetitionsOf } from "../../../../edition/Workflows.js"
+import { describeKey, isItem, keys, queuePrefix, workflowIn } from "../execution/data.js"
+import { isSuccess } from "../exits.js"
+import { patternOf } from "../metrics.js"
+import type { History } from "./History.js"
+import type { Reported } from "./Reports.js"
+
+/** A node warns of at most this many retries, because their names may be made from data. */
+const maxWarnings = 100
+
+/** Returns the work under a key without the ids of one execution, and what would repeat it. */
+const adviceOf = (key: string): { readonly work: string; readonly remedy: string } => {
+  if (isItem(key)) {
+    const queue = key.slice(keys.deferred(queuePrefix).length, key.lastIndexOf("/"))
+    return { work: `an item of the queue ${JSON.stringify(queue)}`, remedy: "Put the retry into the worker's function" }
+  }
+  if (key.startsWith(keys.child(""))) {
+    return {
+      work: `the child workflow ${workflowIn(key.slice(keys.child("").length))}`,
+      remedy: "Retry inside the child, or use Activity.retry and put Activity.CurrentAttempt into its idempotency key"
+    }
+  }
+  const remedy = key.startsWith(keys.deferred(""))
+    ? "Give it another name in each attempt"
+    : "Use Activity.retry, or put the Effect.retry inside the activity"
+  return { work: describeKey(key), remedy }
+}
+
+export class FutileRetries {
+  private readonly asked = new Set<string>()
+
+  constructor(private readonly run: Pick<Reported, "setup"> & { readonly history: History }) {}
+
+  /** Call it on the fiber that asks for a result. Returns true if that fiber is in such a retry. */
+  check(key: string, within: { readonly attempt: number } | undefined): boolean {
+    const { history, setup: { actorId, engine, isDry, origin } } = this.run
+    if (engine.ground.isCheck || isDry === true) return false
+    const result = this.asked.has(key) ? history.results.get(key) : undefined
+    this.asked.add(key)
+    if (result === undefined || isSuccess(result.exit)) return false
+
+    const iteration = iterationOf(Fibers.contextOf(Fibers.current()!)) // a fiber runs this
+    if (repetitionsOf(iteration) === 0 && (within?.attempt ?? 1) === 1) return false
+
+    const { remedy, work } = adviceOf(key)
+    const workflow = workflowIn(actorId)
+    const topic = `${workflow} ${patternOf(work)}`
+    const { futileRetries: warned } = engine
+    if (!warned.has(topic) && warned.size < maxWarnings) {
+      warned.add(topic)
+      origin.epoch.env.tasks.log(
+        `the workflow ${workflow} retries ${work}, which never runs again: each attempt gets the recorded failure. ${remedy}`
+      )
+    }
+    return true
+  }
+}
