@@ -86,6 +86,10 @@ export const HostReport = Struct({
   waitingSends: Schema.optional(List(WaitingSend)),
   /** The oldest come first. */
   transactions: Schema.optional(List(OpenTransaction)),
+  /** The work that waits for a slot or a worker, by its class. The oldest come first. A host of 0.6.0 sends none. */
+  backlogs: Schema.optional(
+    List(Struct({ kind: Literal("job", "workflow", "queue"), name: Text, waiting: Num, oldestSeconds: Num }))
+  ),
   /** The names of the lists above that are cut. */
   incomplete: Schema.optional(List(Text)),
   // a host of 0.6.0 sends none of the following

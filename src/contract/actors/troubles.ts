@@ -11,6 +11,18 @@ const lasts = ({ seconds }: OpenTransaction): boolean => seconds >= 1
 const longJobsOf = ({ slow = [] }: HostReport) =>
   slow.filter(({ reason }) => !/^the transaction \S+ has locked it /.test(reason))
 
+/** Adds up the backlogs that several hosts have of one class. The oldest come first. */
+const backlogsOf = (reports: ReadonlyArray<HostReport>) => {
+  const all = reports.flatMap(({ backlogs = [] }) => backlogs).sort((a, b) => b.oldestSeconds - a.oldestSeconds)
+  const sums = new Map<string, typeof all[number]>()
+  for (const one of all) {
+    const key = `${one.kind} ${one.name}`
+    const older = sums.get(key)
+    sums.set(key, older === undefined ? one : { ...older, waiting: older.waiting + one.waiting })
+  }
+  return [...sums.values()]
+}
+
 export const troublesOf = (reports: ReadonlyArray<HostReport>) => {
   const joined = <A>(name: keyof HostReport, items: ReadonlyArray<A>) => ({
     items,
@@ -22,6 +34,7 @@ export const troublesOf = (reports: ReadonlyArray<HostReport>) => {
   return {
     stuck: joined("stuck", reports.flatMap(({ stuck }) => stuck).sort(oldestFirst)),
     slow: joined("slow", reports.flatMap(longJobsOf).sort(oldestFirst)),
+    backlogs: joined("backlogs", backlogsOf(reports)),
     paused: joined("paused", reports.flatMap(({ paused }) => paused)),
     sends: joined("waitingSends", sends.sort((a, b) => Number(a.isPaused) - Number(b.isPaused) || oldestFirst(a, b))),
     transactions: {

@@ -114,7 +114,7 @@ const transactionLines = ({ hosts }: Overview): Lines => {
 }
 
 const troubleLines = ({ hosts }: Overview): Lines => {
-  const { paused, sends, slow, stuck } = troublesOf(hosts.flatMap(({ report }) => report ?? []))
+  const { backlogs, paused, sends, slow, stuck } = troublesOf(hosts.flatMap(({ report }) => report ?? []))
   const actors = (title: string, list: typeof stuck) =>
     section(
       title,
@@ -135,6 +135,12 @@ const troubleLines = ({ hosts }: Overview): Lines => {
       ? []
       : ["", `Hosts of Synod 0.4.0 list no waiting sends: ${earlier.map(({ node }) => word(node)).join(", ")}.`],
     ...actors("Long jobs", slow),
+    ...section(
+      "Waiting for a slot or a worker",
+      backlogs,
+      ["KIND", "NAME", "WAITING", "OLDEST"],
+      (one) => [one.kind, one.name, one.waiting, duration(one.oldestSeconds)]
+    ),
     ...section("Paused actors", paused, [], (one) => [nameOf(one)])
   ]
 }
