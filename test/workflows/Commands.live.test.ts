@@ -86,7 +86,11 @@ describe("synod actors workflows", () => {
     expect(await said("retry o-1 --force")).toMatch(/runs its failed compensations again/)
     await reaches("o-1", "failed", "Order")
     expect(refusal(await actors("workflows restart o-1"))).toMatch(/--undone none/)
-    expect(await said("restart o-1 --undone none")).toMatch(/debit +succeeded +runs again/)
+    expect(await actors("workflows restart o-1 --undone none")).toMatchObject({
+      status: 1,
+      stderr: expect.stringContaining(`the compensation of "debit" has succeeded ("refund" succeeded)`)
+    })
+    expect(await said("restart o-1 --undone none --force")).toMatch(/debit +succeeded +runs again[^]*refund succeeded/)
     const preview = await said("restart o-1 --undone debit")
     expect(preview).toMatch(/check +succeeded +keeps.*\n.*debit +succeeded +was undone/)
     expect(await said(`restart o-1 --undone debit ${/--revision \S+/.exec(preview)}`)).toMatch(/is restarted/)

@@ -171,7 +171,20 @@ story("a restart repeats the effect of compensated steps, and of no others", fun
   yield* Effect.sleep("5 minutes")
   expect(yield* a.run(refusalOf(restart({ from: "mail" })))).toMatch(/"debit", which was compensated/)
   expect(yield* a.run(refusalOf(restart({ from: "male" })))).toMatch(/no step "male".*"mail"/)
+  for (const undone of [[], ["check"], ["pay"]]) {
+    expect(yield* a.run(refusalOf(restart({ undone })))).toMatch(
+      /compensation of "debit" has succeeded.*--undone "debit"/
+    )
+  }
   const preview = yield* a.run(restart({ undone: ["debit"] }))
+  expect(preview.compensations).toEqual([
+    {
+      kind: "compensation",
+      after: "debit",
+      outcome: "succeeded",
+      steps: [{ name: "refund debit", outcome: "succeeded" }]
+    }
+  ])
   expect(actionsOf(preview)).toEqual(["keep check", "redo debit", "repeat pay", "repeat mail", "keep go"])
   expect(yield* a.run(Effect.all([finish(), sums("debit", "paid")]))).toEqual(["died: a bug", [0, 5]])
   expect(yield* a.run(ActorWorkflows.restart(Job, "a", { revision: preview.revision }))).toBe(false)

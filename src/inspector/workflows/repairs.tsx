@@ -2,6 +2,7 @@
 import { useEffect, useState } from "preact/hooks"
 import type { ExecutionName, RestartPreview } from "../../contract/actors/executions.js"
 import { actionOf, restartCaution } from "../../contract/actors/executionTexts.js"
+import { compensationText } from "../../contract/actors/repairTexts.js"
 import { messageOf } from "../data/api.js"
 import { useInspector } from "../data/context.js"
 import type { Reading } from "../data/reading.js"
@@ -62,6 +63,7 @@ export const Retry = ({ execution, revision }: { execution: ExecutionName; revis
 interface Choice {
   readonly from?: string | undefined
   readonly undone?: ReadonlyArray<string> | undefined
+  readonly force?: boolean | undefined
 }
 
 /** The button restarts only the revision whose preview is shown. `activities` are the choices while there is no preview. */
@@ -77,7 +79,7 @@ export const Restart = ({ activities, execution }: { activities: ReadonlyArray<s
     )
     return () => void (isCurrent = false)
   }, [choice])
-  const { parents = [], revision = "", steps = [] } = answer.value ?? {}
+  const { compensations = [], parents = [], revision = "", steps = [] } = answer.value ?? {}
   const isReady = answer.choice === choice
   const undone = choice.undone ?? []
   const isNone = choice.undone?.length === 0
@@ -117,6 +119,11 @@ export const Restart = ({ activities, execution }: { activities: ReadonlyArray<s
         />{" "}
         Nothing was undone
       </label>
+      <label>
+        <input type="checkbox" onChange={({ currentTarget }) => choose({ ...choice, force: currentTarget.checked })} />
+        {" "}
+        Force: a compensation has succeeded, but has not undone its step
+      </label>
       <Table
         rows={steps}
         keyOf={({ kind, name }) => [kind, name]}
@@ -130,6 +137,7 @@ export const Restart = ({ activities, execution }: { activities: ReadonlyArray<s
           ["At the restart", (step) => isReady && actionOf(step)]
         ]}
       />
+      {compensations.map((one) => <p>Already run: {compensationText(one, idText)}.</p>)}
       {parents.map((one) => (
         <p>
           Its parent <Name {...one} /> has failed too. Repair that one afterwards.

@@ -3,6 +3,7 @@
  * have left, so it replays like one. Of the rest, only what the execution cannot get again stays.
  */
 import type { RestartPreview } from "../../../../contract/actors/executions.js"
+import { compensationText } from "../../../../contract/actors/repairTexts.js"
 import type { RestartOptions } from "../../attachments.js"
 import {
   type Compensation,
@@ -15,8 +16,9 @@ import { isSuccess } from "../exits.js"
 import { type Amendment, amendmentOf, type Fate } from "./amendments.js"
 import { isOutsideSignal, isWork, nestedIn } from "./retry.js"
 import { waitOf } from "./timeline.js"
+import { runsOf, unnamedIn } from "./undoings.js"
 
-export interface Restart extends Pick<RestartPreview, "from" | "steps"> {
+export interface Restart extends Pick<RestartPreview, "compensations" | "from" | "steps"> {
   readonly amendment: Amendment
 }
 
@@ -32,7 +34,9 @@ interface Step {
   isUndone: boolean
 }
 
-const quoted = ({ name }: Pick<Step, "name">): string => JSON.stringify(name.slice(0, 200))
+const quote = (name: string): string => JSON.stringify(name.slice(0, 200))
+
+const quoted = ({ name }: Pick<Step, "name">): string => quote(name)
 
 const listed = (steps: ReadonlyArray<Step>): string => `[${steps.slice(-20).map(quoted).join(", ")}]`
 
@@ -92,7 +96,7 @@ const fatesFrom = (entries: ReadonlyArray<Entry>, cut: number) => {
 export const restartOf = (
   entries: ReadonlyArray<Entry>,
   compensations: ReadonlyArray<Compensation>,
-  { from, undone }: RestartOptions
+  { force, from, undone }: RestartOptions
 ): Restart | string => {
   const end = entries.findIndex(({ kind }) => kind === "ending")
   if (end < 0) return "its body has succeeded"
@@ -132,11 +136,13 @@ export const restartOf = (
     } was compensated or is part of a compensation, and its id cannot execute again. ` +
       "Start a new execution with another key"
   }
+  const runs = runsOf(entries, compensations)
   // an error handler that refunds looks like any other step, so no history proves that nothing was undone
   if (undone === undefined) {
-    const compensated = listed(outer.filter(({ isUndone }) => isUndone))
+    const compensated = runs.slice(0, 20).map((one) => compensationText(one, quote)).join("; ")
     return "only its code says what was undone. Name each such activity as undone (--undone NAME), or none " +
-      `(--undone none, or an empty list). Its last steps are ${listed(outer)}, and compensations follow ${compensated}`
+      `(--undone none, or an empty list). Its last steps are ${listed(outer)}, and ` +
+      (compensated || "no compensation has run")
   }
   const failed = failedStepOf(entries, end, steps)
   const first = outer.find((one) => from === undefined ? one.isUndone || one === failed : one.name === from)
@@ -146,6 +152,11 @@ export const restartOf = (
     return `it would keep the result of ${
       quoted(lost)
     }, which was compensated. Restart from that step, or from an earlier one`
+  }
+  const unnamed = force === true ? undefined : unnamedIn(entries, compensations, renewed)
+  if (unnamed !== undefined) {
+    return `${compensationText(unnamed, quote)}, so the restart would build on a step that was undone. ` +
+      `Name it (--undone ${quote(unnamed.after!)}). If it was not undone, restart this execution alone with force`
   }
   const fateOf = fatesFrom(entries, cut)
   const ofSteps = all.map(({ kind, name, result }) => {
@@ -161,6 +172,7 @@ export const restartOf = (
   return {
     from: first?.name ?? null,
     steps: [...ofSteps, ...ofSignals],
+    compensations: runs,
     amendment: amendmentOf(entries, fateOf, [mark, ...renewals(entries, end, renewed)])
   }
 }
