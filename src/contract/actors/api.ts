@@ -11,6 +11,7 @@ import {
   RestartPreview
 } from "./executions.js"
 import { Members } from "./members.js"
+import { deadLetterRepairs, executionRepairs, RepairPage } from "./repairs.js"
 
 const { Array: List, Boolean: Flag, optional, String: Text, Struct } = Schema
 
@@ -66,7 +67,7 @@ const Time = Schema.NumberFromString.pipe(Schema.finite())
 const failures = { cause: optional(Text), since: optional(Time), until: optional(Time) }
 const bounds = { equals: optional(Text), prefix: optional(Text), from: optional(Text), to: optional(Text) }
 const seen = { ...execution, revision: optional(Text) }
-const restart = { ...execution, from: optional(Text), undone: optional(List(Text)) }
+const restart = { ...execution, from: optional(Text), undone: optional(List(Text)), force: optional(Flag) }
 
 const Version = Schema.NumberFromString.pipe(Schema.int(), Schema.between(1, Number.MAX_SAFE_INTEGER))
 const Probe = Struct({ status: Schema.Literal("ok") })
@@ -142,6 +143,8 @@ export const routes = {
     ...restart,
     revision: Text
   }, Changed),
+  repairExecutions: write("/api/repair-executions", "Repairs a page of executions", executionRepairs, RepairPage),
+  repairDeadLetters: write("/api/repair-dead-letters", "Repairs a page of dead letters", deadLetterRepairs, RepairPage),
   backup: admin(
     "/api/backup",
     "A backup of one moment of all services",

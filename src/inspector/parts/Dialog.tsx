@@ -9,7 +9,7 @@ import { Notice } from "./layout.js"
 interface Props {
   readonly title: string
   readonly children: Children
-  readonly verb?: string
+  readonly verb?: string | undefined
   readonly isDestructive?: boolean | undefined
   readonly isReady?: boolean
   /** If it returns a notice, the dialog closes. */

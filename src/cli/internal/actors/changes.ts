@@ -1,11 +1,15 @@
 /** The actions of `synod actors` that change actors. */
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
+import type { Input } from "../../../contract/actors/api.js"
 import { readText } from "../../../input/files.js"
 import { BadInput, CheckFailed, Undecided } from "../../Errors.js"
 import * as Output from "../../Output.js"
 import * as Options from "../arguments/inputs.js"
 import { actor, flag, maybe, remote } from "./action.js"
+import type { Api } from "./connection.js"
+import { failureFilters } from "./filters.js"
+import { again, type Manner, nameOrFilters, rate, repairMany, yes } from "./many.js"
 import { report } from "./report.js"
 import { nameOf, safe, word } from "./text.js"
 
@@ -92,7 +96,10 @@ export const resumeStore = remote(
     api.call("resumeStore", {}).pipe(saying(json, "Jobs and reminders run again.", "The store was not paused."))
 )
 
-const keys = Options.argument("KEY").pipe(Options.repeated, Options.atLeastOne)
+const target = nameOrFilters(
+  Options.argument("KEY").pipe(Options.repeated, Options.atLeastOne),
+  Options.all(failureFilters)
+)
 
 /** It stops at the first refusal, so that no later dead letter passes the refused one. */
 const forKeys = <E>(
@@ -108,22 +115,44 @@ const forKeys = <E>(
     { discard: true }
   )
 
+const repairLetters = (
+  api: Api,
+  given: Manner & { readonly again?: number | undefined },
+  input: Input<"repairDeadLetters">
+) =>
+  repairMany(given, {
+    action: input.action,
+    noun: "dead letter",
+    caution: input.action === "discard" ? "You cannot get them back." : undefined,
+    call: (request) => api.call("repairDeadLetters", { ...input, again: given.again, ...request })
+  })
+
 export const discard = remote(
-  "delete sends, jobs, reminders or dead letters",
-  { keys },
-  (api, given) => forKeys(given, ["discard", "discarded"], (key) => api.call("discard", { key }))
+  "delete sends, jobs, reminders or dead letters; with filters, all dead letters that match",
+  { target, yes, rate },
+  (api, { target, ...given }) =>
+    "filters" in target
+      ? repairLetters(api, given, { ...target.filters, action: "discard" })
+      : forKeys({ ...given, keys: target.name }, ["discard", "discarded"], (key) => api.call("discard", { key }))
 )
 
 export const retry = remote(
-  "try dead letters or jobs again",
+  "try dead letters or jobs again; with filters, all dead letters that match",
   {
-    keys,
+    target,
     force: flag(
       "force",
       "retry even if the message would run out of order, was cancelled by its actor, or may repeat its calls"
-    )
+    ),
+    yes,
+    rate,
+    again
   },
-  // a node of 0.4.0 does not know the field, so it is sent only if it is set
-  (api, given) =>
-    forKeys(given, ["retry", "retried"], (key) => api.call("retry", given.force ? { key, force: true } : { key }))
+  (api, { target, ...given }) =>
+    "filters" in target ? repairLetters(api, given, { ...target.filters, action: "retry" }) : forKeys(
+      { ...given, keys: target.name },
+      ["retry", "retried"],
+      // a node of 0.4.0 does not know the field, so it is sent only if it is set
+      (key) => api.call("retry", given.force ? { key, force: true } : { key })
+    )
 )

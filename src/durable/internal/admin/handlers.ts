@@ -10,6 +10,7 @@ import { type Failure, type Input, routes } from "../../../contract/actors/api.j
 import type { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js"
 import * as ActorArchive from "../../ActorArchive.js"
 import { findWorkflows, guardRepair, type Repair, workflowsAt } from "../attachments.js"
+import { repairDeadLetters } from "../dead-letters/repairMany.js"
 import { type OperationRefused, type QueryRefused, type Refused, type StepFailed, textOf } from "../errors.js"
 import type { Node } from "../node.js"
 import { operatorOf } from "../operations/operator.js"
@@ -98,6 +99,8 @@ export const adminOf = (node: Node): Effect.Effect<Admin, never, Scope> =>
       restartExecution: (input, client) => change(Effect.flatMap(workflows(client), (one) => one.restart(input))),
       previewRestart: (input, client) => read(Effect.flatMap(workflows(client), (one) => one.previewRestart(input))),
       resumeExecution: (input, client) => change(Effect.flatMap(workflows(client), (one) => one.resume(input))),
+      repairExecutions: (input, client) => read(Effect.flatMap(workflows(client), (one) => one.repairMany(input))),
+      repairDeadLetters: (input, { token }) => read(repairDeadLetters(node, token.name, input)),
       backup: (options, client) => backup(node, options, client),
       unseal: (_, client) => change(atStore(node, client, "unseal the store", ActorArchive.unseal))
     }

@@ -15,7 +15,7 @@ import type { Result } from "../step/Result.js"
 import type { Subject } from "../step/Subject.js"
 import { expiryDetail, hasExpiredKeys, originOfLetter, timeIn, usedKeys } from "../step/UsedKeys.js"
 import { readable } from "../stores/listings.js"
-import { retries } from "./Retries.js"
+import { noLane, retries } from "./Retries.js"
 
 /** A message that has failed at the last owner of its partition is tried again within this time after the move. */
 const inheritedMillis = 600_000
@@ -90,9 +90,10 @@ const remove = (
       release()
       start?.()
     }
-    const trustedUntil = timeIn(key)
-    if (letter !== undefined && send !== undefined && trustedUntil !== undefined) {
-      const { from, to } = send
+    if (letter !== undefined && (send !== undefined || letter.isJob && job !== undefined)) {
+      const { from, to } = send ?? noLane
+      // the own note of a job has its time
+      const trustedUntil = (send && timeIn(key)) ?? Infinity
       const note = { origin: letter.origin, from, to, trustedUntil, isForced }
       for (const write of retries.of(epoch).add(note)) writes.push(write)
     }
@@ -109,7 +110,7 @@ const retryOf = (epoch: Epoch, item: Input): records.RetryNote | undefined => {
 export class DeadLetters implements Feature {
   readonly requests: RequestHandlers
 
-  constructor(host: Host, jobs: Jobs, order: Order) {
+  constructor(host: Host, private readonly jobs: Jobs, order: Order) {
     this.requests = { Remove: (partition, delivery, body) => remove(host, jobs, order, partition, delivery, body) }
   }
 
@@ -118,7 +119,7 @@ export class DeadLetters implements Feature {
   }
 
   heartbeat({ epoch }: Partition): void {
-    retries.of(epoch).sweep()
+    retries.of(epoch).sweep(() => new Set(this.jobs.runner.all(epoch).map(({ row }) => row.key)))
   }
 
   /**

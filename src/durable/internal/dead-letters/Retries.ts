@@ -1,6 +1,6 @@
 /**
- * The retried dead letters of a partition whose handlers have called. A retry can wait until the keys of those calls have
- * expired, and its actor can move meanwhile. So each has a row of `counters` for as long as it is in the outbox.
+ * The retried dead letters of a partition. A retry can wait until the keys of its calls have expired, or fail again, and its
+ * actor can move meanwhile. So each has a row of `counters` for as long as it is in the outbox, or is a job.
  */
 import { lastSend } from "../../../protocols/durable-actors/Owner.js"
 import { type Epoch, removal, type Row } from "../partition/Epoch.js"
@@ -11,6 +11,9 @@ import { usedKeys } from "../step/UsedKeys.js"
 import { readable } from "../stores/listings.js"
 
 const prefix = "~retry/"
+
+/** What the note of a job has in place of a sender and a receiver. */
+export const noLane = { from: "", to: "" }
 
 class Retries {
   readonly byOrigin = new Map<string, RetryNote>()
@@ -28,6 +31,7 @@ class Retries {
   private remember(note: RetryNote): void {
     this.byOrigin.set(note.origin, note)
     usedKeys.of(this.epoch).add(note.origin, note.trustedUntil)
+    usedKeys.of(this.epoch).retried.add(note.origin)
   }
 
   /** Returns the writes for the step that sends the message again. */
@@ -39,15 +43,18 @@ class Retries {
   }
 
   drop(origin: string): void {
+    usedKeys.of(this.epoch).retried.delete(origin)
     if (this.byOrigin.delete(origin)) this.epoch.step({ writes: [removal("counters", prefix + hashed(origin))] })
   }
 
-  /** Drops those that have left the outbox, for example because an operator has discarded them. */
-  sweep(): void {
+  /** Drops those that have left the outbox, for example because an operator has discarded them, and the jobs that have ended. */
+  sweep(jobKeys: () => ReadonlySet<string>): void {
     const { committed, owned, status } = this.epoch
     if (owned === undefined || status !== "serving" || committed < this.lastTicket) return
+    let jobs: ReadonlySet<string> | undefined
     for (const { from, origin, to } of this.byOrigin.values()) {
-      if (lastSend(owned, from, to) === undefined) this.drop(origin)
+      const isOnItsWay = to === noLane.to ? (jobs ??= jobKeys()).has(origin) : lastSend(owned, from, to) !== undefined
+      if (!isOnItsWay) this.drop(origin)
     }
   }
 }

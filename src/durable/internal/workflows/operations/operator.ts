@@ -4,14 +4,15 @@ import type { ExecutionName } from "../../../../contract/actors/executions.js"
 import type { WorkflowOperator } from "../../attachments.js"
 import { textOf } from "../../errors.js"
 import type { Node } from "../../node.js"
-import { anyKey, hasEnded, type State } from "../execution/data.js"
+import { hasEnded, type State } from "../execution/data.js"
 import { Interrupt, Resume, Terminate } from "../execution/declaration.js"
 import { guard } from "./guards.js"
 import { list, oldestWaits } from "./lists.js"
 import { describe } from "./reads.js"
-import { dismiss, previewRestart, restart, retry } from "./repairs.js"
+import { repairMany, type Singles } from "./repairMany.js"
+import { dismiss, isResumable, previewOf, restart, resumeOnce, retry } from "./repairs.js"
 import { signal } from "./signals.js"
-import { ask, conflict, missing, storedOf, subjectOf } from "./stored.js"
+import { ask, conflict, missing, nameIn, storedOf, subjectOf } from "./stored.js"
 
 /** Returns whether there was anything to do. It reads the store first, so a mistyped id wakes no actor. */
 const steer = (
@@ -32,10 +33,6 @@ const steer = (
     return found === "absent" || found === "early" ? yield* missing(name) : !hasEnded(found)
   })
 
-/** `Workflow.suspend` waits for any key. Other waits would only be replayed, and reach the same place. */
-const isResumable = ({ status, waits }: State): boolean =>
-  status === "blocked" || status === "suspended" || (status === "waiting" && waits.includes(anyKey))
-
 const quoted = (name: string): string => JSON.stringify(name.slice(0, 200))
 
 export const operatorOf = (node: Node, by: string): WorkflowOperator => {
@@ -47,7 +44,7 @@ export const operatorOf = (node: Node, by: string): WorkflowOperator => {
       effect,
       (exit) => log(what, exit._tag === "Failure" ? textOf(exit.cause) : exit.value ? "done" : "nothing to do")
     )
-  return {
+  const singles: Singles = {
     list: (query) => list(node, query),
     oldestWaits: () => oldestWaits(node),
     describe: (query) => describe(node, query),
@@ -62,15 +59,19 @@ export const operatorOf = (node: Node, by: string): WorkflowOperator => {
         `resume ${subjectOf(name)}${force ? " with force" : ""}`,
         steer(node, name, new Resume({ force }), isResumable)
       ),
+    resumeOnce: (stored) => logged(`resume ${subjectOf(nameIn(stored.target.id))}`, resumeOnce(stored)),
     signal: (input) => logged(`signal ${quoted(input.name)} to ${subjectOf(input)}`, signal(node, input)),
     retry: (input) => logged(`retry the compensations of ${subjectOf(input)}`, retry(node, input)),
     dismiss: (input) => logged(`dismiss ${subjectOf(input)}`, dismiss(node, input)),
-    previewRestart: (input) => previewRestart(node, input),
+    previewRestart: (input) => Effect.flatMap(storedOf(node, input), (stored) => previewOf(stored, input)),
     restart: (input) =>
       logged(
-        `restart ${subjectOf(input)}${input.from === undefined ? "" : ` from ${quoted(input.from)}`}`,
+        `restart ${subjectOf(input)}${input.from === undefined ? "" : ` from ${quoted(input.from)}`}${
+          input.force === true ? " with force" : ""
+        }`,
         restart(node, input)
       ),
     guard: (repair) => Effect.tapError(guard(node, repair), ({ message }) => log(repair.action, message))
   }
+  return { ...singles, repairMany: (input) => repairMany(node, singles, input) }
 }

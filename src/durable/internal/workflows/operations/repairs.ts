@@ -1,11 +1,11 @@
-/** Retries, dismisses and restarts. The operator's node plans a repair from the store, and the actor applies it in one step. */
+/** Retries, dismisses, restarts and resumes. The operator's node plans a repair from the store, and the actor applies it in one step. */
 import * as Effect from "effect/Effect"
 import { Buffer } from "node:buffer"
 import type { ExecutionName, RestartPreview } from "../../../../contract/actors/executions.js"
 import type { RestartOptions, RetryOptions, Revision } from "../../attachments.js"
 import type { Node } from "../../node.js"
-import { type Entry, hasEnded, maxToldParents } from "../execution/data.js"
-import { Amend, Dismiss } from "../execution/declaration.js"
+import { anyKey, type Entry, hasEnded, maxToldParents, resumeMark, type State } from "../execution/data.js"
+import { Amend, Dismiss, Resume } from "../execution/declaration.js"
 import { maxValueBytesOf } from "../settings.js"
 import type { Amendment } from "./amendments.js"
 import { hasTaken, restartOf } from "./restart.js"
@@ -101,24 +101,42 @@ const checkNotCompensating = Effect.fnUntraced(function*(stored: Stored, verb: V
   yield* refusal(stored, verb, reason)
 })
 
-export const retry = Effect.fnUntraced(function*(node: Node, query: ExecutionName & RetryOptions) {
-  const stored = yield* storedOf(node, query)
-  const { revision = revisionOf(stored.state) } = query
-  if (revision !== revisionOf(stored.state)) return yield* repeated(stored, revision, "retry")
-  yield* checkNotCompensating(stored, "retried")
-  if (stored.state.needsAttention !== true) return false
+export const planRetry = Effect.fnUntraced(function*(stored: Stored, { force }: RetryOptions) {
   const { compensations, entries } = yield* failureOf(stored, "retried")
   // only a finalizer has failed, so the retry turns the failure into a success
   if (!entries.some(({ kind }) => kind === "ending")) yield* failedParentsOf(stored, "retried")
   const [replaced] = compensations.flatMap((one) => replacedIn(entries, one) ?? [])
-  if (replaced !== undefined && query.force !== true) {
+  if (replaced !== undefined && force !== true) {
     const reason = `${JSON.stringify(replaced)} would run again, although a later step may have taken its place. ` +
       "If so, finish its work by hand and dismiss the execution. Otherwise retry it with force"
     return yield* refusal(stored, "retried", reason)
   }
   const amendment = retryOf(entries, compensations)
   yield* checkSize(stored, "retried", amendment)
-  return yield* apply(stored, amendment, "retry")
+  return amendment
+})
+
+export const retry = Effect.fnUntraced(function*(node: Node, query: ExecutionName & RetryOptions) {
+  const stored = yield* storedOf(node, query)
+  const { revision = revisionOf(stored.state) } = query
+  if (revision !== revisionOf(stored.state)) return yield* repeated(stored, revision, "retry")
+  yield* checkNotCompensating(stored, "retried")
+  if (stored.state.needsAttention !== true) return false
+  return yield* apply(stored, yield* planRetry(stored, query), "retry")
+})
+
+/** `Workflow.suspend` waits for any key. Other waits would only be replayed, and reach the same place. */
+export const isResumable = ({ status, waits }: State): boolean =>
+  status === "blocked" || status === "suspended" || (status === "waiting" && waits.includes(anyKey))
+
+export const isResumeMark = ({ kind, value }: Entry): boolean => kind === "resume" && value === resumeMark
+
+/** Resumes it only if it is as it was read. A plain resume changes no history, so a repetition could not know of it. */
+export const resumeOnce = Effect.fnUntraced(function*(stored: Stored) {
+  const { length } = stored.state
+  yield* ask(stored, new Resume({ force: false, seen: length }))
+  const { items: [next] } = yield* valuesOf(stored, "history", 1, length)
+  return (next !== undefined && isResumeMark(next)) || (yield* hasChanged(stored))
 })
 
 export const dismiss = Effect.fnUntraced(function*(node: Node, query: ExecutionName & Revision) {
@@ -145,10 +163,9 @@ const planRestart = Effect.fnUntraced(function*(stored: Stored, options: Restart
   return { ...plan, parents: yield* failedParentsOf(stored, "restarted") }
 })
 
-export const previewRestart = Effect.fnUntraced(function*(node: Node, query: ExecutionName & RestartOptions) {
-  const stored = yield* storedOf(node, query)
-  const { from, parents, steps } = yield* planRestart(stored, query)
-  return { revision: revisionOf(stored.state), from, steps, parents } satisfies RestartPreview
+export const previewOf = Effect.fnUntraced(function*(stored: Stored, options: RestartOptions) {
+  const { compensations, from, parents, steps } = yield* planRestart(stored, options)
+  return { revision: revisionOf(stored.state), from, steps, compensations, parents } satisfies RestartPreview
 })
 
 export const restart = Effect.fnUntraced(

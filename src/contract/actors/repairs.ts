@@ -1,0 +1,62 @@
+/** The repair of many executions or dead letters. A request handles one page of their list. Times are milliseconds since 1970. */
+import * as Schema from "effect/Schema"
+import { ExecutionStatus, ExecutionTrouble } from "./executions.js"
+
+const { Array: List, Boolean: Flag, Literal, NullOr, Number: Num, optional, String: Text, Struct } = Schema
+
+export const maxRepairsPerPage = 100
+
+const Time = Num.pipe(Schema.finite())
+
+const shared = {
+  cause: optional(Text),
+  since: optional(Time),
+  until: optional(Time),
+  /** Also repairs those that have got this repair before that time. A repetition with the same time repairs none twice. */
+  again: optional(Time),
+  preview: optional(Flag),
+  /** The `time` of the first page of the preview. What has failed or started later is left out. A repair requires it. */
+  previewedAt: optional(Time),
+  cursor: optional(Text),
+  limit: optional(Num.pipe(Schema.int(), Schema.between(1, maxRepairsPerPage)))
+}
+
+export const executionRepairs = {
+  action: Literal("restart", "retry", "dismiss", "resume", "interrupt", "terminate", "signal"),
+  status: optional(ExecutionStatus),
+  workflow: optional(Text),
+  version: optional(Num),
+  idempotencyKey: optional(Text),
+  trouble: optional(ExecutionTrouble),
+  ...shared,
+  /** For a restart. */
+  from: optional(Text),
+  undone: optional(List(Text)),
+  /** For a signal. */
+  name: optional(Text),
+  json: optional(Text),
+  isError: optional(Flag)
+}
+
+export const deadLetterRepairs = { action: Literal("retry", "discard"), ...shared }
+
+const RepairItem = Struct({
+  /** The workflow and the idempotency key, or the type and the id of the actor. */
+  type: Text,
+  name: Text,
+  /** The execution id, or the key of the dead letter. */
+  key: Text,
+  causeId: NullOr(Text),
+  cause: NullOr(Text),
+  /** Only a preview has `ready`. With `unknown`, the repair may have been made. */
+  outcome: Literal("ready", "repaired", "skipped", "unknown"),
+  /** Why it is skipped or unknown, or how it restarts. */
+  detail: NullOr(Text),
+  /** True if it is skipped because it has got this repair before. */
+  needsAgain: Flag
+})
+export type RepairItem = typeof RepairItem.Type
+
+/** A page may be empty although others follow. `time` is that of the node before it has read the list. */
+export const RepairPage = Struct({ items: List(RepairItem), cursor: NullOr(Text), time: Num })
+export type RepairPage = typeof RepairPage.Type

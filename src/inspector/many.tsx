@@ -1,0 +1,137 @@
+/** The buttons of a list that repair all that match its filters. */
+import { useState } from "preact/hooks"
+import type { Input } from "../contract/actors/api.js"
+import { restartCaution } from "../contract/actors/executionTexts.js"
+import { useInspector } from "./data/context.js"
+import { DialogButton } from "./parts/Change.js"
+import { Field, verbatim } from "./parts/forms.js"
+import { RepairMany, verbOf } from "./parts/RepairMany.js"
+
+type OfExecutions = Input<"repairExecutions">
+type OfLetters = Input<"repairDeadLetters">
+type Filters = Pick<
+  OfExecutions,
+  "cause" | "idempotencyKey" | "since" | "status" | "trouble" | "until" | "version" | "workflow"
+>
+
+const texts: Readonly<Record<OfExecutions["action"], string>> = {
+  restart: restartCaution,
+  retry: "Their failed compensations run again from the activity that has failed.",
+  dismiss: "Their failed compensations will never run, so do that work by hand.",
+  resume: "Each replays its history, and goes on from there. If its cause remains, it stops again.",
+  signal: "Only those that wait for the signal get it.",
+  interrupt: "Their running activities finish, their children are interrupted, and their compensations run.",
+  terminate: "They end at once, and so do their children. No compensation runs. You cannot undo it."
+}
+
+const finalActions: ReadonlyArray<string> = ["dismiss", "interrupt", "terminate", "discard"]
+
+/** A text takes effect when its field is left, or at Enter, which must not start the repair. */
+const Choice = ({ label, onChange }: { label: string; onChange: (text: string | undefined) => void }) => (
+  <Field label={label}>
+    <input
+      {...verbatim}
+      onChange={({ currentTarget }) =>
+        onChange(currentTarget.value.trim() || undefined)}
+      onKeyDown={(event) => {
+        if (event.key !== "Enter") return
+        event.preventDefault()
+        event.currentTarget.blur()
+      }}
+    />
+  </Field>
+)
+
+const undoneIn = (text: string | undefined) => text === "none" ? [] : text?.split(",").map((name) => name.trim())
+
+const RepairExecutions = (given: OfExecutions) => {
+  const { api } = useInspector()
+  const { action } = given
+  const [input, setInput] = useState<OfExecutions>(action === "signal" ? { ...given, name: "" } : given)
+  const set = (fields: Partial<OfExecutions>) => setInput((last) => ({ ...last, ...fields }))
+  return (
+    <RepairMany
+      action={action}
+      noun="execution"
+      text={texts[action]}
+      isFinal={finalActions.includes(action)}
+      input={input}
+      call={(request) => api.change("repairExecutions", { ...input, ...request })}
+    >
+      {action === "restart" && (
+        <>
+          <Choice
+            label={`The activities that were undone, with commas between them, or "none"`}
+            onChange={(text) => set({ undone: undoneIn(text) })}
+          />
+          <Choice
+            label="From, unless it is the first that was undone or has failed"
+            onChange={(from) => set({ from })}
+          />
+        </>
+      )}
+      {action === "signal" && (
+        <>
+          <Choice label="Name of the deferred" onChange={(name = "") => set({ name })} />
+          <Choice label="Value as JSON, unless it has none" onChange={(json) => set({ json })} />
+        </>
+      )}
+    </RepairMany>
+  )
+}
+
+/** Returns the repairs that suit any of these executions. */
+const actionsFor = (executions: ReadonlyArray<Listed>): ReadonlyArray<OfExecutions["action"]> => {
+  const has = (...statuses: ReadonlyArray<string>) => executions.some(({ status }) => statuses.includes(status))
+  return [
+    ...executions.some(({ needsAttention }) => needsAttention) ? ["retry", "dismiss"] as const : [],
+    ...has("failed") ? ["restart"] as const : [],
+    ...has("blocked", "suspended") ? ["resume"] as const : [],
+    ...has("waiting") ? ["signal"] as const : [],
+    ...has("blocked", "suspended", "running", "waiting") ? ["interrupt", "terminate"] as const : []
+  ]
+}
+
+interface Listed {
+  readonly status: string
+  readonly needsAttention?: boolean | undefined
+}
+
+/** An unfiltered list has none. `shown` are the executions of its page. */
+export const ExecutionRepairs = (
+  { filters, shown = [] }: { filters: Filters; shown: ReadonlyArray<Listed> | undefined }
+) =>
+  Object.values(filters).every((value) => value === undefined) ? null : (
+    <div class="many">
+      {actionsFor(shown).map((action) => (
+        <DialogButton key={action} verb={`${verbOf(action)} all`} isDestructive={finalActions.includes(action)}>
+          <RepairExecutions {...filters} action={action} />
+        </DialogButton>
+      ))}
+    </div>
+  )
+
+const RepairLetters = (input: OfLetters) => {
+  const { api } = useInspector()
+  const isFinal = finalActions.includes(input.action)
+  return (
+    <RepairMany
+      action={input.action}
+      noun="dead letter"
+      text={isFinal ? "You cannot get them back." : "They run again, the oldest first."}
+      isFinal={isFinal}
+      input={input}
+      call={(request) => api.change("repairDeadLetters", { ...input, ...request })}
+    />
+  )
+}
+
+export const DeadLetterRepairs = ({ filters }: { filters: Pick<OfLetters, "cause" | "since" | "until"> }) => (
+  <div class="many">
+    {(["retry", "discard"] as const).map((action) => (
+      <DialogButton key={action} verb={`${verbOf(action)} all`} isDestructive={finalActions.includes(action)}>
+        <RepairLetters {...filters} action={action} />
+      </DialogButton>
+    ))}
+  </div>
+)
