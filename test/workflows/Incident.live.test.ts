@@ -1,6 +1,6 @@
 /** A bad release fails hundreds at once. An operator repairs them with the command and with the inspector in Chromium. */
 import { Activity, Workflow } from "@effect/workflow"
-import { Effect, Layer, Logger, ManagedRuntime, Schedule, Schema } from "effect"
+import { Clock, Effect, Layer, Logger, ManagedRuntime, Schedule, Schema } from "effect"
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import process from "node:process"
@@ -193,7 +193,7 @@ it("a repeated resume leaves alone what has failed again, until the operator say
   const terminate = { action: "terminate", status: "waiting" }
   expect((await send("/api/repair-executions", terminate)).status).toBe(400)
   const { time } = (await send("/api/repair-executions", { ...terminate, preview: true })).body
-  await expect.poll(() => Date.now()).toBeGreaterThan(time + 10)
+  await expect.poll(() => run(Clock.currentTimeMillis)).toBeGreaterThan(time + 10)
   await run(start("later", Export))
   await reaches("waiting", 4)
   await send("/api/repair-executions", { ...terminate, previewedAt: time })
