@@ -210,7 +210,7 @@ export const previewRestart = (
   executionId: string,
   options: RestartOptions = {}
 ): Effect.Effect<RestartPreview, ReadError, DurableActors> => {
-  assertKnown("previewRestart", options, ["from", "undone"])
+  assertKnown("previewRestart", options, ["from", "undone", "force"])
   return Effect.flatMap(operator, (one) => one.previewRestart({ ...executionOf(workflow, executionId), ...options }))
 }
 
@@ -226,7 +226,7 @@ export const restart = (
   executionId: string,
   options: RestartOptions & { readonly revision: string }
 ): Effect.Effect<boolean, SteeringError, DurableActors> => {
-  assertKnown("restart", options, ["from", "undone", "revision"])
+  assertKnown("restart", options, ["from", "undone", "force", "revision"])
   return Effect.flatMap(operator, (one) => one.restart({ ...executionOf(workflow, executionId), ...options }))
 }
 

@@ -3,6 +3,7 @@ import type { DeadLetterPage } from "../contract/actors/data.js"
 import * as changes from "./changes.js"
 import { useReading } from "./data/reading.js"
 import { go, type Params } from "./data/routes.js"
+import { DeadLetterRepairs } from "./many.js"
 import { ChangeButton } from "./parts/Change.js"
 import { FailureFields, failureFilterOf } from "./parts/filters.js"
 import { submitted } from "./parts/forms.js"
@@ -23,7 +24,9 @@ const Search = ({ params }: { params: Params }) => {
 
 export const DeadLettersView = ({ params }: { params: Params }) => (
   <>
-    <Heading title="Dead letters" text="Messages and jobs that get no further attempt. The oldest come first." />
+    <Heading title="Dead letters" text="Messages and jobs that get no further attempt. The oldest come first.">
+      <DeadLetterRepairs filters={failureFilterOf(params)} />
+    </Heading>
     <Card>
       <Search params={params} />
       <Pages

@@ -131,6 +131,16 @@ export const ExecutionDescription = Struct({
 })
 export type ExecutionDescription = typeof ExecutionDescription.Type
 
+/** A compensation or another finalizer that has run. `after` is the last step before the body has added it. */
+const CompensationRun = Struct({
+  kind: Literal("compensation", "finalizer"),
+  after: NullOr(Text),
+  /** It has also `failed` if all its steps have. */
+  outcome: Literal("succeeded", "failed"),
+  steps: List(Struct({ name: Text, outcome: Literal("succeeded", "failed") }))
+})
+export type CompensationRun = typeof CompensationRun.Type
+
 export const RestartPreview = Struct({
   revision: Text,
   /** The first step that is set aside. Null if the body goes on after its last one. */
@@ -143,6 +153,8 @@ export const RestartPreview = Struct({
     /** With `repeat` and `redo` it runs again. Only with `redo` do its calls of actors take effect again. */
     action: Literal("keep", "repeat", "redo")
   })),
+  /** In the order in which they have run. A node of 0.6.0 does not send them. */
+  compensations: optional(List(CompensationRun)),
   /** The parents that have failed with it. They need a repair of their own afterwards. */
   parents: List(ExecutionName)
 })

@@ -5,6 +5,7 @@
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import type { Input } from "../../contract/actors/api.js"
 import type {
   ExecutionDescription,
   ExecutionName,
@@ -14,6 +15,7 @@ import type {
   OldestWaits,
   RestartPreview
 } from "../../contract/actors/executions.js"
+import type { RepairPage } from "../../contract/actors/repairs.js"
 import type { OutcomeUnknown } from "../../services/ReplicatedStateMachine.js"
 import type { Inbox } from "./calls/Inbox.js"
 import { OperationRefused, type QueryRefused, type Refused, type StepFailed } from "./errors.js"
@@ -145,6 +147,12 @@ export interface RestartOptions {
   readonly from?: string | undefined
   /** All activities that were undone, perhaps none. Only their calls take effect again. A restart without it is refused. */
   readonly undone?: ReadonlyArray<string> | undefined
+  /**
+   * Restarts although `undone` lacks a step whose compensation has succeeded.
+   *
+   * @since 0.7.0
+   */
+  readonly force?: boolean | undefined
 }
 
 export interface SignalInput {
@@ -179,6 +187,7 @@ export interface WorkflowOperator {
   readonly restart: (
     input: ExecutionName & RestartOptions & { readonly revision: string }
   ) => Effect.Effect<boolean, SteeringError>
+  readonly repairMany: (input: Input<"repairExecutions">) => Effect.Effect<RepairPage, ReadError | QueryRefused>
   /** Refuses a repair that would leave an execution waiting forever. */
   readonly guard: (repair: Repair) => Effect.Effect<void, ReadError>
 }

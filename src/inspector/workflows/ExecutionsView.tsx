@@ -5,6 +5,7 @@ import { reasonOf } from "../../contract/actors/executionTexts.js"
 import { useReading } from "../data/reading.js"
 import { go, type Params } from "../data/routes.js"
 import { idText } from "../data/text.js"
+import { ExecutionRepairs } from "../many.js"
 import { FailureFields, failureFilterOf } from "../parts/filters.js"
 import { Field, options, submitted, verbatim } from "../parts/forms.js"
 import { Card, Empty, Heading } from "../parts/layout.js"
@@ -50,19 +51,20 @@ const Search = ({ params }: { params: Params }) => {
 
 export const ExecutionsView = ({ params }: { params: Params }) => {
   const { cursor, idempotencyKey, status, trouble, version, workflow } = params
-  const reading = useReading("executions", {
+  const filters = {
     status: status as ExecutionStatus | undefined, // the node refuses any other
     trouble: trouble as ExecutionTrouble | undefined,
     idempotencyKey,
     ...failureFilterOf(params),
-    order: "newest",
     workflow,
-    version: version === undefined ? undefined : Number(version),
-    cursor
-  })
+    version: version === undefined ? undefined : Number(version)
+  }
+  const reading = useReading("executions", { ...filters, order: "newest", cursor })
   return (
     <>
-      <Heading title="Workflows" text="The executions that need an operator come first, and then the newest." />
+      <Heading title="Workflows" text="The executions that need an operator come first, and then the newest.">
+        <ExecutionRepairs filters={filters} shown={reading.value?.items} />
+      </Heading>
       <Card>
         <Search params={params} />
         <Pages reading={reading} empty={<Empty title="No executions found" />}>

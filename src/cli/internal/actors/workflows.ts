@@ -1,22 +1,14 @@
 /** The actions of `synod actors workflows`. */
 import * as Effect from "effect/Effect"
-import {
-  type ExecutionDescription,
-  type ExecutionName,
-  type ExecutionSummary,
-  type Span
-} from "../../../contract/actors/executions.js"
-import { barsOf, failureOf, ifBlocked, reasonOf } from "../../../contract/actors/executionTexts.js"
-import { BadInput } from "../../Errors.js"
+import { type ExecutionDescription, type ExecutionSummary, type Span } from "../../../contract/actors/executions.js"
+import { barsOf, failureOf, reasonOf } from "../../../contract/actors/executionTexts.js"
 import * as Output from "../../Output.js"
 import * as Options from "../arguments/inputs.js"
-import { flag, remote } from "./action.js"
-import { saying } from "./changes.js"
-import type { Api } from "./connection.js"
+import { remote } from "./action.js"
 import { execution, listNewest, nameOf, resolve } from "./executions.js"
 import { executionFilters } from "./filters.js"
 import { paging, printPages } from "./reads.js"
-import { dismiss, restart, retry, signal } from "./repairs.js"
+import { dismiss, interrupt, restart, resume, retry, signal, terminate } from "./repairs.js"
 import { report } from "./report.js"
 import { type Cell, duration, safe, table, time, word } from "./text.js"
 
@@ -144,70 +136,6 @@ const show = remote(
       } while (cursor !== undefined && left > 0)
       if (cursor !== undefined) Output.printNote(`The timeline goes on: give --all, or --cursor ${word(cursor)}`)
     })
-)
-
-/** Adds the cause of a block, or null. Read it before a change, which makes the execution `running` for a moment. */
-const withBlock = (api: Api, given: Parameters<typeof resolve>[1]) =>
-  Effect.flatMap(
-    resolve(api, given),
-    (name) =>
-      Effect.map(api.call("execution", { ...name, limit: 1 }), ({ cause, status }) =>
-        [name, status === "blocked" ? cause : null] as const)
-  )
-
-const saidOf = (name: ExecutionName, json: boolean, cause: string | null, changed: string, unchanged: string) =>
-  Effect.map((answer: { readonly changed: boolean }) =>
-    report(json, answer, [
-      `${nameOf(name)} ${answer.changed ? changed : unchanged}`,
-      ...cause === null ? [] : table([], [["Cause", cause]])
-    ])
-  )
-
-const interrupt = remote(
-  "end an execution after its running activities, and run its compensations",
-  { execution },
-  (api, { execution, json }) =>
-    Effect.flatMap(withBlock(api, execution), ([name, cause]) =>
-      api.call("interruptExecution", name).pipe(saidOf(
-        name,
-        json,
-        cause,
-        cause === null ? "is being interrupted." : ifBlocked.interrupt,
-        cause === null
-          ? "has ended, or is already being interrupted."
-          : "was interrupted before, and stays blocked until its cause is removed."
-      )))
-)
-
-const terminate = remote(
-  "end an execution and its children at once, without compensations",
-  { execution, yes: flag("yes", "confirm it; what the execution has done is not undone") },
-  (api, { execution, json, yes }) =>
-    Effect.flatMap(resolve(api, execution), (name) =>
-      yes
-        ? api.call("terminateExecution", name).pipe(
-          saying(json, `${nameOf(name)} is terminated.`, `${nameOf(name)} has already ended.`)
-        )
-        : new BadInput({
-          message: `terminating ${nameOf(name)} skips its compensations, and cannot be undone; confirm it with --yes`
-        }))
-)
-
-const resume = remote(
-  "run a suspended or blocked execution again",
-  { execution, force: flag("force", "skip recorded work, or repeat calls, as the cause of its block offers") },
-  (api, { execution, force, json }) =>
-    Effect.flatMap(
-      withBlock(api, execution),
-      ([name, cause]) =>
-        api.call("resumeExecution", { ...name, force }).pipe(saidOf(
-          name,
-          json,
-          cause,
-          cause === null ? "runs again." : ifBlocked.resume,
-          "is neither suspended nor blocked."
-        ))
-    )
 )
 
 export const workflows = {

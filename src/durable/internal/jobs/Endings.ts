@@ -6,7 +6,7 @@ import type { Environment } from "../partition/Environment.js"
 import type { Delivery, Row, Send } from "../partition/Epoch.js"
 import { jobRecordOf } from "../step/journal.js"
 import { chargeOfResult, type Outbox } from "../step/Outbox.js"
-import { stamped } from "../step/UsedKeys.js"
+import { stamped, usedKeys } from "../step/UsedKeys.js"
 import { lastMessage } from "./attempts.js"
 import { fetchFormats } from "./formats.js"
 import { type Job, noteObstacle, subjectOf, whileWaiting } from "./Job.js"
@@ -56,7 +56,7 @@ export class Endings {
   /** Makes the job a dead letter, and does not tell its actor. */
   leaveToOperator(job: Job, cause: string): void {
     const { epoch, row: { id, job: message, key: origin, type } } = job
-    const key = stamped(epoch.deadLetterKey(), job.ownKeys?.trustedUntil)
+    const key = stamped(usedKeys.of(epoch).marked(epoch.deadLetterKey(), origin), job.ownKeys?.trustedUntil)
     this.end(job, { deadLetter: epoch.deadLetter({ type, id, message, isJob: true, origin, cause }, key) })
   }
 

@@ -24,6 +24,12 @@ export const trustOfNewKey = ({ settings, time }: Environment, minLifetime = 0):
 export const stamped = (letterKey: string, time: number | undefined): string =>
   time === undefined ? letterKey : letterKey.replace(stampPattern, `/keys${time}-`)
 
+/** If a dead letter comes from the retry of an earlier one, its key also says when. It may begin with the time of that one. */
+export const failedAgainAt = (letterKey: string): number | undefined => {
+  const digits = /\/(?:keys-?\d+-)?again(\d+)-/.exec(letterKey)?.[1]
+  return digits === undefined ? undefined : Number(digits)
+}
+
 /** Keys expire one by one at their own actors, so nobody can tell beforehand which calls a retry would skip. */
 export const expiryDetail = (tag: string, isJob: boolean): string =>
   (isJob ? `the job ${tag} has called actors with keys of your own` : `the handler of ${tag} may have called actors`) +
@@ -49,6 +55,8 @@ export const originOfLetter = ({ isUpgraded }: Epoch, input: Input): string => {
 class UsedKeys {
   /** By origin. A later attempt may crash before it reaches its calls, so the last one alone does not tell. */
   private readonly times = new Map<string, number>()
+  /** The origins of the retried dead letters that are on their way. */
+  readonly retried = new Set<string>()
 
   constructor(private readonly env: Environment) {}
 
@@ -68,12 +76,18 @@ class UsedKeys {
     this.add(origin, trustOfNewKey(this.env, minLifetime) - millis)
   }
 
+  /** Marks the key of a dead letter if its message or job was retried. */
+  marked(letterKey: string, origin: string): string {
+    if (!this.retried.has(origin) || failedAgainAt(letterKey) !== undefined) return letterKey
+    return letterKey.replace(stampPattern, `$&again${Math.ceil(this.env.time.now())}-`)
+  }
+
   /** Puts the time into the key of a dead letter. That of a repeated reminder keeps its key while its earlier time is good. */
   stamp(letterKey: string, origin: string): string {
     const time = this.times.get(origin)
     const earlier = timeIn(letterKey) ?? Infinity
     const isKept = time === undefined || (earlier <= time && !hasExpiredKeys(this.env, letterKey))
-    return isKept ? letterKey : stamped(letterKey, time)
+    return this.marked(isKept ? letterKey : stamped(letterKey, time), origin)
   }
 }
 

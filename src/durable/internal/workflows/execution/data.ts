@@ -103,7 +103,7 @@ export const FailureKind = Schema.Literal("error", "defect")
  * | `patch` | the patch | 1 if it applies | |
  * | `calls` | an activity | how often its calls were forced | the Schemas with which it has first called types of actors |
  * | `interrupt` | | 1 if activities may have been running | |
- * | `resume` | | one of `forces` | |
+ * | `resume` | | one of `forces` | perhaps `resumeMark` |
  * | `skip` | a race whose branches no longer run, if any | otherwise the number of turns after which the body has left its recorded work aside | |
  * | `asked` | the key of work that was left aside, and that the body has asked for after all | | |
  * | `forget` | a plain sleep that must end anew, if any | the number of turns after which the time must be read anew | |
@@ -135,6 +135,9 @@ export const signalSources = { outside: 0, body: 1, raceToReplay: 2 } as const
 
 /** What an operator has allowed with a `resume`. */
 export const forces = { none: 0, repeatCalls: 1, skipHistory: 2 } as const
+
+/** The value of a `resume` that was part of a repair of many. */
+export const resumeMark = "many"
 
 /** Begins the cause of a block for code that does not follow its history. */
 export const divergence = "its history has the "

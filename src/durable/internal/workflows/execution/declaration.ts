@@ -62,7 +62,10 @@ export class Interrupt
   extends Request("Interrupt", { payload: { isUnsafe: Flag, parent: Schema.optional(Text) }, success: Status })
 {}
 export class Terminate extends Request("Terminate", { payload: { parent: Schema.optional(Text) }, success: Status }) {}
-export class Resume extends Request("Resume", { payload: { force: Flag }, success: Status }) {}
+/** With `seen`, it acts only on a history of that length, and leaves a mark there. */
+export class Resume
+  extends Request("Resume", { payload: { force: Flag, seen: Schema.optional(Int) }, success: Status })
+{}
 export class ChildEnded extends Message("ChildEnded", { child: Text, exit: Text }) {}
 /** From a queue. `name` is the deferred of the item. */
 export class ItemTroubled extends Message("ItemTroubled", { name: Text, text: Text, isFailing: Flag }) {}

@@ -8,7 +8,18 @@ import { edition } from "../../../../edition/Workflows.js"
 import { hashed } from "../../rows/rowKeys.js"
 import { CurrentOrigin } from "../../step/Origin.js"
 import { describeExit, hasDefects, interruptedExit, voidExit } from "../exits.js"
-import { anyKey, divergence, type Entry, entryOf, forces, hasEnded, isSignal, keys, sizeOf } from "./data.js"
+import {
+  anyKey,
+  divergence,
+  type Entry,
+  entryOf,
+  forces,
+  hasEnded,
+  isSignal,
+  keys,
+  resumeMark,
+  sizeOf
+} from "./data.js"
 import * as messages from "./declaration.js"
 import { keyIn, maxKeyLength } from "./ids.js"
 import { type Step, timerName } from "./Step.js"
@@ -141,13 +152,14 @@ export const terminate = Effect.fnUntraced(function*(step: Step, { parent }: mes
 })
 
 /** The entry reaches a run that is just about to suspend. That run would otherwise miss it. */
-export const resume = (step: Step, { force }: messages.Resume) => {
-  const { detail, job, status } = step.state
-  if (!step.isOpen) return status
+export const resume = (step: Step, { force, seen }: messages.Resume) => {
+  const { detail, job, length, status } = step.state
+  if (!step.isOpen || (seen ?? length) !== length) return status
   const isIdle = job === 0 || status === "blocked"
   const allowed = detail.startsWith(divergence) ? forces.skipHistory : forces.repeatCalls
-  const entry = entryOf("resume", { number: force && status === "blocked" ? allowed : forces.none })
-  if (entry.number !== forces.none || (!isIdle && refusalOf(step, 0) === null)) {
+  const number = force && status === "blocked" ? allowed : forces.none
+  const entry = entryOf("resume", { number, value: seen === undefined ? "" : resumeMark })
+  if (number !== forces.none || seen !== undefined || (!isIdle && refusalOf(step, 0) === null)) {
     count(step, entry)
     step.append(entry)
   }
