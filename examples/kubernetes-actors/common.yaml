@@ -1,6 +1,6 @@
 # An application of durable actors: apply this file with postgres.yaml or raft.yaml. See docs/operations/production.md.
 # The image starts the application with `node` itself, so that it gets SIGTERM. Its PATH has the command synod.
-# tokens.json gives the role admin to the token in the file backup-token. Only postgres.yaml needs postgres-url.
+# tokens.json gives the role backup to the token in the file backup-token. Only postgres.yaml needs postgres-url.
 #   kubectl create secret generic bank --from-literal=secret="$(openssl rand -hex 24)" --from-file=tokens.json \
 #     --from-literal=backup-token="$(cat backup-token)" --from-literal=postgres-url="$(cat postgres-url)"
 # Tokens and states cross the network of the pods as plain text. docs/reference/settings.md has the settings for TLS.

@@ -176,10 +176,18 @@ export interface BackupOptions {
  * @category backup
  */
 export const backupStream = (options: BackupOptions = {}): Stream.Stream<Uint8Array, BackupFailed, ClusterNode> => {
+  const level = levelOf(options)
+  return Stream.flatMap(
+    ClusterNode,
+    ({ backups }) =>
+      Stream.concat(backups.stream(level), Stream.drain(Stream.fromEffect(backups.recordComplete(level))))
+  )
+}
+
+const levelOf = (options: BackupOptions) => {
   const unknown = Object.keys(options).find((option) => option !== "stale")
   if (unknown !== undefined) throw new RangeError(`backup: there is no option ${unknown}; it takes stale`)
-  const level = options.stale === true ? "stale" : "latest"
-  return Stream.unwrap(Effect.map(ClusterNode, ({ backups }) => backups.stream(level)))
+  return options.stale === true ? "stale" : "latest"
 }
 
 /**
@@ -189,5 +197,11 @@ export const backupStream = (options: BackupOptions = {}): Stream.Stream<Uint8Ar
  * @since 0.6.0
  * @category backup
  */
-export const backupFile = (path: string, options?: BackupOptions): Effect.Effect<void, BackupFailed, ClusterNode> =>
-  Effect.mapError(Files.write(path, backupStream(options)), ({ detail }) => new BackupFailed({ detail }))
+export const backupFile = (path: string, options?: BackupOptions): Effect.Effect<void, BackupFailed, ClusterNode> => {
+  const level = levelOf(options ?? {})
+  return Effect.flatMap(ClusterNode, ({ backups }) =>
+    Files.write(path, backups.stream(level)).pipe(
+      Effect.mapError(({ detail }) => new BackupFailed({ detail })),
+      Effect.zipRight(backups.recordComplete(level))
+    ))
+}

@@ -6,11 +6,18 @@ import { createHash } from "node:crypto"
 import * as Sides from "../edition/Sides.js"
 import { repeatsField } from "./json.js"
 
-/** Each role includes those before it. */
-const roles = ["read", "write", "admin"] as const
+const roles = ["read", "write", "backup", "admin"] as const
 
 /** What a request needs for a key, or for all keys with a prefix. */
 export type Role = typeof roles[number]
+
+/** What each role permits. A backup has all data, so its role may also read them. */
+const included: Readonly<Record<Role, ReadonlyArray<Role>>> = {
+  read: ["read"],
+  write: ["read", "write"],
+  backup: ["read", "backup"],
+  admin: roles
+}
 
 const Token = Schema.Struct({
   name: Schema.NonEmptyString,
@@ -86,6 +93,4 @@ export class Tokens {
 
 /** Whether the grants have a role for a key, or for all keys with a prefix. Without a key: for any key. */
 export const permits = (grants: Grants, role: Role, key?: string): boolean =>
-  grants.some((one) =>
-    roles.indexOf(one.role) >= roles.indexOf(role) && (key === undefined || key.startsWith(one.prefix ?? ""))
-  )
+  grants.some((one) => included[one.role].includes(role) && (key === undefined || key.startsWith(one.prefix ?? "")))

@@ -14,6 +14,7 @@ import type { Health, Needs } from "../../services/internal/cluster-node/types.j
 import { announcingStop } from "../../services/internal/replica/status/stopNotice.js"
 import type { Status } from "../../services/ReplicatedStateMachine.js"
 import type { Handlers } from "./admin/app.js"
+import type { BackupNote } from "./backup/last.js"
 import type { ActorSource } from "./backup/moment.js"
 import type { Replicas } from "./members.js"
 import { including } from "./replicaHealth.js"
@@ -36,6 +37,7 @@ export interface Reporting {
   readonly status?: Effect.Effect<Status> | undefined
   /** Set by a service that administers the members of all machines itself. */
   readonly replicas?: Replicas | undefined
+  readonly backupNote?: BackupNote | undefined
   readonly backUpActors?: ActorSource | undefined
   /** Its share of the API for operators. The server builds it once, and only if the node serves HTTP. */
   readonly admin?: Effect.Effect<Admin, never, Scope.Scope> | undefined
@@ -142,6 +144,8 @@ export class Services {
 
   /** Backs up all services. Only a `ClusterNode` sets it. */
   backUp: BackupRegistry["stream"] | undefined = undefined
+  /** Has the time of the last backup if the node runs no durable actors. Only a `ClusterNode` sets it. */
+  backupNote: BackupNote | undefined = undefined
 
   /** `patienceMillis` is more than the start of a replicated service takes in a cluster where all members run it. */
   constructor(

@@ -167,6 +167,7 @@ const replication = (node: Foundation, membership: Membership, journals: Journal
       const bare = yield* guardAgainstRivals(node, yield* consensusOf(node, algorithmOf(plan), limits))
       const inventory = yield* takeInventory(node, journals, { kind: "ClusterNode", members: () => membership.present })
       const coordinated = yield* coordinate(node, bare, membership, journals, inventory)
+      node.services.backupNote = inventory.pastData.backupNote
       return { ...coordinated, findings: inventory.findings, isShared: false, stored: journals.idle }
     }
     const connections = node.connections! // a node on PostgreSQL has them
@@ -176,6 +177,7 @@ const replication = (node: Foundation, membership: Membership, journals: Journal
     const shared = yield* beforeJoining(node.network, open)
     const consensus: Listing = shared.consensus
     const { refresh } = yield* discover(node, consensus, membership, shared.guard.admitted)
+    node.services.backupNote = shared.backupNote
     node.services.serverProblem = shared.guard.problemAt
     yield* shared.guard.start({ ...node, members: () => membership.present, refresh })
     return { consensus, removal: undefined, findings: undefined, isShared: true, stored: shared.storedMachines }

@@ -23,6 +23,7 @@ import {
   type NodeDeclarations
 } from "../../services/internal/replica/members/nodeDeclaration.js"
 import type { OpenError } from "../../storage/StorageError.js"
+import type { BackupNote } from "./backup/last.js"
 import type { Foundation } from "./foundation.js"
 import { type Journals, pastDataJournal } from "./journals.js"
 import * as Notes from "./notes.js"
@@ -42,6 +43,7 @@ export interface PastData {
   readonly lossOf: (machine: string) => string | undefined
   /** Why the record is not on the disk, if it is not. */
   readonly problem: () => string | undefined
+  readonly backupNote: BackupNote
 }
 
 export interface Port {
@@ -58,6 +60,12 @@ export interface Port {
 
 /** Twice the number of channels of a connection, of which each machine needs one. Further machines are not recorded. */
 const mostMachines = 512
+
+/**
+ * The time of the last backup also only grows, and must reach all members. So it is stored as the generation of a
+ * machine that does not exist, which earlier releases pass on too. It is doubled, because an even one claims no data.
+ */
+const lastBackup = "synod/last-backup"
 
 const tokenOf = (machine: string, generation: number): string => `${encodeURIComponent(machine)}@${generation}`
 
@@ -119,6 +127,14 @@ export const followPastData = (
     }
     return {
       wasStored,
+      backupNote: {
+        read: Effect.sync(() => generationOf(lastBackup) / 2),
+        write: (time) =>
+          Effect.sync(() => {
+            raise(lastBackup, 2 * Math.floor(time))
+            refresh()
+          })
+      },
       hasRecords: () => generations.size > 0 || others().some((other) => other.generations.length > 0),
       hadData,
       refresh,

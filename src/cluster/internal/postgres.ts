@@ -15,6 +15,8 @@ import * as LogConsensus from "../../services/LogConsensus.js"
 import { Consensus, type ConsensusService } from "../../services/ReplicatedStateMachine.js"
 import { SharedLog } from "../../services/SharedLog.js"
 import type { LogError } from "../../services/SharedLogError.js"
+import type { BackupNote } from "./backup/last.js"
+import { backupNoteIn } from "./backup/postgresNote.js"
 import type { StoredNames } from "./backup/take.js"
 import { clusterKeyOf, clusterKeyPrefix, ofOtherCluster } from "./clusterName.js"
 import { limitsFor, onOwnServices, type ReplicaLimits } from "./consensus.js"
@@ -47,7 +49,12 @@ export const sharedLogOf = (
   { client }: Connections,
   limits: ReplicaLimits = {}
 ): Effect.Effect<
-  { readonly consensus: ConsensusService; readonly guard: LogGuard; readonly storedMachines: StoredNames },
+  {
+    readonly consensus: ConsensusService
+    readonly guard: LogGuard
+    readonly storedMachines: StoredNames
+    readonly backupNote: BackupNote
+  },
   InvalidSettings | LogError,
   Scope.Scope
 > =>
@@ -71,7 +78,8 @@ export const sharedLogOf = (
         return owner === undefined ? error : refusal(ofOtherCluster(String(JSON.parse(owner))))
       })
     )
-    return { consensus, guard, storedMachines: Effect.provide(machinesIn(schema), client) }
+    const backupNote = yield* Effect.provide(backupNoteIn(schema), client)
+    return { consensus, guard, backupNote, storedMachines: Effect.provide(machinesIn(schema), client) }
   })
 
 /** The machines of the application that have data, also those that no node runs now. */

@@ -54,6 +54,7 @@ const needsOf = (method: string, url: string): ReadonlyArray<Need> => {
   if (open.has(collection)) return []
   const role = method === "GET" || method === "HEAD" ? "read" : "write"
   if (named.has(collection) && key !== undefined) return [[role, decodeURIComponent(key)]]
+  if (collection === "backup") return [["backup", ""]]
   if (collection !== "kv" && collection !== "watch") return [["admin", ""]]
   const query = new URLSearchParams(target.slice(mark))
   const prefixes = query.getAll("prefix")

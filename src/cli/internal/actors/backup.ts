@@ -3,12 +3,15 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { existsSync } from "node:fs"
 import { BadInput, CheckFailed } from "../../Errors.js"
+import { printNote } from "../../Output.js"
 import * as Options from "../arguments/inputs.js"
 import { checkOutput, isStandardOutput, type Output, writeFile } from "../output/outputs.js"
 import { withFile } from "../output/withFile.js"
 import { flag, remote } from "./action.js"
 import { fieldsOf, linesOf, summaryOf } from "./archives.js"
+import type { Api } from "./connection.js"
 import { report } from "./report.js"
+import { safe } from "./text.js"
 
 /** The mode of the file, because it holds all data. */
 const ownerOnly = 0o600
@@ -52,6 +55,8 @@ export const backup = remote("write one moment of all services into a file, whil
           error._tag === "BadInput" ? error : new CheckFailed({ message: `${error.message}; ${consequence}` })
         )
       )
+    const isPartial = stale || (summary.manifest === undefined && summary.omitted.length > 0)
+    if (!isPartial) yield* confirm(api)
     report(json, fieldsOf(file, summary), [
       ...linesOf(file, summary),
       ...stale ? ["It lacks the steps that have not reached this replica."] : [],
@@ -61,6 +66,14 @@ export const backup = remote("write one moment of all services into a file, whil
         : []
     ])
   }))
+
+/** The file is good even if this fails. A node of 0.6.0 lacks the route, and keeps no such time. */
+const confirm = (api: Api) =>
+  Effect.catchAll(api.call("confirmBackup", {}), ({ message }) =>
+    Effect.sync(() => {
+      if (message.includes("no such route")) return
+      printNote(safe(`The backup is complete, but \`status\` and the metrics may not show it: ${message}`))
+    }))
 
 export const unseal = remote(
   "let a sealed store serve again: cancel a move, or accept that commits were lost",

@@ -41,7 +41,7 @@ export type Handlers = {
 const CurrentClient = Context.GenericTag<Client>("synod/ActorAdmin/Client")
 
 /** For each right apart, so that waiting reads and asks never keep out the change that frees them, or the metrics. */
-const maxInFlight = { nothing: Infinity, token: 16, read: 64, ask: 32, write: 32, admin: 8 }
+const maxInFlight = { nothing: Infinity, token: 16, read: 64, ask: 32, write: 32, backup: 8, admin: 8 }
 
 const byPath = new Map<string, Route>(Object.values(routes).map((route) => [route.path, route]))
 

@@ -9,6 +9,7 @@ import type { Overview, ServiceReport } from "../../../contract/actors/data.js"
 import * as Prometheus from "../../../http/prometheus.js"
 import { permits } from "../../../http/tokens.js"
 import type { NetworkService } from "../../../network/Network.js"
+import { recordBackup, watchLastBackup } from "../backup/last.js"
 import * as Members from "../members.js"
 import type { Admin, Service, Services } from "../Services.js"
 import type { Client, Handlers } from "./app.js"
@@ -27,6 +28,7 @@ export interface Operated {
 export const handlersOf = (operated: Operated): Effect.Effect<Handlers, never, Scope.Scope> =>
   Effect.map(adminsOf(operated.services), (admins): Handlers => {
     const { services } = operated
+    const lastBackup = watchLastBackup(services)
     const ofServices = (name: keyof Handlers) => (input: never, client: Client) =>
       Effect.flatMap(admins, (all) => {
         const handler = all.find(({ handlers }) => name in handlers)?.handlers[name]
@@ -41,9 +43,16 @@ export const handlersOf = (operated: Operated): Effect.Effect<Handlers, never, S
       ...Record.map(routes, (_, name) => ofServices(name)) as unknown as Handlers, // each keeps the types of its route
       ...memberHandlers(operated),
       backup: (input, client) =>
-        services.backUp === undefined || input.seal === true || input.actorsOnly === true
+        input.seal === true && !permits(client.token.grants, "admin", "")
+          ? Effect.fail<Failure>({ _tag: "Forbidden", message: "a seal stops the store, so it needs the role admin" })
+          : services.backUp === undefined || input.seal === true || input.actorsOnly === true
           ? ofServices("backup")(input as never, client)
           : downloadBackup(services.backUp(input.stale === true ? "stale" : "latest"), client),
+      confirmBackup: () =>
+        Effect.mapBoth(recordBackup(services), {
+          onFailure: ({ message }): Failure => ({ _tag: "Unavailable", message }),
+          onSuccess: () => ({ changed: true })
+        }),
       live: () => probe(services.health().isLive, "live"),
       ready: () => probe(services.health().isReady, "ready"),
       health: () => Effect.succeed(services.health()),
@@ -51,14 +60,17 @@ export const handlersOf = (operated: Operated): Effect.Effect<Handlers, never, S
       session: (_, { token: { grants, name } }) => Effect.succeed({ name, canChange: permits(grants, "write", "") }),
       metrics: () =>
         Effect.map(
-          Effect.flatMap(admins, (all) => scrape(operated, all)),
+          Effect.flatMap(admins, (all) => scrape(operated, all, lastBackup)),
           (text) => Response.text(text, { contentType: routes.metrics.success })
         ),
       overview: (input, client) =>
         Effect.gen(function*() {
           const ofActors = (yield* admins).find(({ handlers }) => "overview" in handlers)?.handlers.overview
           const overview = yield* ofActors?.(input, client) ?? Effect.succeed(withoutActors(operated))
-          return { ...overview, services: yield* Effect.forEach(services.all, reportOf) }
+          const time = yield* lastBackup
+          const hasData = services.all.some(({ data }) => data !== "none")
+          const ofBackups = hasData ? { lastBackupAt: time === 0 ? null : time } : {}
+          return { ...overview, ...ofBackups, services: yield* Effect.forEach(services.all, reportOf) }
         })
     }
   })
@@ -125,7 +137,11 @@ const reportOf = ({ data, health, name, status }: Service): Effect.Effect<Servic
     }
   }))
 
-const scrape = ({ network, node, services }: Operated, admins: ReadonlyArray<Admin>): Effect.Effect<string> =>
+const scrape = (
+  { network, node, services }: Operated,
+  admins: ReadonlyArray<Admin>,
+  lastBackup: Effect.Effect<number>
+): Effect.Effect<string> =>
   Effect.gen(function*() {
     const families = new Map<string, Prometheus.Family>()
     const add = (family: Prometheus.Family, labels: Readonly<Record<string, string>>) => {
@@ -134,6 +150,10 @@ const scrape = ({ network, node, services }: Operated, admins: ReadonlyArray<Adm
     }
     const gauge = (name: string, help: string, holds: boolean) => Prometheus.single("gauge", name, help, Number(holds))
     add(gauge("synod_node_ready", "1 if all services of the node are ready.", services.health().isReady), { node })
+    const ofBackup = "When the last complete backup of the cluster ended, in seconds since 1970, or 0."
+    add(Prometheus.single("gauge", "synod_last_backup_timestamp_seconds", ofBackup, (yield* lastBackup) / 1_000), {
+      node
+    })
     const { all } = services
     // a machine can have the name of another service, and Prometheus refuses a series that appears twice
     for (const service of new Set(all.map(({ name }) => name))) {

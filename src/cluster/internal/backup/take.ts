@@ -22,6 +22,7 @@ import { turn } from "../../../time/EventLoop.js"
 import type { Foundation } from "../foundation.js"
 import type { Membership } from "../membership.js"
 import { type Frame, makeEncoder } from "./format.js"
+import { orWarn, recordBackup } from "./last.js"
 import { type Manifest, warningsOf } from "./manifest.js"
 import { collect, type Frames, type Moment, type Sources, tryMoment } from "./moment.js"
 import * as Pauses from "./pause.js"
@@ -68,6 +69,9 @@ export class Backups implements BackupRegistry {
     })
     return Effect.map(pauses, (made) => backups = new Backups(node, membership, stored, made))
   }
+
+  readonly recordComplete: BackupRegistry["recordComplete"] = (level) =>
+    level === "stale" ? Effect.void : orWarn(recordBackup(this.node.services))
 
   readonly include: BackupRegistry["include"] = (source) => listedIn(this.sources, source)
 

@@ -85,6 +85,8 @@ export interface HasCapture {
 /** The backups of a node, as its services see them. */
 export interface BackupRegistry {
   readonly stream: (level: Level) => Stream.Stream<Uint8Array, BackupFailed>
+  /** Records that the receiver of a backup has all of it. */
+  readonly recordComplete: (level: Level) => Effect.Effect<void>
   readonly include: (source: BackupSource) => Effect.Effect<void, never, Scope.Scope>
   /** Names data that no backup can hold. */
   readonly omit: (name: string) => Effect.Effect<void, never, Scope.Scope>

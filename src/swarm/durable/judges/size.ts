@@ -84,6 +84,7 @@ export const excess = (
       .filter((key) => key !== floorKey && key !== sweepKey) // a partition has at most one of each
       .filter((key) => !key.startsWith(sweepTripwirePrefix))
       .filter((key) => !fences.includes(key))
+      .filter((key) => key !== "#backup") // the time of the last backup
       .filter((key) => key !== "#lost") // this one row stays for ten minutes after the loss of a host
     const most = (needed[table] ?? 0) + (abuse[table] ?? 0)
     if (rows.length > most) return `${table} has ${rows.length} rows, and needs ${most}: ${rows.slice(0, 5).join(", ")}`
