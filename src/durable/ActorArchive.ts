@@ -23,11 +23,12 @@
  */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { ActorArchiveError } from "../cluster/internal/backup/error.js"
+import { resolve } from "node:path"
+import type { ActorArchiveError } from "../cluster/internal/backup/error.js"
 import * as Files from "../cluster/internal/backup/files.js"
-import { backupOf, exportOf } from "./internal/stores/archive/export.js"
+import { bytesOfBackup, recordIfComplete } from "./internal/stores/archive/backup.js"
+import { exportOf } from "./internal/stores/archive/export.js"
 import { importInto } from "./internal/stores/archive/import.js"
-import { ofWholeNode, omissionOf, sealObstacle } from "./internal/stores/archive/omitted.js"
 import * as Seals from "./internal/stores/archive/seal.js"
 import { assertKnown } from "./internal/stores/options.js"
 import { ActorStore, type ActorStoreError } from "./internal/stores/types.js"
@@ -76,21 +77,8 @@ export interface BackupOptions {
  */
 export const backupStream = (
   options: BackupOptions = {}
-): Stream.Stream<Uint8Array, ActorArchiveError | ActorStoreError, ActorStore> => {
-  assertKnown("backup", options, ["actorsOnly", "seal", "stale"])
-  const { seal = false, stale = false } = options
-  if (seal && stale) throw new RangeError("backup: a seal needs a majority, so it excludes the option stale")
-  return Stream.flatMap(ActorStore, (store) =>
-    Stream.unwrap(Effect.gen(function*() {
-      const omitted = store.services?.withOtherData ?? []
-      const detail = sealObstacle(omitted, options)
-      if (detail !== undefined) return yield* new ActorArchiveError({ reason: "InUse", detail })
-      if (omitted.length > 0) {
-        yield* Effect.logWarning(`durable actors: the backup ${omissionOf(omitted)}. ${ofWholeNode}`)
-      }
-      return backupOf(store, seal ? "seal" : stale ? "stale" : "latest")
-    })))
-}
+): Stream.Stream<Uint8Array, ActorArchiveError | ActorStoreError, ActorStore> =>
+  Stream.concat(bytesOfBackup(options), Stream.drain(Stream.fromEffect(recordIfComplete(options))))
 
 /**
  * Writes a backup into a file, which only its owner may read. An existing file is replaced when the new one is whole
@@ -108,8 +96,9 @@ export const backupStream = (
  */
 export const backupFile = (
   path: string,
-  options?: BackupOptions
-): Effect.Effect<void, ActorArchiveError | ActorStoreError, ActorStore> => Files.write(path, backupStream(options))
+  options: BackupOptions = {}
+): Effect.Effect<void, ActorArchiveError | ActorStoreError, ActorStore> =>
+  Effect.zipRight(Files.write(path, bytesOfBackup(options)), recordIfComplete(options))
 
 /**
  * Lets hosts serve a sealed store again, and returns whether it was sealed. This cancels a move, or accepts that
@@ -191,7 +180,7 @@ export const importStream: {
 }
 
 /**
- * `importStream` with the bytes of a file.
+ * `importStream` with the bytes of a file, which may be compressed by gzip.
  *
  * @example
  * ```ts
@@ -206,4 +195,10 @@ export const importStream: {
 export const importFile: {
   (path: string, options: ImportOptions): Effect.Effect<void, ActorArchiveError | ActorStoreError, ActorStore>
   (path: string): Effect.Effect<void, ActorArchiveError | ActorStoreError, ActorStore>
-} = (path: string, options: ImportOptions = {}) => importStream(Files.read(path), options)
+} = (path: string, options: ImportOptions = {}) => {
+  const open = Effect.flatMap(
+    Effect.promise(() => import("../cluster/internal/backup/open.js")),
+    ({ openBackup }) => openBackup(resolve(path), "application", "once")
+  )
+  return importStream(Stream.unwrapScoped(open), options)
+}

@@ -46,10 +46,18 @@ export const readBytes = (file: string, size = 1_048_576): Stream.Stream<Uint8Ar
  * end within a line or a character.
  */
 export const readPieces = (file: string, text = new Utf8()): Stream.Stream<Uint8Array, BadInput> =>
+  asUtf8(readBytes(file), file, text)
+
+/** As `readPieces`, for bytes that have already been opened. */
+export const asUtf8 = (
+  source: Stream.Stream<Uint8Array, BadInput>,
+  file: string,
+  text = new Utf8()
+): Stream.Stream<Uint8Array, BadInput> =>
   Stream.suspend(() => {
     const attempt = (step: () => Uint8Array) =>
       Effect.try({ try: step, catch: (error) => new BadInput({ message: `${nameOf(file)}: ${reasonOf(error)}` }) })
-    return Stream.mapEffect(readBytes(file), (bytes) => attempt(() => text.push(bytes))).pipe(
+    return Stream.mapEffect(source, (bytes) => attempt(() => text.push(bytes))).pipe(
       Stream.concat(Stream.fromEffect(Effect.suspend(() => attempt(() => text.finish())))),
       Stream.filter((bytes) => bytes.length > 0)
     )

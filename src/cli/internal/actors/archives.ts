@@ -6,7 +6,13 @@ import { createHash } from "node:crypto"
 import { ActorArchiveError } from "../../../cluster/internal/backup/error.js"
 import { Decoder, decoding } from "../../../cluster/internal/backup/format.js"
 import { type Manifest, warningsOf } from "../../../cluster/internal/backup/manifest.js"
-import { clusterKey, hasPause, omittedKey } from "../../../durable/internal/stores/archive/notes.js"
+import {
+  clusterKey,
+  hasPause,
+  isOfInbox,
+  omittedKey,
+  outlivedKey
+} from "../../../durable/internal/stores/archive/notes.js"
 import { omissionOf } from "../../../durable/internal/stores/archive/omitted.js"
 import { status } from "../../Output.js"
 import { safe } from "./text.js"
@@ -23,6 +29,8 @@ export interface Summary {
   readonly omitted: ReadonlyArray<string>
   /** Whether the jobs and reminders of the source were paused. They then are after a restore too. */
   readonly paused: boolean
+  /** Whether the source uses the SQL inbox, and may have gone on working after the backup. */
+  readonly mayRepeatSqlChanges: boolean
   /** Absent if the archive has only durable actors. */
   readonly manifest: Manifest | undefined
 }
@@ -54,6 +62,8 @@ export const summaryOf = <E>(pieces: Stream.Stream<Uint8Array, E>): Effect.Effec
     const rows: Record<string, number> = {}
     let [partitions, bytes] = [0, 0]
     let paused = false
+    let hasInbox = false
+    let isOutlived = false
     let manifest = undefined as Manifest | undefined
     const notes = new Map<string, string>()
     const take = (piece: Uint8Array) => {
@@ -67,6 +77,8 @@ export const summaryOf = <E>(pieces: Stream.Stream<Uint8Array, E>): Effect.Effec
         if (frame.table !== "schemas") rows[frame.table] = (rows[frame.table] ?? 0) + frame.rows.length
         else {
           for (const [key, value] of frame.rows) {
+            hasInbox ||= isOfInbox(key)
+            isOutlived ||= key === outlivedKey
             if (key === clusterKey || key === omittedKey) notes.set(key, new TextDecoder().decode(value))
           }
         }
@@ -77,7 +89,18 @@ export const summaryOf = <E>(pieces: Stream.Stream<Uint8Array, E>): Effect.Effec
     yield* decoding(() => decoder.end())
     const omitted = manifest?.omitted ?? (yield* namesIn(notes.get(omittedKey) ?? "[]"))
     const cluster = manifest?.cluster ?? notes.get(clusterKey)
-    return { cluster, partitions, bytes, sha256: hash.digest("hex"), rows, omitted, paused, manifest }
+    const mayRepeatSqlChanges = hasInbox && isOutlived
+    return {
+      cluster,
+      partitions,
+      bytes,
+      sha256: hash.digest("hex"),
+      rows,
+      omitted,
+      paused,
+      mayRepeatSqlChanges,
+      manifest
+    }
   })
 
 const namesIn = (note: string): Effect.Effect<ReadonlyArray<string>, ActorArchiveError> =>

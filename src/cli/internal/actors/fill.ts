@@ -1,8 +1,8 @@
 /** Fills a folder or a schema from a backup that was verified. No node starts on it before all is written. */
 import * as Effect from "effect/Effect"
-import * as Files from "../../../cluster/internal/backup/files.js"
 import { restoreIntoFolder } from "../../../cluster/internal/backup/intoFolder.js"
 import type { Manifest } from "../../../cluster/internal/backup/manifest.js"
+import type { Pieces } from "../../../cluster/internal/backup/open.js"
 import type { Plan } from "../../../cluster/internal/settings/plan.js"
 import { describeFolder } from "../../../cluster/internal/storeFolder.js"
 import * as Marks from "../../../cluster/internal/unfinishedRestore.js"
@@ -13,11 +13,11 @@ import { type Summary, withProgress } from "./archives.js"
 
 type Step = Effect.Effect<void, { readonly message: string }>
 
-export const fill = (plan: Plan, file: string, summary: Summary, isPaused: boolean): Step =>
+export const fill = (plan: Plan, backup: Pieces, summary: Summary, isPaused: boolean): Step =>
   Effect.gen(function*() {
     const [{ store }, { bytes, manifest, partitions, sha256 }] = [plan, summary]
     const pieces = (what: string) =>
-      withProgress(Files.read(file), (read) => `${Math.floor(100 * read / bytes)} % restored: ${what}`)
+      withProgress(backup, (read) => `${Math.floor(100 * read / bytes)} % restored: ${what}`)
     /** Runs a change of the folder to its end. */
     const inFolder = (change: (data: string) => Promise<void>): Step =>
       store._tag === "Postgres" ? Effect.void : Effect.uninterruptible(

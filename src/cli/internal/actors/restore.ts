@@ -2,9 +2,9 @@
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import * as LogLevel from "effect/LogLevel"
-import { statSync } from "node:fs"
 import process from "node:process"
-import * as Files from "../../../cluster/internal/backup/files.js"
+import type { ActorArchiveError } from "../../../cluster/internal/backup/error.js"
+import { openBackup } from "../../../cluster/internal/backup/open.js"
 import { databaseOf, planOf } from "../../../cluster/internal/settings/plan.js"
 import { InvalidSettings, type Name } from "../../../cluster/internal/settings/settings.js"
 import {
@@ -16,6 +16,7 @@ import {
 } from "../../../cluster/internal/settings/written.js"
 import { nestingOf, otherOwnerOf } from "../../../cluster/internal/storeFolder.js"
 import { variableIn } from "../../../core/internal/settingText.js"
+import { nameOf } from "../../../input/files.js"
 import { BadInput, CheckFailed } from "../../Errors.js"
 import * as Options from "../arguments/inputs.js"
 import { flag, local, maybe } from "./action.js"
@@ -23,19 +24,32 @@ import { fieldsOf, linesOf, summaryOf } from "./archives.js"
 import { report } from "./report.js"
 import { word } from "./text.js"
 
-const check = (file: string) =>
-  Effect.mapError(
-    summaryOf(Files.read(file)),
-    ({ message, reason }) =>
-      reason === "File" ? new BadInput({ message }) : new CheckFailed({ message: `${file}: ${message}` })
-  )
+/** A file that cannot be opened is a mistake in the command. One that is no whole backup has failed the check. */
+const problemOf = (file: string) => ({ message, reason }: ActorArchiveError) =>
+  reason === "File" ? new BadInput({ message }) : new CheckFailed({ message: `${nameOf(file)}: ${message}` })
+
+const check = (file: string, use: "once" | "repeatedly") =>
+  Effect.gen(function*() {
+    const pieces = yield* openBackup(file, "application", use)
+    return { pieces, summary: yield* summaryOf(pieces) }
+  }).pipe(Effect.mapError(problemOf(file)))
 
 export const verify = local(
-  "check that a backup is whole, and count its rows",
+  "check that a backup is whole, and count its rows; FILE may be compressed, or -",
   { file: Options.argument("FILE") },
   ({ file, json }) =>
-    Effect.map(check(file), (summary) => report(json, fieldsOf(file, summary), linesOf(file, summary)))
+    Effect.map(check(file, "once"), ({ summary }) => report(json, fieldsOf(file, summary), linesOf(file, summary)))
 )
+
+export const states = local("print the states of a type or of one actor from a backup, as `set-state` takes them", {
+  file: Options.argument("FILE"),
+  type: Options.argument("TYPE"),
+  id: Options.argument("ID").pipe(Options.withDefault(undefined))
+}, ({ file, ...query }) =>
+  Effect.gen(function*() {
+    const { printStates } = yield* Effect.promise(() => import("./states.js"))
+    yield* printStates(yield* openBackup(file, "application", "repeatedly"), query)
+  }).pipe(Effect.mapError((error) => error._tag === "ActorArchiveError" ? problemOf(file)(error) : error)))
 
 const target = {
   data: maybe("data", "the folder of a new node; defaults to SYNOD_DATA"),
@@ -47,6 +61,10 @@ const target = {
 
 const pauseNotice = "Jobs and reminders wait for `synod actors resume-store`. `synod actors due` lists them."
 
+const inboxWarning = "WARNING: work that has ended since the backup runs again, and repeats the changes that it has " +
+  "made to your tables with `SqlInbox.once` or `WithTransaction`. Rows that were taken from the SQL inbox since then " +
+  "are lost. Before you start a node, restore your tables to the same time, or restore with --paused and discard that work."
+
 export const restore = local("fill a new folder or an empty schema of PostgreSQL from a backup", {
   file: Options.argument("FILE"),
   ...target,
@@ -56,10 +74,7 @@ export const restore = local("fill a new folder or an empty schema of PostgreSQL
     const plan = yield* planFor(given)
     const nesting = plan.store._tag === "Postgres" ? undefined : nestingOf(plan.store.data)
     if (nesting !== undefined) return yield* new BadInput({ message: nesting })
-    const summary = yield* check(file) // a damaged file leaves nothing behind
-    if (!statSync(file).isFile()) {
-      return yield* new BadInput({ message: `${file}: a restore reads its file twice, so it takes no pipe` })
-    }
+    const { pieces, summary } = yield* check(file, "repeatedly") // a damaged file leaves nothing behind
     if (plan.store._tag !== "Postgres" && plan.cluster === summary.cluster) {
       const message = `the backup is of the cluster ${word(plan.cluster)}; give the new one another name with ` +
         "--cluster or SYNOD_CLUSTER, so that no old node can connect to it"
@@ -69,7 +84,7 @@ export const restore = local("fill a new folder or an empty schema of PostgreSQL
     if (owner !== undefined) return yield* new CheckFailed({ message: `${file} was not restored: ${owner}` })
     // the other actions start faster without the stores
     const { fill } = yield* Effect.promise(() => import("./fill.js"))
-    yield* fill(plan, file, summary, paused).pipe(
+    yield* fill(plan, pieces, summary, paused).pipe(
       Logger.withMinimumLogLevel(LogLevel.None),
       Effect.mapError((error) => {
         // the advice of such an error is for a node that starts
@@ -88,6 +103,7 @@ export const restore = local("fill a new folder or an empty schema of PostgreSQL
         : `It is restored. Start one node with SYNOD_DATA=${word(store.data)} SYNOD_ID=${word(id)} ` +
           `SYNOD_CLUSTER=${word(cluster)}. Further nodes join it with that SYNOD_CLUSTER and empty folders. ` +
           "All nodes of a cluster, this one too, need SYNOD_PEERS and SYNOD_JOIN=true.",
+      ...summary.mayRepeatSqlChanges ? [inboxWarning] : [],
       ...isPaused ? [pauseNotice] : []
     ])
   }))

@@ -2,10 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Option from "effect/Option"
-import * as Stream from "effect/Stream"
-import { statSync } from "node:fs"
-import * as Files from "../../../cluster/internal/backup/files.js"
-import { magic } from "../../../cluster/internal/backup/format.js"
+import { kindIn } from "../../../cluster/internal/backup/open.js"
 import { routes } from "../../../contract/actors/api.js"
 import { BadInput } from "../../Errors.js"
 import type { Action } from "../arguments/actions.js"
@@ -36,19 +33,15 @@ export const byEndpoint: Detector = Options.all(connectionOptions).pipe(
   )
 )
 
-/** If the file is no backup of either kind, `--peers` decides who reports that. */
+/** For a pipe, and for a file that is no backup of either kind, `--peers` decides. */
 export const byFile: Detector = Options.all({
   file: Options.argument("FILE"),
   peers: Options.optional(Options.text("peers"))
-}).pipe(Options.map(({ file, peers }) =>
-  Effect.try(() => statSync(file).isFile()).pipe(
-    Effect.flatMap((isFile) => isFile ? Stream.runHead(Files.read(file)) : Effect.succeedNone),
-    Effect.match({ onFailure: () => undefined, onSuccess: Option.getOrUndefined }),
-    Effect.map((head = new Uint8Array()) =>
-      magic.equals(head.subarray(0, magic.length)) || (Option.isNone(peers) && head[0] !== "{".charCodeAt(0))
-    )
+}).pipe(
+  Options.map(({ file, peers }) =>
+    Effect.map(kindIn(file), (kind) => kind === undefined ? Option.isNone(peers) : kind === "application")
   )
-))
+)
 
 /** Both actions must take the same arguments. An option of only the other one is refused. */
 export const forAnyNode = (isApplication: Detector, application: Action, server: Action): Action => {

@@ -2,7 +2,9 @@
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { createHash } from "node:crypto"
-import { nameOf, readPieces } from "../../../input/files.js"
+import type { ActorArchiveError } from "../../../cluster/internal/backup/error.js"
+import type { Pieces } from "../../../cluster/internal/backup/open.js"
+import { asUtf8, nameOf } from "../../../input/files.js"
 import type { Head } from "../../../server/backupFormat.js"
 import { foreign, readHead, readLine } from "../../../server/backupFormat.js"
 import type { Sink } from "../../../services/internal/key-value/bootstrap.js"
@@ -20,12 +22,19 @@ export const ignored: Sink = { begin: () => {}, lease: () => {}, entry: () => {}
 export const unconfirmedNote = (commands: number): string =>
   `The backup includes ${commands} commands whose commit is unknown, because they may have been acknowledged.`
 
+export const badInputOf = (file: string) => ({ message, reason }: ActorArchiveError): BadInput =>
+  new BadInput({ message: reason === "File" ? message : `${nameOf(file)}: ${message}` })
+
 /** Hands the content to a sink. It fails at the first line that is not that of a whole backup. */
-export const readBackup = (file: string, sink: Sink): Effect.Effect<Head & { readonly sha256: string }, BadInput> =>
+export const readBackup = (
+  file: string,
+  pieces: Pieces,
+  sink: Sink
+): Effect.Effect<Head & { readonly sha256: string }, BadInput> =>
   Effect.gen(function*() {
     const refuse = (reason: string) => new BadInput({ message: `${nameOf(file)}: ${reason}` })
     const reader = new Reader(sink)
-    yield* Stream.runForEach(readPieces(file), (bytes) => {
+    yield* Stream.runForEach(asUtf8(Stream.mapError(pieces, badInputOf(file)), file), (bytes) => {
       const problem = reader.push(bytes)
       return problem === undefined ? Effect.void : refuse(problem)
     })

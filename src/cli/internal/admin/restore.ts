@@ -6,8 +6,8 @@
  */
 import * as Effect from "effect/Effect"
 import { join } from "node:path"
+import { openBackup } from "../../../cluster/internal/backup/open.js"
 import { isNodeId } from "../../../core/NodeId.js"
-import { isStandardInput } from "../../../input/files.js"
 import { reasonOf } from "../../../input/systemErrors.js"
 import { checkCluster } from "../../../server/config.js"
 import type { Bootstrap } from "../../../services/internal/key-value/bootstrap.js"
@@ -19,7 +19,7 @@ import type { StorageError } from "../../../storage/StorageError.js"
 import { BadInput, CheckFailed } from "../../Errors.js"
 import { printJson, printLine } from "../../Output.js"
 import { stopSignal } from "../process/signals.js"
-import { ignored, readBackup, unconfirmedNote } from "./backupReader.js"
+import { badInputOf, ignored, readBackup, unconfirmedNote } from "./backupReader.js"
 import { unfinished } from "./folder.js"
 
 interface Options extends Bootstrap {
@@ -31,14 +31,14 @@ export const restore = (file: string, options: Options): Effect.Effect<void, Bad
   Effect.gen(function*() {
     const { cluster, data, json, node, nodes } = options
     const refuse = (message: string) => new BadInput({ message })
-    if (isStandardInput(file)) yield* refuse("restore reads the backup twice, so it must be a file")
     const wrong = [...nodes, node].find((id) => !isNodeId(id))
     if (wrong !== undefined) yield* refuse(`a member has 1 to 255 printable characters, got ${JSON.stringify(wrong)}`)
     if (new Set(nodes).size < nodes.length) yield* refuse("--peers names a member twice")
     if (!nodes.includes(node)) yield* refuse(`--peers does not name ${JSON.stringify(node)}, which --id names`)
     yield* checkCluster(cluster)
+    const pieces = yield* Effect.mapError(openBackup(file, "server", "repeatedly"), badInputOf(file))
     // the whole file is checked before anything is written
-    const head = yield* readBackup(file, ignored)
+    const head = yield* readBackup(file, pieces, ignored)
     if (head.cluster === cluster) {
       yield* refuse(
         `--cluster: the backup is of the cluster ${JSON.stringify(cluster)}; give the new one another name, so that ` +
@@ -49,7 +49,7 @@ export const restore = (file: string, options: Options): Effect.Effect<void, Bad
     const changed = refuse(`${file} has changed during the restore`)
     const write = bootstrapStore(
       options,
-      (sink) => Effect.filterOrFail(readBackup(file, sink), (again) => again.sha256 === sha256, () => changed)
+      (sink) => Effect.filterOrFail(readBackup(file, pieces, sink), (again) => again.sha256 === sha256, () => changed)
     )
     const backup = { sha256, revision, members: nodes.toSorted() }
     yield* fillFolder(data, Effect.zipRight(write, writeIdentity(join(data, unfinished), { backup })))
@@ -58,7 +58,7 @@ export const restore = (file: string, options: Options): Effect.Effect<void, Bad
     if (head.log !== undefined && head.log.unconfirmed > 0) printLine(unconfirmedNote(head.log.unconfirmed))
     if (nodes.length > 1) printLine(`Restore the same file for ${nodes.filter((id) => id !== node).join(", ")}.`)
     printLine(`Then start each member with --cluster ${cluster}.`)
-  })
+  }).pipe(Effect.scoped)
 
 /** Lets `write` fill a folder that is empty or does not exist. If it fails, the folder is as before. */
 const fillFolder = (

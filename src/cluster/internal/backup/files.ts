@@ -1,6 +1,5 @@
 /** Archives in files. */
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
 import * as Random from "effect/Random"
 import * as Stream from "effect/Stream"
 import * as fsp from "node:fs/promises"
@@ -8,31 +7,17 @@ import { dirname } from "node:path"
 import { nodeFileSystem, syncDirectory } from "../../../storage/internal/FileSystem.js"
 import { ActorArchiveError } from "./error.js"
 
-const pieceBytes = 1_048_576
-
-const attempt = <A>(path: string, step: () => Promise<A>): Effect.Effect<A, ActorArchiveError> =>
-  Effect.tryPromise({
-    try: step,
-    catch: (error) =>
-      new ActorArchiveError({
-        reason: "File",
-        detail: `cannot use the file ${path}: ${error instanceof Error ? error.message : String(error)}`
-      })
+export const fileError = (path: string, error: unknown): ActorArchiveError =>
+  new ActorArchiveError({
+    reason: "File",
+    detail: `cannot use the file ${path}: ${error instanceof Error ? error.message : String(error)}`
   })
 
-const open = (path: string, opening: () => Promise<fsp.FileHandle>) =>
-  Effect.acquireRelease(attempt(path, opening), (file) => Effect.ignore(attempt(path, () => file.close())))
+export const attempt = <A>(path: string, step: () => Promise<A>): Effect.Effect<A, ActorArchiveError> =>
+  Effect.tryPromise({ try: step, catch: (error) => fileError(path, error) })
 
-export const read = (path: string): Stream.Stream<Uint8Array, ActorArchiveError> =>
-  Stream.unwrapScoped(Effect.map(open(path, () => fsp.open(path)), (file) =>
-    Stream.repeatEffectOption(
-      attempt(path, () => file.read(new Uint8Array(pieceBytes), 0, pieceBytes, null)).pipe(
-        Effect.mapError(Option.some),
-        Effect.flatMap(({ buffer, bytesRead }) =>
-          bytesRead === 0 ? Effect.fail(Option.none()) : Effect.succeed(buffer.subarray(0, bytesRead))
-        )
-      )
-    )))
+export const open = (path: string, opening: () => Promise<fsp.FileHandle>) =>
+  Effect.acquireRelease(attempt(path, opening), (file) => Effect.ignore(attempt(path, () => file.close())))
 
 /** The file has its former content until the new one is whole and durable. Only its owner may read it. */
 export const write = <E, R>(

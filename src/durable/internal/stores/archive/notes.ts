@@ -26,3 +26,6 @@ export const isArchivedNote = (key: string): boolean => /^#(caughtUp$|events$|fo
  * by 0.4.0 leaves it out, so that the copy then counts as touched.
  */
 export const isTripwire = (key: string): boolean => key.startsWith(tripwirePrefix)
+
+/** Whether a row of `schemas` says that a host has run the actor of the SQL inbox. */
+export const isOfInbox = (key: string): boolean => key.startsWith("rank/SqlInbox/")
