@@ -2,6 +2,7 @@
 import * as Backups from "./internal/actors/backup.js"
 import * as Changes from "./internal/actors/changes.js"
 import * as Members from "./internal/actors/members.js"
+import { purge } from "./internal/actors/purge.js"
 import * as Reads from "./internal/actors/reads.js"
 import * as Restores from "./internal/actors/restore.js"
 import { workflows } from "./internal/actors/workflows.js"
@@ -23,13 +24,14 @@ const actions = {
   retry: Changes.retry,
   discard: Changes.discard,
   "set-state": Changes.setState,
-  purge: Changes.purge,
+  purge,
   members: Members.list,
   "add-member": Members.add,
   "remove-member": Members.remove,
   "replace-member": Members.replace,
   backup: Backups.backup,
   verify: Restores.verify,
+  states: Restores.states,
   restore: Restores.restore,
   recover: Restores.recover,
   unseal: Backups.unseal,
