@@ -14,7 +14,6 @@ import type { Health, Needs } from "../../services/internal/cluster-node/types.j
 import { announcingStop } from "../../services/internal/replica/status/stopNotice.js"
 import type { Status } from "../../services/ReplicatedStateMachine.js"
 import type { Handlers } from "./admin/app.js"
-import type { BackupNote } from "./backup/last.js"
 import type { ActorSource } from "./backup/moment.js"
 import type { Replicas } from "./members.js"
 import { including } from "./replicaHealth.js"
@@ -41,6 +40,13 @@ export interface Reporting {
   readonly backUpActors?: ActorSource | undefined
   /** Its share of the API for operators. The server builds it once, and only if the node serves HTTP. */
   readonly admin?: Effect.Effect<Admin, never, Scope.Scope> | undefined
+}
+
+/** A place for the time of the last complete backup, in milliseconds since 1970. */
+export interface BackupNote {
+  /** 0 before the first backup. */
+  readonly read: Effect.Effect<number, unknown>
+  readonly write: (time: number) => Effect.Effect<void, { readonly message: string }>
 }
 
 export interface Admin {

@@ -23,10 +23,10 @@ import {
   type NodeDeclarations
 } from "../../services/internal/replica/members/nodeDeclaration.js"
 import type { OpenError } from "../../storage/StorageError.js"
-import type { BackupNote } from "./backup/last.js"
 import type { Foundation } from "./foundation.js"
 import { type Journals, pastDataJournal } from "./journals.js"
 import * as Notes from "./notes.js"
+import type { BackupNote } from "./Services.js"
 import type { InvalidSettings } from "./settings/settings.js"
 
 export interface PastData {

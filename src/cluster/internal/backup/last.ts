@@ -5,14 +5,7 @@
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Durations from "../../../time/Durations.js"
-import type { Services } from "../Services.js"
-
-/** A place for that time, in milliseconds since 1970. */
-export interface BackupNote {
-  /** 0 before the first backup. */
-  readonly read: Effect.Effect<number, unknown>
-  readonly write: (time: number) => Effect.Effect<void, { readonly message: string }>
-}
+import type { BackupNote, Services } from "../Services.js"
 
 /** Nodes that only run durable actors can read their store, so it comes before the note of a `ClusterNode`. */
 const notesOf = (services: Services): ReadonlyArray<BackupNote> =>

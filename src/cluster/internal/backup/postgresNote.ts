@@ -6,7 +6,7 @@ import { PgClient } from "@effect/sql-pg/PgClient"
 import * as Effect from "effect/Effect"
 import { reading, type Row, text } from "../../../postgres/columns.js"
 import { identifier } from "../../../postgres/sql.js"
-import type { BackupNote } from "./last.js"
+import type { BackupNote } from "../Services.js"
 
 /** The number of a log is a hash of 64 bits, and 0 has the notes about the server. */
 const noLog = Number.MIN_SAFE_INTEGER

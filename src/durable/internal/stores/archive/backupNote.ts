@@ -1,6 +1,6 @@
 /** The note of `members` that has the time of the last complete backup. No archive has it, so a restored store has none. */
 import * as Effect from "effect/Effect"
-import type { BackupNote } from "../../../../cluster/internal/backup/last.js"
+import type { BackupNote } from "../../../../cluster/internal/Services.js"
 import { note, noteIn } from "../lineage.js"
 import type { ActorStoreService } from "../types.js"
 import { persistently } from "./access.js"
