@@ -255,6 +255,7 @@ const shared = {
   "durable/internal/attachments": ["lab/applications/", "lab/testing/", "swarm/"],
   "lab/explorer/internal/page/": ["lab/story/"],
   "durable/internal/(?!actor-node/|stores/archive/|journal/|attachments)": [
+    "cli/internal/actors/(purge|states)", // they read stored formats without a node
     "lab/applications/",
     "lab/testing/internal/durable/",
     "swarm/",

@@ -36,7 +36,7 @@ export interface Failure {
 }
 
 /** What a request needs: nothing, any valid token, or a role without a prefix. */
-type Need = "nothing" | "token" | "read" | "write" | "admin"
+type Need = "nothing" | "token" | "read" | "write" | "backup" | "admin"
 
 type Any = Schema.Schema.AnyNoContext
 
@@ -54,6 +54,7 @@ const probe = route("GET", "nothing")
 const about = route("GET", "token")
 const read = route("GET", "read")
 const write = route("POST", "write")
+const backup = route("POST", "backup")
 const admin = route("POST", "admin")
 
 export const maxPageSize = 1_000
@@ -145,12 +146,13 @@ export const routes = {
   }, Changed),
   repairExecutions: write("/api/repair-executions", "Repairs a page of executions", executionRepairs, RepairPage),
   repairDeadLetters: write("/api/repair-dead-letters", "Repairs a page of dead letters", deadLetterRepairs, RepairPage),
-  backup: admin(
+  backup: backup(
     "/api/backup",
     "A backup of one moment of all services",
     { stale: optional(Flag), seal: optional(Flag), actorsOnly: optional(Flag) },
     "application/octet-stream"
   ),
+  confirmBackup: backup("/api/backup/confirm", "Records that a downloaded backup is complete", {}, Changed),
   unseal: admin("/api/unseal", "Lets a sealed store serve again", {}, Changed)
 }
 

@@ -149,6 +149,8 @@ export const Overview = Struct({
   })),
   /** A node of 0.4.0 does not send it. Without durable actors, `partitions`, `hosts` and `types` are empty. */
   services: Schema.optional(List(ServiceReport)),
+  /** When the last complete backup ended, or null. A node without data, or of 0.6.0, does not send it. */
+  lastBackupAt: Schema.optional(NullOr(Num)),
   /** Only a node that has the engine of workflows sends it. */
   hasWorkflows: Schema.optional(Flag)
 })

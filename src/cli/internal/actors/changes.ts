@@ -50,15 +50,6 @@ export const setState = remote("replace the state of an actor; JSON may be @FILE
     saying(given.json, `${nameOf(given)} has the new state.`)
   ))
 
-export const purge = remote(
-  "erase all rows of an actor",
-  { ...actor, yes: flag("yes", "confirm it; a purge cannot be undone") },
-  (api, given) =>
-    given.yes
-      ? api.call("purge", given).pipe(saying(given.json, `${nameOf(given)} is erased.`, notStored(given)))
-      : new BadInput({ message: `a purge of ${nameOf(given)} cannot be undone; confirm it with --yes` })
-)
-
 export const interrupt = remote(
   "interrupt the running step of an actor",
   { ...actor, step: maybe("step", "only this step, as `describe` names it") },

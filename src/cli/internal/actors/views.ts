@@ -3,6 +3,7 @@ import type { Description, Histogram, OpenTransaction, Overview, ServiceReport }
 import type { Members } from "../../../contract/actors/members.js"
 import { hasDurableActors } from "../../../contract/actors/services.js"
 import { troublesOf } from "../../../contract/actors/troubles.js"
+import { lastBackupLines } from "./lastBackup.js"
 import { type Cell, duration, nameOf, safe, table, time, word } from "./text.js"
 
 type Lines = ReadonlyArray<string>
@@ -188,6 +189,7 @@ export const overviewLines = (
       }, and no durable actors.`,
     ...isPaused ? ["Jobs and reminders are paused. `synod actors resume-store` starts them."] : [],
     ...inboxLines(hosts, 0).filter((line) => !problems.includes(line)).map((line) => `${line}.`),
+    ...lastBackupLines(overview),
     ...countLines("Dead letters", letters, "dead-letters"),
     ...countLines("Suspended executions", suspended, "workflows list"),
     ...causes,

@@ -14,6 +14,7 @@ import { repairDeadLetters } from "../dead-letters/repairMany.js"
 import { type OperationRefused, type QueryRefused, type Refused, type StepFailed, textOf } from "../errors.js"
 import type { Node } from "../node.js"
 import { operatorOf } from "../operations/operator.js"
+import { bytesOfBackup } from "../stores/archive/backup.js"
 import { sealObstacle } from "../stores/archive/omitted.js"
 import { ActorStore, type ActorStoreError } from "../stores/types.js"
 import { makeScrape } from "./scrape.js"
@@ -133,7 +134,7 @@ const backup = (node: Node, options: Input<"backup">, client: Client) => {
   if (obstacle !== undefined) return Effect.fail<Failure>({ _tag: "BadRequest", message: obstacle })
   const what = seal ? "seal the store and back it up" : stale ? "back up the local replica" : "back up the store"
   const archive = Stream.mapError(
-    ActorArchive.backupStream(options),
+    bytesOfBackup(options),
     failureOf(seal ? "OutcomeUnknown" : "Unavailable")
   )
   return download(
