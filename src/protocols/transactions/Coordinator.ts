@@ -16,7 +16,7 @@
  * the epochs of all who take part. **When any of these epochs has ended, the outcome is final, and the store shows it.** Nobody
  * else ends a wait: the coordinator then reads its receipt, a locked actor reads its own rows, and a new owner loads as always.
  *
- * The driver has these duties:
+ * The driver has these duties, and asserts each of them:
  *
  * - An actor votes only when its earlier steps are durable. It then handles nothing until it knows the outcome.
  * - `Decide` names one epoch of the last actor, and no other epoch executes it.

@@ -2,12 +2,27 @@
 import type { Tagged } from "../../../actor/internal/types.js"
 import { textOf } from "../errors.js"
 import { outOfTurn } from "../partition/Declines.js"
+import { secondsOf } from "../runtime/Waits.js"
 import { hasRemoved } from "../schemas/manifests.js"
 import type { Stepper } from "../step/commit.js"
 import { type Actor, type Admission, type MailboxItem, refuse, waitFor } from "./types.js"
 
 /** `hasRow` is false if the row of the actor could not be decoded. */
 type Admitting = Actor & Stepper & { readonly hasRow: boolean }
+
+/** A message that has held the mailbox for less than this is never taken to hang. */
+const minHangMillis = 1_000
+/** A waiting call is refused a little before its deadline. Its retry must already find that the actor hangs. */
+const hangShare = 0.8
+
+/** Returns why a wait of this length is hopeless: one message has already held the mailbox for about as long. */
+export const hangOf = ({ busySince, current, epoch, name }: Actor, waitMillis: number): string | undefined => {
+  if (busySince === undefined || current?.message === undefined) return undefined
+  const millis = epoch.env.tasks.now() - busySince
+  if (millis < Math.max(minHangMillis, hangShare * waitMillis)) return undefined
+  return `${name} cannot answer within ${secondsOf(waitMillis)}: ` +
+    `${current.message.tag} has held its mailbox for ${secondsOf(millis)}`
+}
 
 export const pausedDetail = ({ name }: Actor): string => `an operator has paused ${name}`
 

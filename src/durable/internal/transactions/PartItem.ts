@@ -3,6 +3,7 @@
  * tried again: whatever would make an ask fail aborts its transaction, because other actors are locked while it waits.
  */
 import type * as Cause from "effect/Cause"
+import { hangOf } from "../activation/admission.js"
 import { Item } from "../activation/Item.js"
 import type { Actor, WaitingCall } from "../activation/types.js"
 import { textOf } from "../errors.js"
@@ -10,6 +11,7 @@ import type { Host } from "../Feature.js"
 import type { Epoch } from "../partition/Epoch.js"
 import * as records from "../rows/records.js"
 import type { Part, Reason } from "../rows/transactions.js"
+import { nameOf } from "../runtime/Waits.js"
 import type { Draft, PartOwner, StepPart } from "../step/Draft.js"
 import type { Input } from "../step/Input.js"
 import type { Refused } from "../step/Result.js"
@@ -27,11 +29,13 @@ export abstract class PartItem extends Item implements WaitingCall {
   readonly deadline: number
   readonly transactionTimeout: number
 
+  /** `callersDeadline` is the monotonic time until which the caller of the whole transaction waits, or Infinity. */
   constructor(
     private readonly feature: PartOwner<StepPart>,
     readonly epoch: Epoch,
     protected readonly part: Part,
-    readonly transaction: NonNullable<Input["transaction"]>
+    readonly transaction: NonNullable<Input["transaction"]>,
+    protected readonly callersDeadline: number
   ) {
     super()
     const { caller, id, message, origin, trace, type } = part
@@ -40,9 +44,11 @@ export abstract class PartItem extends Item implements WaitingCall {
     this.trace = trace
     this.transactionTimeout = epoch.env.settings.transactionTimeout
     this.arrivedAt = epoch.env.tasks.now()
-    this.deadline = this.arrivedAt + this.transactionTimeout
+    this.deadline = Math.min(callersDeadline, this.arrivedAt + this.transactionTimeout)
   }
 
+  /** True if earlier parts have locked their actors. */
+  protected abstract get hasLocks(): boolean
   /** Its share of the stage `write`. */
   abstract vote(draft: Draft, answer: Uint8Array): Refused | undefined
   /** Its step was not only prepared, and is on its way to the store. */
@@ -51,8 +57,21 @@ export abstract class PartItem extends Item implements WaitingCall {
 
   offer(host: Host): void {
     const { epoch, part } = this
-    if (epoch.status === "serving" && isMisplaced(epoch.env, part)) this.onDeclined("Overloaded", disagreement)
-    else host.offer(epoch, part.type, part.id, this)
+    const obstacle = epoch.status === "serving" ? this.obstacleAt(host) : undefined
+    if (obstacle === undefined) host.offer(epoch, part.type, part.id, this)
+    else this.onDeclined("Overloaded", obstacle)
+  }
+
+  /** Returns why it must not even wait. The mailbox decides on all other parts, as it does on calls. */
+  private obstacleAt(host: Host): string | undefined {
+    const { epoch, part } = this
+    if (isMisplaced(epoch.env, part)) return disagreement
+    const waitMillis = this.deadline - this.arrivedAt
+    if (waitMillis <= 0) {
+      return `the timeout of the transaction has passed before it reached ${nameOf(part.type, part.id)}`
+    }
+    const actor = this.hasLocks ? host.partitions.get(epoch.partition)?.actors.get(part.actor) : undefined
+    return actor && hangOf(actor, waitMillis)
   }
 
   protected oversizeOf(earlier: ReadonlyArray<{ readonly answer: Uint8Array }>, own: Uint8Array): Refused | undefined {

@@ -25,7 +25,6 @@ import { attemptOf, obstacleTo } from "./attempts.js"
 import { corrected } from "./hot.js"
 import { chargeOfAttempt, type Ledger, type Values } from "./Ledger.js"
 import type { Coordinator } from "./one-commit/Coordinator.js"
-import { commitsOnce } from "./one-commit/messages.js"
 import { blank } from "./one-commit/receipts.js"
 
 type Started = ClientOf<"Actor">
@@ -141,10 +140,12 @@ export class Starts {
       ledger.submit(Protocol.begin<Values>(ledger.state, attemptOf(epoch, name), client.parts, client)!, {
         mayGrow: true
       })
-    if (!commitsOnce(epoch.env)) return beginChain()
+    if (!this.coordinator.isNeeded(client, client.parts)) return beginChain()
     this.coordinator.run({
+      name,
       client,
       parts: client.parts,
+      deadline: Infinity,
       charge: chargeOfAttempt(client, bytes),
       receipt: () => [{ table: "counters", key: notePrefixes.Committed + name, value: blank }],
       isWanted: () => true,

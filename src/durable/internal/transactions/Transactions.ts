@@ -6,6 +6,7 @@ import type { Tagged } from "../../../actor/internal/types.js"
 import { stuckMillis } from "../activation/Lifecycle.js"
 import type { Actor } from "../activation/types.js"
 import type { Caller } from "../calls/Caller.js"
+import { invariant } from "../errors.js"
 import type { Feature, Host, Partition, RequestHandlers, Self, Trouble } from "../Feature.js"
 import type { Keys } from "../keys/Keys.js"
 import type { Delivery, Epoch } from "../partition/Epoch.js"
@@ -23,11 +24,11 @@ import { hasEarlierHost, obstacleTo } from "./attempts.js"
 import { Backlog } from "./Backlog.js"
 import { Chain } from "./chain/Chain.js"
 import { ChainItem } from "./chain/ChainItem.js"
+import { Hangs } from "./Hangs.js"
 import { accountsOfCall, entriesIn, Ledger } from "./Ledger.js"
 import { type AnyLock, describeLock } from "./locks.js"
 import { CalledTransaction } from "./one-commit/CalledTransaction.js"
 import { Coordinator } from "./one-commit/Coordinator.js"
-import { commitsOnce } from "./one-commit/messages.js"
 import { Owners } from "./one-commit/Owners.js"
 import { Participant } from "./one-commit/Participant.js"
 import { encodeParts, flawOf } from "./parts.js"
@@ -45,12 +46,13 @@ export class Transactions implements Feature {
   constructor(private readonly host: Host, private readonly keys: Keys, caller: Caller) {
     const { outbox } = host
     const backlog = new Backlog(host.env, outbox)
+    const hangs = new Hangs()
     this.ledgers = new PerEpoch((epoch) => new Ledger(epoch, outbox, backlog))
     this.participants = new PerEpoch((epoch) => new Participant(host, this, epoch))
     const owners = new Owners(host, caller, this.participants)
-    this.coordinators = new PerEpoch((epoch) => new Coordinator(epoch, owners, outbox))
+    this.coordinators = new PerEpoch((epoch) => new Coordinator(epoch, owners, outbox, hangs))
     this.starts = new PerEpoch((epoch) => new Starts(this.ledgers.of(epoch), this.coordinators.of(epoch), outbox))
-    const chain = this.chain = new Chain(host, keys, caller, this.ledgers, this.starts)
+    const chain = this.chain = new Chain(host, keys, caller, this.ledgers, this.starts, hangs)
     this.requests = {
       Begin: ({ epoch }, delivery, body) => this.begin(epoch, delivery, body),
       Lock: owners.serve,
@@ -84,17 +86,22 @@ export class Transactions implements Feature {
     const deadline = env.tasks.now() + (delivery.call.timeout ?? 0)
     const expiry = { at: deadline, onExpired: () => epoch.reply(delivery, { _tag: "Absent" }) }
     const isNew = isAnonymous && !delivery.call.isRetry
-    keys.lookUp(body, { expiry, isNew }, (outcome) => epoch.step({ delivery, outcome }), (name, release) => {
+    keys.lookUp(body, { expiry, isNew }, (outcome) => epoch.step({ delivery, outcome }), (name, releaseRow) => {
+      const coordinator = this.coordinators.of(epoch)
+      const release = (): void => {
+        invariant(!coordinator.open.has(name), "nobody uses the row of a key while its transaction has an attempt")
+        releaseRow()
+      }
       const client = { _tag: "Call", actorKey, key, isAnonymous, origin, fingerprints, since: env.time.now() } as const
-      const beginChain = () => this.chain.calls.of(epoch).begin(name, delivery, client, parts)
+      const beginChain = () => this.chain.calls.of(epoch).begin(name, delivery, client, parts, deadline)
       const [isInChain, bytes] = [ledger.state.records.has(name), delivery.call.body.length]
       const shortage = outbox.shortage(() => [{ accounts: accountsOfCall(fingerprints), bytes }])
       const obstacle = isInChain ? undefined : obstacleTo(ledger, shortage, bytes)
       if (obstacle !== undefined) epoch.decline(delivery, obstacle.reason, obstacle.detail)
-      else if (isInChain || !commitsOnce(env)) beginChain()
+      else if (isInChain || !coordinator.isNeeded(client, parts)) beginChain()
       else if (epoch.status === "serving") {
-        const site = { epoch, keys, delivery, deadline, release, beginChain }
-        return this.coordinators.of(epoch).run(new CalledTransaction(client, parts, site))
+        const site = { name, epoch, keys, delivery, deadline, release, beginChain }
+        return coordinator.run(new CalledTransaction(client, parts, site))
       }
       release()
     })
@@ -107,7 +114,16 @@ export class Transactions implements Feature {
     return new TransactionsPart(draft, this.ledgers.of(epoch), (name) => this.starts.of(epoch).add(name))
   }
 
-  keepsAwake({ epoch, key, memory }: Actor): boolean {
+  admit(actor: Actor): undefined {
+    invariant(!this.hasVoted(actor), "an actor that has voted handles nothing")
+    return undefined
+  }
+
+  keepsAwake(actor: Actor): boolean {
+    return this.hasVoted(actor)
+  }
+
+  private hasVoted({ epoch, key, memory }: Actor): boolean {
     return memory.prepared !== undefined && this.participants.of(epoch).locks.all.has(key)
   }
 
@@ -122,7 +138,7 @@ export class Transactions implements Feature {
   recordsOf(epoch: Epoch): ReadonlyMap<Client, string | undefined> {
     const all = new Map<Client, string | undefined>()
     for (const [, { client, running }] of this.ledgers.of(epoch).state.records) all.set(client, running)
-    for (const [{ client }, id] of this.coordinators.of(epoch).open) all.set(client, id)
+    for (const { id, transaction } of this.coordinators.of(epoch).open.values()) all.set(transaction.client, id)
     return all
   }
 

@@ -2,7 +2,7 @@
 import type { Attempt } from "../../../protocols/transactions/Types.js"
 import type { Membership } from "../hosts/Membership.js"
 import type { Environment } from "../partition/Environment.js"
-import type { Epoch } from "../partition/Epoch.js"
+import type { Delivery, Epoch } from "../partition/Epoch.js"
 import { outcome, type Refusal } from "../rows/records.js"
 import type { Result } from "../rows/transactions.js"
 import { fullDetail } from "../runtime/Capacity.js"
@@ -11,6 +11,15 @@ import type { Ledger } from "./Ledger.js"
 export const attemptOf = (epoch: Epoch, record: string): Attempt => (
   { id: `${epoch.partition}.${epoch.unique()}`, record, home: epoch.partition }
 )
+
+/** Returns the monotonic time until which the caller of an arriving part waits. A host of Synod 0.6.0 names none. */
+export const deadlineOf = ({ env }: Epoch, { call }: Delivery): number => env.tasks.now() + (call.timeout ?? Infinity)
+
+/** Lets the request for a part name the time that its caller has left. */
+export const withDeadline = ({ driver }: Environment, body: Uint8Array, deadline: number): Uint8Array => {
+  if (deadline < Infinity) driver.deadlines.set(body, deadline)
+  return body
+}
 
 export const hasEarlierHost = ({ others }: Pick<Membership, "others">): boolean =>
   others.some(({ isEarlier }) => isEarlier)

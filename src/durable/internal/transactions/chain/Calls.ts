@@ -28,10 +28,16 @@ export class Calls {
   constructor(private readonly ledger: Ledger, private readonly keys: KeyTable) {}
 
   /** Begins a transaction, or joins the one that has this key. */
-  begin(name: string, delivery: Delivery, client: ClientOf<"Call">, parts: ReadonlyArray<Part>): void {
+  begin(
+    name: string,
+    delivery: Delivery,
+    client: ClientOf<"Call">,
+    parts: ReadonlyArray<Part>,
+    deadline: number
+  ): void {
     const { ledger } = this
     const transition = Protocol.begin<Values>(ledger.state, attemptOf(ledger.epoch, name), parts, client)
-    if (transition !== undefined) ledger.submit(transition, { mayGrow: true })
+    if (transition !== undefined) ledger.submit(transition, { mayGrow: true }, deadline)
     this.waiting.set(name, [...this.callersOf(name), delivery])
   }
 

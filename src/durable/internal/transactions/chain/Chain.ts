@@ -11,6 +11,7 @@ import { PerEpoch } from "../../partition/PerEpoch.js"
 import type * as records from "../../rows/records.js"
 import { type Reason, reserveKey } from "../../rows/transactions.js"
 import { fullDetail } from "../../runtime/Capacity.js"
+import type { Hangs } from "../Hangs.js"
 import { type Entry, entryOf, type Ledger } from "../Ledger.js"
 import { noteEnd } from "../locks.js"
 import type { Starts } from "../Starts.js"
@@ -26,7 +27,8 @@ export class Chain {
     keys: Keys,
     private readonly caller: Caller,
     readonly ledgers: PerEpoch<Ledger>,
-    private readonly starts: PerEpoch<Starts>
+    private readonly starts: PerEpoch<Starts>,
+    private readonly hangs: Hangs
   ) {
     this.calls = new PerEpoch((epoch) => new Calls(ledgers.of(epoch), keys.tables.of(epoch)))
   }
@@ -71,6 +73,7 @@ export class Chain {
       const client = ending && ledger.state.records.get(notice.record)!.client
       if (client?._tag !== "Call") release()
       if (ending === undefined || client === undefined) return acknowledgeRepetition(epoch, delivery)
+      this.hangs.note(client, notice.result)
       const hasEnded = client._tag === "Call"
         ? this.calls.of(epoch).finish(delivery, ending, client, notice.result, release)
         : this.starts.of(epoch).finish(notice.record, notice.result, () => acknowledge(epoch, delivery))

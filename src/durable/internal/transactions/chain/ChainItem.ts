@@ -10,6 +10,7 @@ import { fullDetail } from "../../runtime/Capacity.js"
 import type { Deferral, Draft, PartOwner, StepPart } from "../../step/Draft.js"
 import type { Identity } from "../../step/Origin.js"
 import type { Refused } from "../../step/Result.js"
+import { deadlineOf } from "../attempts.js"
 import { type Entry, entryOf, type Ledger, type Prepare, sendOf } from "../Ledger.js"
 import { shortageOfLocks } from "../locks.js"
 import { PartItem } from "../PartItem.js"
@@ -37,8 +38,13 @@ export class ChainItem extends PartItem {
     readonly delivery: Delivery,
     readonly prepare: Prepare
   ) {
-    super(feature, epoch, prepare.parts[0]!, { attempt: prepare.id, isLast: Protocol.isLast(prepare) })
+    const transaction = { attempt: prepare.id, isLast: Protocol.isLast(prepare) }
+    super(feature, epoch, prepare.parts[0]!, transaction, deadlineOf(epoch, delivery))
     this.chain = feature.chain
+  }
+
+  protected get hasLocks(): boolean {
+    return this.prepare.prepared.length > 0
   }
 
   identity(): Identity {
@@ -81,7 +87,8 @@ export class ChainItem extends PartItem {
       const hasReserve = growth > 0 && store.usage !== undefined
       const draft = { type: type.name, id, step, hasReserve, isHot, next, since: time.now() }
       const transition = Protocol.prepare(received, answer, draft, hasWrites)
-      const [lock, send] = [lockForSql(own, entryOf(transition.change)), sendOf(epoch, transition.prepare!)]
+      const lock = lockForSql(own, entryOf(transition.change))
+      const send = sendOf(epoch, transition.prepare!, this.callersDeadline)
       const reserve: ReadonlyArray<Row> = hasReserve
         ? [{ table: "actors", key: reserveKey(key), value: new Uint8Array(growth) }]
         : []

@@ -14,6 +14,7 @@ import type { Ending } from "./messages.js"
 import { blank, whenReadable } from "./receipts.js"
 
 interface Site {
+  readonly name: string
   readonly epoch: Epoch
   readonly keys: KeyTable
   readonly delivery: Delivery
@@ -23,14 +24,21 @@ interface Site {
 }
 
 export class CalledTransaction implements Transaction {
+  readonly name: string
+  readonly deadline: number
   readonly charge: Charge
   private rows: ReadonlyArray<Row> = []
 
   constructor(readonly client: ClientOf<"Call">, readonly parts: ReadonlyArray<Part>, private readonly site: Site) {
+    this.name = site.name
+    this.deadline = site.deadline
     this.charge = chargeOfAttempt(client, site.delivery.call.body.length)
   }
 
-  /** A key of the application also answers the retries of this call, if it outlives them. */
+  /**
+   * Returns the rows that recognize a repetition: those of its key, and the receipt of the call. A key of the application also
+   * answers the retries of this call, if it outlives them, and then no receipt is needed.
+   */
   receipt(): ReadonlyArray<Row> {
     const { client, site: { delivery, delivery: { call: { sentAt, sequence, session } }, epoch, keys } } = this
     const ofKey = client.isAnonymous ? [] : keys.rowsOf(client, blank)

@@ -1,15 +1,22 @@
 /** Drives the attempts of the transactions whose keys or records are in one partition. */
 import * as Protocol from "../../../../protocols/transactions/Coordinator.js"
+import { invariant } from "../../errors.js"
 import { type Epoch, sizeOf } from "../../partition/Epoch.js"
+import * as records from "../../rows/records.js"
 import { partitionOf } from "../../rows/rowKeys.js"
 import type { Client, Part } from "../../rows/transactions.js"
 import type { Charge, Outbox } from "../../step/Outbox.js"
 import { attemptOf } from "../attempts.js"
-import { commitsOnce, type Decide, type Ending, type Reply, type Vote } from "./messages.js"
+import type { Hangs } from "../Hangs.js"
+import { commitsOnce, type Decide, type Ending, locksInMemory, type Reply, type Vote } from "./messages.js"
 import type { Owners } from "./Owners.js"
 import { outcomeIn, readLatest } from "./receipts.js"
 
 export interface Transaction {
+  /** The name of its key's row, or of its record. */
+  readonly name: string
+  /** The monotonic time until which its caller waits, or Infinity. */
+  readonly deadline: number
   readonly client: Client
   readonly parts: ReadonlyArray<Part>
   readonly charge: Charge
@@ -29,6 +36,8 @@ interface Attempt {
   isOwnCommit: boolean
 }
 
+const oneAttempt = "a coordinator has one attempt for each key"
+
 const interpret = (reply: Reply, fence: Protocol.Fence): Protocol.Reply<Vote, Ending> => {
   switch (reply._tag) {
     case "Voted":
@@ -42,39 +51,87 @@ const interpret = (reply: Reply, fence: Protocol.Fence): Protocol.Reply<Vote, En
   }
 }
 
+/** Other refusals of a trial may be due to its lock, which the last part of a real attempt does not take. */
+const endsTrial = (reply: Reply): reply is Extract<Reply, { readonly _tag: "Aborted" }> => {
+  if (reply._tag !== "Aborted") return false
+  const outcome = records.outcome.decode(reply.reason.outcome)
+  return outcome._tag !== "Refused" || outcome.reason === "Overloaded"
+}
+
 export class Coordinator {
-  /** The open transactions, with the ids of their latest attempts. */
-  readonly open = new Map<Transaction, string>()
+  /** The latest attempts of the open transactions, by the names of those. */
+  readonly open = new Map<string, Attempt>()
   private requests = 0
 
-  constructor(readonly epoch: Epoch, private readonly owners: Owners, private readonly outbox: Outbox) {}
+  constructor(
+    readonly epoch: Epoch,
+    private readonly owners: Owners,
+    private readonly outbox: Outbox,
+    private readonly hangs: Hangs
+  ) {}
 
   /** True while actors may be locked for it. */
   get isBusy(): boolean {
     return this.requests > 0
   }
 
+  /** False if a transaction goes straight to the chain. A trial stores nothing, so it can also precede the chain. */
+  isNeeded(client: Client, parts: ReadonlyArray<Part>): boolean {
+    const { env } = this.epoch
+    return commitsOnce(env) || (locksInMemory(env) && this.hangs.suspectIn(client, parts) !== undefined)
+  }
+
   run(transaction: Transaction): void {
+    invariant(!this.open.has(transaction.name), oneAttempt)
     this.outbox.count(this.epoch, transaction.charge, 1)
     this.begin(transaction)
   }
 
   private begin(transaction: Transaction): void {
-    const { id } = attemptOf(this.epoch, "")
-    this.open.set(transaction, id)
-    this.perform({ id, transaction, votes: [], receipt: [], isOwnCommit: false }, Protocol.begin(transaction.parts))
+    const { env } = this.epoch
+    const { client, name, parts } = transaction
+    const attempt = { id: attemptOf(this.epoch, "").id, transaction, votes: [], receipt: [], isOwnCommit: false }
+    const suspect = locksInMemory(env) ? this.hangs.suspectIn(client, parts) : undefined
+    this.open.set(name, attempt)
+    if (suspect !== undefined) this.runTrial(attempt, suspect)
+    else if (commitsOnce(env)) this.perform(attempt, Protocol.begin(parts))
+    else this.end(attempt, { _tag: "Unfit" })
+  }
+
+  private retry(attempt: Attempt): void {
+    if (this.epoch.status === "serving" && attempt.transaction.isWanted()) this.begin(attempt.transaction)
+    else this.end(attempt, undefined)
+  }
+
+  /** To the owner of the part, a trial is an attempt that aborts after its first vote. */
+  private runTrial(attempt: Attempt, part: Part): void {
+    const { epoch } = this
+    const { id, transaction } = attempt
+    const home = { partition: epoch.partition, epoch: epoch.epoch }
+    const request = { _tag: "Lock", id, home, part, isFirst: true, next: part.actor } as const
+    const onReply = (reply: Reply): void => {
+      this.requests--
+      if (endsTrial(reply)) return this.end(attempt, reply)
+      if (reply._tag === "Voted") this.unlock({ ...attempt, votes: [reply.vote] }, false)
+      this.hangs.clear(transaction.client, part)
+      this.retry(attempt)
+    }
+    this.requests++
+    this.owners.ask(epoch, partitionOf(part.actor, epoch.env.store.partitions), request, onReply, transaction.deadline)
   }
 
   private end({ isOwnCommit, transaction }: Attempt, ending: Ending | undefined): void {
     const { counters } = this.epoch.env
-    this.open.delete(transaction)
+    this.open.delete(transaction.name)
     this.outbox.count(this.epoch, transaction.charge, -1)
     if (ending?._tag === "Committed") counters.committedTransactions++
     if (ending?._tag === "Aborted") counters.abortedTransactions++
+    if (ending?._tag === "Aborted") this.hangs.note(transaction.client, ending)
     transaction.onEnd(ending, isOwnCommit)
   }
 
   private perform(attempt: Attempt, action: Protocol.Action<Part, Vote, Ending>): void {
+    invariant(this.open.get(attempt.transaction.name) === attempt, oneAttempt)
     switch (action._tag) {
       case "Lock":
       case "Decide":
@@ -85,12 +142,7 @@ export class Coordinator {
         return this.unlock(attempt, action.isCommitted, () => this.end(attempt, action.result))
       case "Retry":
         this.unlock(attempt, false)
-        return this.after(action.fence, () => {
-          const { env, status } = this.epoch
-          if (status !== "serving" || !attempt.transaction.isWanted()) this.end(attempt, undefined)
-          else if (commitsOnce(env)) this.begin(attempt.transaction)
-          else this.end(attempt, { _tag: "Unfit" })
-        })
+        return this.after(action.fence, () => this.retry(attempt))
     }
   }
 
@@ -113,18 +165,12 @@ export class Coordinator {
     const bytes = votes.reduce((sum, { answer, writes }) => sum + sizeOf(writes, [], answer), 0)
     if (bytes > settings.maxStepBytes / 2) return onReply({ _tag: "Unfit" })
     if (kind === "Lock") {
-      return owners.ask(epoch, partition, {
-        _tag: kind,
-        id,
-        home,
-        part,
-        isFirst: votes.length === 0,
-        next: parts[1]!.actor
-      }, onReply)
+      const lock = { _tag: kind, id, home, part, isFirst: votes.length === 0, next: parts[1]!.actor }
+      return owners.ask(epoch, partition, lock, onReply, transaction.deadline)
     }
     attempt.isOwnCommit = owners.isLocal(partition)
     const isCall = client._tag === "Call"
-    owners.ask(epoch, partition, {
+    const decide: Decide = {
       _tag: kind,
       id,
       home,
@@ -134,7 +180,8 @@ export class Coordinator {
       receipt: attempt.receipt = transaction.receipt(),
       fingerprints: isCall ? client.fingerprints : [],
       key: !isCall || client.isAnonymous ? "none" : client.key.isDerived ? "derived" : "given"
-    }, onReply)
+    }
+    owners.ask(epoch, partition, decide, onReply, transaction.deadline)
   }
 
   private readReceipt(attempt: Attempt, fence: Protocol.Fence): void {

@@ -8,6 +8,7 @@ import type { PerEpoch } from "../../partition/PerEpoch.js"
 import * as records from "../../rows/records.js"
 import { actorKey } from "../../rows/rowKeys.js"
 import { ownerReply, transactionType } from "../../rows/transactions.js"
+import { deadlineOf, withDeadline } from "../attempts.js"
 import type { Reply, Request } from "./messages.js"
 import type { Participant } from "./Participant.js"
 
@@ -28,18 +29,18 @@ export class Owners {
     return this.host.partitions.has(partition)
   }
 
-  /** `onReply` is called in a later turn, unless the epoch `home` has ended. */
-  ask(home: Epoch, partition: number, request: Request, onReply: OnReply): void {
+  /** `onReply` is called in a later turn, unless the epoch `home` has ended. `deadline` is that of the caller of a part. */
+  ask(home: Epoch, partition: number, request: Request, onReply: OnReply, deadline = Infinity): void {
     const epoch = request._tag === "AwaitEpoch" ? undefined : this.host.partitions.get(partition)?.epoch
-    if (epoch === undefined) return this.call(home, partition, request, onReply)
+    if (epoch === undefined) return this.call(home, partition, request, onReply, deadline)
     const answer: OnReply = (reply) => this.later(home, onReply, reply)
-    home.env.tasks.guard(() => this.participants.of(epoch).handle(request, answer), {
+    home.env.tasks.guard(() => this.participants.of(epoch).handle(request, deadline, answer), {
       abort: () => [home, epoch].forEach(({ abort }) => abort())
     })
   }
 
   readonly serve = ({ epoch }: Partition, delivery: Delivery, request: Request): void =>
-    this.participants.of(epoch).handle(request, (reply) => {
+    this.participants.of(epoch).handle(request, deadlineOf(epoch, delivery), (reply) => {
       epoch.reply(delivery, { _tag: "Success", value: { format: "", tag: "", bytes: ownerReply.encode(reply) } })
     })
 
@@ -54,8 +55,8 @@ export class Owners {
   }
 
   /** The call follows the partition to its next owners. If it ends without an answer, only the end of `home` settles its attempt. */
-  private call(home: Epoch, partition: number, request: Request, onReply: OnReply): void {
-    const body = records.body.encode(request)
+  private call(home: Epoch, partition: number, request: Request, onReply: OnReply, deadline: number): void {
+    const body = withDeadline(home.env, records.body.encode(request), deadline)
     const call = Effect.match(this.caller.send({ partition, from, body, timeout: Infinity, isVerdict: true }), {
       onSuccess: (outcome) => outcome._tag === "Success" ? ownerReply.decode(outcome.value.bytes) : undefined,
       // a host of Synod 0.5.0 has taken over

@@ -1,5 +1,6 @@
 /** A part in the mailbox of its actor. It answers its coordinator with a vote, or as the last part with the outcome. */
 import { type Fence, hasEnded } from "../../../../protocols/transactions/Coordinator.js"
+import { invariant } from "../../errors.js"
 import type { Host } from "../../Feature.js"
 import { type Epoch, sizeOf } from "../../partition/Epoch.js"
 import * as records from "../../rows/records.js"
@@ -11,7 +12,7 @@ import type { Refused } from "../../step/Result.js"
 import { PartItem } from "../PartItem.js"
 import { changesListings, type Locks } from "./Locks.js"
 import type { Decide, Lock, Reply } from "./messages.js"
-import { blank, withOutcome } from "./receipts.js"
+import { assertConfirmed, blank, withOutcome } from "./receipts.js"
 
 interface Site {
   readonly host: Host
@@ -29,13 +30,27 @@ export class VotingItem extends PartItem {
   hasStep = false
   /** What it answers when that step is durable. */
   private verdict: Reply | undefined = undefined
+  /** The last ticket of the epoch when its handler ended. */
+  private ticket = Infinity
 
   constructor(
     private readonly site: Site,
     private readonly request: Lock | Decide,
+    deadline: number,
     private readonly onReply: (reply: Reply) => void
   ) {
-    super(site.feature, site.epoch, request.part, { attempt: request.id, isLast: request._tag === "Decide" })
+    super(site.feature, site.epoch, request.part, { attempt: request.id, isLast: request._tag === "Decide" }, deadline)
+  }
+
+  protected get hasLocks(): boolean {
+    const { request } = this
+    return request._tag === "Lock" ? !request.isFirst : request.votes.length > 0
+  }
+
+  override offer(host: Host): void {
+    const { epoch, request } = this
+    invariant(request._tag === "Lock" || request.epoch === epoch.epoch, "only the epoch that it names executes Decide")
+    super.offer(host)
   }
 
   identity(): Identity {
@@ -63,6 +78,7 @@ export class VotingItem extends PartItem {
 
   vote(draft: Draft, answer: Uint8Array): Refused | undefined {
     const { epoch, part: { actor, position }, request, site: { locks } } = this
+    this.ticket = epoch.ticket
     const oversize = this.oversizeOf(request._tag === "Decide" ? request.votes : [], answer)
     if (oversize !== undefined) return oversize
     const reason = this.failureIn(draft, answer)
@@ -89,7 +105,12 @@ export class VotingItem extends PartItem {
         this.hasStep = true
         locks.add(lock)
       }
-      return { writes: [], sends: [], apply, onDurable: () => this.reply({ _tag: "Voted", vote }) }
+      const { ticket } = this.site.host.partitions.get(epoch.partition)!.actors.get(actor)!.memory // it runs this step
+      const onDurable = (): void => {
+        invariant(ticket <= epoch.committed, "an actor votes only when its earlier steps are durable")
+        this.reply({ _tag: "Voted", vote })
+      }
+      return { writes: [], sends: [], apply, onDurable }
     }
     return undefined
   }
@@ -137,6 +158,7 @@ export class VotingItem extends PartItem {
   }
 
   committed(): void {
+    assertConfirmed(this.epoch, this.ticket)
     this.reply(this.verdict!) // each step of a part has voted
   }
 }

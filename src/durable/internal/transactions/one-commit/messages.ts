@@ -13,5 +13,8 @@ export type Reply = OwnerReply
 export type Ending = Extract<Reply, { readonly _tag: "Aborted" | "Committed" | "Unfit" }>
 
 /** The replay of a model check holds the messages of the chain, whose rules the checker of applications has. */
-export const commitsOnce = ({ controls, membership, store }: Environment): boolean =>
-  controls === undefined && store.takesForeignWrites?.() === true && membership.areAllCurrent
+export const locksInMemory = ({ controls, membership }: Environment): boolean =>
+  controls === undefined && membership.areAllCurrent
+
+export const commitsOnce = (env: Environment): boolean =>
+  locksInMemory(env) && env.store.takesForeignWrites?.() === true

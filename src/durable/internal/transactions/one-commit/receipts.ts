@@ -3,6 +3,7 @@
  * of an actor's transaction. The coordinator makes them blank, because only the last part knows the outcome.
  */
 import * as Effect from "effect/Effect"
+import { invariant } from "../../errors.js"
 import type { Epoch, Row } from "../../partition/Epoch.js"
 import { keyRow, stored } from "../../rows/records.js"
 
@@ -22,6 +23,10 @@ export const outcomeIn = ({ table }: Row, value: Uint8Array): Uint8Array => {
   return receipt?._tag === "Receipt" ? receipt.outcome : value
 }
 
+/** A former owner may not know that it has been replaced. `ticket` was the last one of the epoch when it learned something. */
+export const assertConfirmed = (epoch: Epoch, ticket: number): void =>
+  invariant(epoch.committed > ticket, "a failure or a read counts only after the store has confirmed the epoch")
+
 /** Reads rows of a partition, with all that any node has committed so far. */
 export const readLatest = (
   epoch: Epoch,
@@ -32,7 +37,14 @@ export const readLatest = (
   const keys = rows.map(({ key, table }) => ({ table, partition, key }))
   const read = Effect.suspend(() => Effect.flatMap(store.coordinate([], []), () => store.get(keys)))
   // a later owner may have changed the rows, so they count only if the store then confirms this epoch
-  reads.insist(epoch, read, (values) => epoch.step({ onCommitted: () => onValues(values) }))
+  reads.insist(epoch, read, (values) => {
+    const { ticket } = epoch
+    const onCommitted = (): void => {
+      assertConfirmed(epoch, ticket)
+      onValues(values)
+    }
+    epoch.step({ onCommitted })
+  })
 }
 
 /** Waits until the reads of this node see a commit. Its replica of the store may lag behind that of the node which has made it. */
