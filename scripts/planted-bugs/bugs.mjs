@@ -606,6 +606,60 @@ export const bugs = [
     feature: "transactions"
   },
   {
+    name: "vote-precedes-earlier-steps",
+    file: "src/durable/internal/step/prepared.ts",
+    at: "epoch.whenDurable(«memory.ticket», ",
+    bug: "0",
+    feature: "transactions"
+  },
+  {
+    name: "voter-goes-on",
+    file: "src/durable/internal/transactions/one-commit/Locks.ts",
+    at: "epoch.prepared.add(«lock.actor», ",
+    bug: "lock.writes.length === 0 ? lock.id : lock.actor",
+    feature: "transactions"
+  },
+  {
+    name: "next-epoch-decides",
+    file: "src/durable/internal/transactions/one-commit/Participant.ts",
+    at: "«request.epoch !== epoch.epoch»",
+    bug: "false",
+    feature: "transactions",
+    disturbance: "crash"
+  },
+  {
+    name: "unconfirmed-read-counts",
+    file: "src/durable/internal/transactions/one-commit/receipts.ts",
+    at: "«epoch.step({ onCommitted })»",
+    bug: "onCommitted()",
+    feature: "transactions",
+    disturbance: "crash"
+  },
+  {
+    name: "key-is-free-during-an-attempt",
+    file: "src/durable/internal/transactions/Transactions.ts",
+    at: "return «coordinator.run(new CalledTransaction(client, parts, site))»",
+    bug: "coordinator.run(new CalledTransaction(client, parts, { ...site, release: () => {} })), releaseRow()",
+    feature: "transactions"
+  },
+  {
+    name: "vote-outlasts-its-epoch",
+    file: "src/durable/internal/transactions/one-commit/VotingItem.ts",
+    at: "this.decide(draft, «request», answer)",
+    bug:
+      "{ ...request, votes: request.votes.map((one) => ({ ...one, epoch: epoch.env.driver.state.routes[one.partition].epoch })) }",
+    feature: "transactions",
+    disturbance: "crash"
+  },
+  {
+    name: "vote-is-no-fence",
+    file: "src/durable/internal/transactions/one-commit/Coordinator.ts",
+    at: "attempt.votes = «votes»",
+    bug: "votes.map((one) => Object.assign(one, { epoch: driver.state.routes[one.partition].epoch }))",
+    feature: "transactions",
+    disturbance: "crash"
+  },
+  {
     name: "next-owner-forgets-the-fences",
     file: "src/durable/internal/fences/Fences.ts",
     at: "=> «key.startsWith(fencePrefix)»",

@@ -7,7 +7,7 @@ import { lockRow, notePrefixes, reserveKey, transactionMark } from "../../../../
 import { rowsOf } from "../../../../durable/internal/stores/listings.js"
 import { decisions } from "../../SharedStore.js"
 import type { Run } from "../Feature.js"
-import type { Step } from "../Plan.js"
+import { type Action, type Step, wait } from "../Plan.js"
 import { caller } from "../setting.js"
 
 const storedKeys = Effect.gen(function*() {
@@ -69,4 +69,44 @@ export const nextDecision = (
     return stage.draws.shuffled(steps)[0]
   })
 
-export const rareEvents = ["a full store meets a lock", "a disturbance meets a decision", ...Object.values(decisions)]
+const replacedVoter = "the host of a voter is replaced"
+
+/**
+ * Returns an action for all parts of one transaction. A part that follows a vote of another host replaces that host, and then takes
+ * almost all of its time. So the voter's next owner can take a step before the decision, which only the vote's epoch prevents.
+ */
+export const replacingVoter = ({ clients, fleet, script, stage }: Run) => {
+  const slowly = wait(Math.floor(0.9 * stage.setting.options.transactionTimeout!))
+  let previous: Step | undefined
+  let voter: string | undefined
+  const action: Action = {
+    text: "replace the host of the previous part",
+    perform: (context) => {
+      const earlier = previous
+      previous = context.step
+      if (voter !== undefined || earlier === undefined || earlier.process === context.step.process) return undefined
+      voter = earlier.plan.actor
+      stage.after(0, () => {
+        if (fleet.cluster.machine(earlier.process.name).status !== "running") return
+        stage.count(replacedVoter)
+        fleet.kill(earlier.process, 1)
+      })
+      return slowly.perform(context)
+    }
+  }
+  /** Calls the voter as soon as its host has gone, unless the transaction ends without that. */
+  const callVoter = (hasEnded: () => boolean) =>
+    Effect.gen(function*() {
+      const isOpen = () => voter === undefined && !hasEnded()
+      while (isOpen()) yield* Effect.sleep(stage.setting.tempo >> 4)
+      if (voter !== undefined) yield* clients.call(script.plain(voter, "ask"))
+    })
+  return { action, callVoter }
+}
+
+export const rareEvents = [
+  "a full store meets a lock",
+  "a disturbance meets a decision",
+  replacedVoter,
+  ...Object.values(decisions)
+]

@@ -20,7 +20,7 @@ import { type Action, describe, type Host, type Plan, type Step, wait } from "..
 import type { Replay } from "../Replay.js"
 import { caller } from "../setting.js"
 import type { Answer, Declined, Edition, Release } from "../Specimen.js"
-import { leftoverOf, nextDecision } from "./locks.js"
+import { leftoverOf, nextDecision, replacingVoter } from "./locks.js"
 import { judgeSerializability } from "./serializability.js"
 
 /** A job that makes the transaction whose first part has this plan. */
@@ -171,6 +171,14 @@ class Transactions implements Part {
     return together([this.call(this.add({ source: "patient", parts: actors.map(read) })), write(), write()])
   }
 
+  private replaceVoter(): Effect.Effect<unknown> {
+    const { design: { actors }, script } = this.run
+    const { action, callVoter } = replacingVoter(this.run)
+    const parts = actors.map((actor) => Object.assign(script.plain(actor, "part"), { actions: [action] }))
+    const transaction = this.add({ source: "patient", parts })
+    return together([this.call(transaction), callVoter(() => transaction.results.size > 0)])
+  }
+
   private get keyed(): ReadonlyArray<Transaction> {
     return this.all.filter(({ results, source }) => source === "keyed" && results.size > 0)
   }
@@ -192,6 +200,7 @@ class Transactions implements Part {
       history.open("crash", { process })
     )
     ends.push(history.open("handover"))
+    for (let left = hosts.length > 1 ? 2 : 0; left > 0; left--) yield* this.replaceVoter()
     store.expulsions = 5
     for (let left = 5; left > 0 && store.expulsions > 0; left--) yield* this.drawCall(draws.pick(design.actors))
     store.expulsions = 0
