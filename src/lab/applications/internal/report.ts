@@ -127,7 +127,7 @@ const boundsOf = (given: Application, { notes, worlds }: Exploration): ReadonlyA
 }
 
 const assumptionsOf = (given: Application, { worlds }: Exploration): ReadonlyArray<string> => {
-  const { findings: { uses }, hasEndlessJobs } = worlds.runner
+  const { findings: { hasTransactions, uses }, hasEndlessJobs } = worlds.runner
   return [
     given.allow.includes("variables") ?
       "no decision depends on a variable that changes, or that hides a clock or a source of chance" :
@@ -136,6 +136,9 @@ const assumptionsOf = (given: Application, { worlds }: Exploration): ReadonlyArr
     "the order of the fibers inside one handler, job or client does not matter",
     "the nodes run one release with default options, nothing is full, no key expires, and an operator only retries dead letters",
     ...given.engine?.assumptions ?? [],
+    hasTransactions &&
+    "transactions use the protocol with several commits. With one commit, which is the usual protocol, a crash can also " +
+      "make the handlers of earlier parts run again",
     uses.clock.size > 0 &&
     (given.clock === "stored"
       ? `${

@@ -24,6 +24,8 @@ export class Findings {
   }
   /** The tasks that have given a call a timeout of their own. */
   readonly impatient = new Set<string>()
+  /** Whether a part of a transaction has run. */
+  hasTransactions = false
   /** Whether the body of a workflow has asked for a name that it had used. */
   reusesNames = false
 
