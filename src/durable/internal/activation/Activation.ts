@@ -324,6 +324,7 @@ export class Activation implements Actor, Runnable {
   endPrepared(step: PreparedStep | undefined, ending: Ending): void {
     const { epoch, lifecycle, memory } = this
     invariant(this.status._tag === "Idle", "an actor with a prepared step does nothing else")
+    this.mailbox.recordUnlock()
     const hasScope = memory.prepared?.hasScope === true
     const stored = step && applyPrepared(this, step, ending)
     memory.prepared = undefined

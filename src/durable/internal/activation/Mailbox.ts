@@ -25,6 +25,10 @@ const maxStoredBytes = 2 ** 20
  * there are other items. The rest waits aside.
  */
 const minStored = 16
+/** Stands in the place of a tag for the time for which a part of a transaction keeps the actor locked after its step. */
+const lock = Symbol("lock")
+
+type Kind = string | undefined | typeof lock
 
 export class Mailbox implements MailboxView {
   calls = 0
@@ -36,8 +40,10 @@ export class Mailbox implements MailboxView {
   private stored = 0
   private storedBytes = 0
   private recordedAt = 0
+  /** The end of the last step that may have locked the actor. */
+  private lockedAt: number | undefined = undefined
   /** The expected and the last duration of the steps of each tag. */
-  private costs: Map<string | undefined, { expected: number; last: number }> | undefined = undefined
+  private costs: Map<Kind, { expected: number; last: number }> | undefined = undefined
 
   constructor(private readonly env: Environment, private readonly owner: Owner) {}
 
@@ -49,18 +55,30 @@ export class Mailbox implements MailboxView {
     return this.items.peek()
   }
 
-  private costOf({ message }: MailboxItem): number {
-    return this.costs?.get(message?.tag)?.expected ?? 0
+  private costOf({ message, transaction }: MailboxItem): number {
+    const ofLock = transaction?.isLast === false ? this.costs?.get(lock)?.expected ?? 0 : 0
+    return ofLock + (this.costs?.get(message?.tag)?.expected ?? 0)
   }
 
-  /** Records the duration of a step. One long step alone raises no expectation, and one short step ends it. */
-  record({ message }: MailboxItem, millis: number): void {
-    const cost = this.costs?.get(message?.tag)
+  /** Records the duration of a step. */
+  record({ message, transaction }: MailboxItem, millis: number): void {
+    if (transaction?.isLast === false) this.lockedAt = this.env.tasks.now()
+    this.learn(message?.tag, millis)
+  }
+
+  /** Records the duration of a lock, unless an earlier activation has taken it. */
+  recordUnlock(): void {
+    if (this.lockedAt !== undefined) this.learn(lock, this.env.tasks.now() - this.lockedAt)
+  }
+
+  /** One long step alone raises no expectation, and one short step ends it. */
+  private learn(kind: Kind, millis: number): void {
+    const cost = this.costs?.get(kind)
     if (cost !== undefined || millis >= minCostMillis) this.recordedAt = this.env.tasks.now()
     if (cost !== undefined) {
       cost.expected = Math.min((cost.expected + Math.min(millis, cost.last)) / 2, 4 * millis)
       cost.last = millis
-    } else if (millis >= minCostMillis) (this.costs ??= new Map()).set(message?.tag, { expected: 0, last: millis })
+    } else if (millis >= minCostMillis) (this.costs ??= new Map()).set(kind, { expected: 0, last: millis })
   }
 
   /** True if the item is a call, and beginning it at this time leaves too little for its step and its commit. */
@@ -92,7 +110,7 @@ export class Mailbox implements MailboxView {
     if (wait !== undefined) return `${wait.describe()} has lasted ${secondsOf(this.env.tasks.now() - wait.since)}`
     let slowest: { tag: string; millis: number } | undefined
     for (const [tag, { last }] of this.costs ?? []) {
-      if (tag !== undefined && last > (slowest?.millis ?? 0)) slowest = { tag, millis: last }
+      if (typeof tag === "string" && last > (slowest?.millis ?? 0)) slowest = { tag, millis: last }
     }
     return slowest && `its last step of ${slowest.tag} took ${Math.ceil(slowest.millis)} ms`
   }

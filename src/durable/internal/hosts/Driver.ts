@@ -43,6 +43,11 @@ const unused = (): never => {
 }
 
 export class Driver {
+  /**
+   * Monotonic deadlines for calls and sends that are themselves repeated without end, by their bodies. The receiver gets the time
+   * that is left as the `timeout` of the call. A deadline is not stored, so the next owner of an outbox sends none.
+   */
+  readonly deadlines = new WeakMap<V, number>()
   state: Protocol.State<V>
   endpoint: Endpoint<Protocol.PeerMessage<V>> | undefined = undefined
   readonly link: StoreLink
@@ -280,11 +285,14 @@ export class Driver {
     if (message._tag === "Answer") return message
     const readsLayout2 = isLater(this.state.routes[message.partition]!.owner)
     if (message._tag === "Release") return message.answered === undefined || readsLayout2 ? message : undefined
-    if (message.session !== this.state.session) return message
-    const terms = this.listener().onSend(message)
+    const deadline = this.deadlines.get(message.body)
+    const isSend = message.session !== this.state.session
+    if (isSend && deadline === undefined) return message
+    const terms: Terms | undefined = isSend ? {} : this.listener().onSend(message)
     if (terms === undefined || !readsLayout2) return terms && message
     const { _tag, after, body, epoch, floor, isRetry, partition, sentAt, sequence, session } = message
-    const { blocked, timeout } = terms
+    const { blocked } = terms
+    const timeout = deadline === undefined ? terms.timeout : deadline - this.env.tasks.now()
     return { _tag, partition, epoch, session, sequence, floor, after, sentAt, isRetry, body, timeout, blocked }
   }
 }
