@@ -45,6 +45,8 @@ const sequels = {
   "finalizer of the body": ({ note, one }) => Effect.zipRight(Effect.addFinalizer(() => note), one),
   "finalizer of an inner Scope": ({ note, one }) =>
     Effect.scoped(Effect.zipRight(Effect.addFinalizer(() => note), one)),
+  "finalizer of a later Scope": ({ note, one }) => Effect.zipRight(one, Effect.scoped(Effect.addFinalizer(() => note))),
+  "later finalizer of the body": ({ note, one }) => Effect.zipRight(one, Effect.addFinalizer(() => note)),
   "finalizer of the workflow": ({ note, one }) => Effect.zipRight(Workflow.addFinalizer(() => note), one),
   "compensation": ({ note, one }) => Effect.zipRight(Workflow.withCompensation(one, () => note), Effect.fail("no"))
 }

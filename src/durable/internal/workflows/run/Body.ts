@@ -43,6 +43,7 @@ import {
 import { originOfBody } from "./calls.js"
 import { Compensations } from "./Compensations.js"
 import { CurrentScene, type Run, scopeOf, type Stop } from "./Run.js"
+import { guardScopeOf } from "./scopes.js"
 import { Time } from "./Time.js"
 
 export interface Outcome {
@@ -117,10 +118,14 @@ export class Body {
       })))
   }
 
-  /** Names the execution in the application's log lines, gives recorded activities no span, and watches for retries. */
+  /** Names the execution in the application's log lines, gives recorded activities no span, and watches its fibers. */
   private reported<A, E, R>(payload: unknown, body: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
     const { registration: { workflow }, run: { history, reports, retries, setup } } = this
-    const { onFailure, onOperation } = retries.watch
+    const { onFailure, onOperation: watchRetries } = retries.watch
+    const onOperation = (fiber: AnyFiber): void => {
+      watchRetries(fiber)
+      if (setup.link.isAhead) guardScopeOf(fiber)
+    }
     if (setup.engine.ground.isCheck) return body
     const { executionId } = setup.instance
     const key = reports.key ??= this.keyOf(payload)

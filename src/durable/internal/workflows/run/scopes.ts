@@ -1,0 +1,45 @@
+/**
+ * Keeps the finalizers of a body from acting on a result that is not durable. One that is added while the body is ahead of its
+ * history waits for the write. If the run ends without that write, the finalizer does not run: the next run adds its own.
+ */
+import * as Effect from "effect/Effect"
+import * as Scope from "effect/Scope"
+import type { AnyFiber } from "../../../../actor/internal/fiber.js"
+import * as Fibers from "../../../../edition/Fibers.js"
+import { type Finalizer, intercept } from "../../../../edition/Finalizers.js"
+import { sceneOf, scopeOf } from "./Run.js"
+
+/** The private state that `intercept` also uses. Effect 4 makes the map for the second finalizer. */
+interface State {
+  readonly _tag: "Empty" | "Open" | "Closed"
+  readonly finalizers?: Map<unknown, Finalizer> | undefined
+}
+
+const guarded = new WeakSet<Scope.Scope>()
+
+const stateOf = (scope: Scope.Scope): State => Reflect.get(scope, "state")
+
+/** Call it before each operation of a fiber whose run is ahead. Effect does not tell when it opens a Scope. */
+export const guardScopeOf = (fiber: AnyFiber): void => {
+  const scope = scopeOf(fiber)
+  if (scope === undefined || guarded.has(scope)) return
+  guarded.add(scope)
+  if (stateOf(scope)._tag === "Closed") return
+  if (stateOf(scope)._tag === "Empty") return intercept(scope, afterWrite)
+  if (stateOf(scope).finalizers === undefined) Effect.runSync(Scope.addFinalizer(scope, Effect.void))
+  const finalizers = stateOf(scope).finalizers!
+  const set = finalizers.set.bind(finalizers)
+  finalizers.set = (key, finalizer) => set(key, afterWrite(finalizer))
+}
+
+const afterWrite = (finalizer: Finalizer): Finalizer => {
+  const fiber = Fibers.current()
+  const run = fiber && sceneOf(fiber)?.run
+  if (run === undefined || !run.setup.link.isAhead) return finalizer
+  let isDurable = false
+  run.setup.link.whenDurable(() => {
+    isDurable = true
+  })
+  return (exit) =>
+    Effect.suspend(() => isDurable ? finalizer(exit) : Effect.flatMap(run.awaitDurable(), () => finalizer(exit)))
+}
