@@ -30,7 +30,10 @@ export const servicesOf = (own: RateLimitStore): Context.Context<Services> => {
     },
     tokenBucket: ({ allowOverflow, key, limit, refillRate, tokens }) =>
       Effect.mapError(
-        own.tokenBucket(key, { tokens, limit, interval: Duration.toMillis(refillRate), allowOverflow }),
+        Effect.map(
+          own.tokenBucket(key, { tokens, limit, interval: Duration.toMillis(refillRate), allowOverflow }),
+          ([left, millis, age]) => [left, millis + age] as const
+        ),
         errorOf
       ),
     // all nodes obey a Retry-After, and learn no rate from it

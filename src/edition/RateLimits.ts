@@ -18,7 +18,9 @@ export const servicesOf = (own: RateLimitStore): Context.Context<Services> => {
     tokenBucket: ({ allowOverflow, key, limit, refillRate, tokens }) =>
       Effect.mapBoth(own.tokenBucket(key, { tokens, limit, interval: Duration.toMillis(refillRate), allowOverflow }), {
         onFailure: errorOf,
-        onSuccess: ([left]) => left
+        // Effect derives the delay from the missing tokens alone
+        onSuccess: ([left, , age]) =>
+          left < 0 && allowOverflow ? Math.min(0, left + age / Duration.toMillis(refillRate)) : left
       })
   })
   const limiter = Effect.runSync(Effect.provideService(make, RateLimiterStore, store))

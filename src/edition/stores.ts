@@ -41,13 +41,13 @@ export interface RateLimitStore {
     readonly opens: number
     readonly extends: number
   }): Effect.Effect<readonly [count: number, millis: number], Error>
-  /** Returns the tokens that are left, and the time since the last refill. */
+  /** Returns the tokens that are left, and the time since the last refill. Both were true `age` ago. */
   tokenBucket(key: string, options: {
     readonly tokens: number
     readonly limit: number
     readonly interval: number
     readonly allowOverflow: boolean
-  }): Effect.Effect<readonly [tokens: number, millis: number], Error>
+  }): Effect.Effect<readonly [tokens: number, millis: number, age: number], Error>
   /** Lets the key's cooldown last for at least this time, and returns what is left of it. */
   coolDown(key: string, millis: number): Effect.Effect<number, Error>
 }

@@ -1,10 +1,11 @@
 import * as RateLimiter from "@effect/experimental/RateLimiter"
 import { expect, it } from "@effect/vitest"
 import { Activity } from "@effect/workflow"
-import { Duration, Effect, Layer } from "effect"
-import { ActorStore, DurableActors } from "synod"
+import { Clock, Duration, Effect, Layer } from "effect"
+import { ActorStore, DurableActor, DurableActors } from "synod"
 import * as ActorRateLimits from "synod/durable/ActorRateLimits"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
+import { RateLimit } from "synod/durable/internal/rate-limits/RateLimit"
 import { Execution, Expire } from "synod/durable/internal/workflows/execution/declaration"
 import { advance } from "synod/lab/testing/DurableActorTest"
 import { tell } from "../durable-actors/bank.js"
@@ -85,11 +86,11 @@ const consume = (options) => Effect.flatMap(RateLimiter.RateLimiter, (limiter) =
 const actors = [ActorRateLimits.store()]
 
 /** What `DurableRateLimiter` of Effect 3 does. */
-const throttle = (key, window) =>
+const throttle = (key, window, algorithm = "fixed-window") =>
   Activity.make({
     name: "limit",
     execute: Effect.flatMap(
-      Effect.orDie(consume({ key, window, limit: 1, onExceeded: "delay" })),
+      Effect.orDie(consume({ algorithm, key, window, limit: 1, onExceeded: "delay" })),
       ({ delay }) => sleep("limit", delay)
     )
   })
@@ -117,6 +118,38 @@ story("an execution keeps its turn through a long delay and a kill", function*({
   expect(log).toEqual(["1", "2"])
   expect((yield* b.run(consume({ key: "key", window: 70_000, limit: 1, onExceeded: "delay" }))).remaining).toBe(-3)
 })
+
+for (const algorithm of ["fixed-window", "token-bucket"]) {
+  for (const end of ["stop", "kill"]) {
+    story(`a ${algorithm} keeps its spacing through a ${end}`, function*({ host, step }) {
+      const times = []
+      const layer = body(function*(id) {
+        yield* throttle("key", 40_000, algorithm)
+        return yield* step(id, Effect.map(Clock.currentTimeMillis, (now) => times.push(now)))
+      })
+      const a = yield* host("a", layer, { actors })
+      yield* inTurn(a, [start("1"), start("2"), start("3")])
+      yield* Effect.delay(a[end], 20_000)
+      yield* host("b", layer, { actors })
+      yield* Effect.sleep(90_000)
+      expect(times.map((time) => Math.round((time - times[0]) / 10_000))).toEqual([0, 4, 8])
+    })
+  }
+}
+
+for (const [algorithm, id] of [["fixed-window", "FixedWindow/key"], ["token-bucket", "TokenBucket/key"]]) {
+  story(`a purge of ${id} frees the turns of an interrupted backlog`, function*({ host, log, step }) {
+    const layer = body(function*(name) {
+      yield* throttle("key", 70_000, algorithm)
+      return yield* step(name)
+    })
+    const a = yield* host("a", layer, { actors })
+    yield* inTurn(a, [start("1"), start("2"), start("3"), interrupt("2"), interrupt("3")])
+    yield* a.run(Effect.flatMap(DurableActor.ref(RateLimit, id), DurableActors.purge))
+    yield* inTurn(a, [start("4"), start("5")])
+    expect(log).toEqual(["1", "4"])
+  })
+}
 
 story("each attempt of an activity takes its own tokens", function*({ host, step }) {
   const layer = body(function*() {

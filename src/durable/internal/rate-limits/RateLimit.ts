@@ -9,7 +9,8 @@ const { Boolean: Flag, Finite, String: Text } = Schema
 
 /** `attempt` gives each attempt of an activity other automatic keys, so that a retry takes tokens of its own. */
 const shared = { attempt: Text }
-const success = Schema.Struct({ tokens: Finite, millis: Finite })
+/** `at` is the time of day of the answer. A host of 0.6.0 gives none. */
+const success = Schema.Struct({ tokens: Finite, millis: Finite, at: Schema.optional(Finite) })
 
 export class FixedWindow extends Request("FixedWindow", {
   payload: { ...shared, tokens: Finite, limit: Schema.NullOr(Finite), opens: Finite, extends: Finite },
@@ -69,7 +70,7 @@ export const RateLimit = make("WorkflowRateLimit", {
     Effect.map(Effect.flatMap(Now, (now) => now), (now) => {
       const [answer, next] = decide(state, message, now)
       if (next !== undefined) self.remind("lapse", { after: Math.ceil(next.resetsAt - now) + idleMillis }, new Lapse())
-      return reply(answer, next ?? state)
+      return reply({ ...answer, at: now }, next ?? state)
     })
   return {
     FixedWindow: handler(fixedWindow),

@@ -15,7 +15,7 @@ import { sceneOf } from "../workflows/run/Run.js"
 import { CoolDown, FixedWindow, Now, RateLimit, TokenBucket } from "./RateLimit.js"
 
 const storeOn = (ground: Ground): RateLimitStore => {
-  /** An activity that begins again after a long delay gets its first answer, and so keeps its turn. */
+  /** An activity that begins again gets its first answer, and so keeps its turn. `age` is the time since that answer. */
   const ask = (key: string, messageOf: (attempt: string) => CoolDown | FixedWindow | TokenBucket) =>
     Effect.flatMap(ground.node, (node) =>
       withFiber((fiber) => {
@@ -27,12 +27,28 @@ const storeOn = (ground: Ground): RateLimitStore => {
         // the attempts of a job share their automatic keys, so its retries would pass the limit
         const isOfJob = scene === undefined && origin?.job !== undefined
         const answer = isOfJob ? Effect.provideService(once, CurrentOrigin, keyless(origin)) : once
-        return Effect.map(answer, ({ millis, tokens }) => [tokens, millis] as const)
+        const isRepeated = scene?.within?.isRepeated === true && !ground.isCheck
+        return Effect.map(answer, ({ at, millis, tokens }) => {
+          const age = isRepeated && at !== undefined ? Math.max(0, node.env.time.now() - at) : 0
+          return { tokens, millis, age }
+        })
       }))
   return {
-    fixedWindow: (key, options) => ask(key, (attempt) => new FixedWindow({ ...options, attempt })),
-    tokenBucket: (key, options) => ask(key, (attempt) => new TokenBucket({ ...options, attempt })),
-    coolDown: (key, millis) => Effect.map(ask(key, (attempt) => new CoolDown({ millis, attempt })), ([, left]) => left)
+    fixedWindow: (key, options) =>
+      Effect.map(
+        ask(key, (attempt) => new FixedWindow({ ...options, attempt })),
+        ({ age, millis, tokens }) => [tokens, Math.max(0, millis - age)]
+      ),
+    tokenBucket: (key, options) =>
+      Effect.map(
+        ask(key, (attempt) => new TokenBucket({ ...options, attempt })),
+        ({ age, millis, tokens }) => [tokens, millis, age]
+      ),
+    coolDown: (key, millis) =>
+      Effect.map(
+        ask(key, (attempt) => new CoolDown({ millis, attempt })),
+        (left) => Math.max(0, left.millis - left.age)
+      )
   }
 }
 
