@@ -33,7 +33,8 @@ for (const kind of ["send", "reminder", "job"]) {
     yield* a.run(together(innocents, ([kind, id]) => call(Shop, id, `${kind} slow done`)))
     yield* Effect.zipRight(outcomeOf(a.run(call(Shop, "bad", `${kind} poison`))), Effect.sleep(30_000))
     expect(yield* a.run(deadLetters)).toMatchObject([{ id: targetOf(kind, "bad"), cause: quarantined }])
-    expect(counts.deaths).toBe(5)
+    // a loss beside another suspected job does not count
+    expect(kind === "job" ? [5, 6] : [5]).toContain(counts.deaths)
     const results = yield* a.run(together(innocents, ([kind, id]) => notes(Shop, targetOf(kind, id))))
     expect(results).toEqual(innocents.map(() => ["done"]))
     expect(yield* marks).toEqual([])
@@ -79,16 +80,16 @@ story("the log names a suspect before it is quarantined", function*(stage) {
   const { Shop, a } = yield* begin(stage)
   yield* Effect.zipRight(outcomeOf(a.run(call(Shop, "bad", "job poison"))), Effect.sleep(10_000))
   const [first] = stage.logged(/Shop "bad"/)
-  expect(first).toMatch(/the job Work of Shop "bad" was running when its host was lost, and now runs alone/)
+  expect(first).toMatch(/the job Work of Shop "bad" was running when its host was lost/)
 })
 
-story("a suspect still runs alone if the host that took it over has handed it on", function*(stage) {
+story("a suspect is still on trial if the host that took it over has handed it on", function*(stage) {
   const { Shop, a } = yield* begin(stage, { handoverTimeout: 1 })
   yield* a.run(together(range(30), (n) => call(Shop, `${n}`, "job hang")))
-  yield* Effect.all([a.restart(), Effect.sleep(1_800), a.restart(), Effect.sleep(1_500), a.stop])
-  const before = stage.logged(/runs alone/).length
+  yield* Effect.all([a.restart(), Effect.sleep(900), a.restart(), Effect.sleep(1_500), a.stop])
+  const before = stage.logged(/begin in groups/).length
   yield* Effect.all([a.restart(), Effect.sleep(500)])
-  expect(stage.logged(/runs alone/).length).toBeGreaterThan(before)
+  expect(stage.logged(/begin in groups/).length).toBeGreaterThan(before)
 })
 
 for (const [kind, hasLoaded] of [["send", true], ["reminder", true], ["job", true], ["send", false]]) {
@@ -137,15 +138,15 @@ describe("an innocent message", () => {
     yield* a.run(together(ids, (id) => call(Shop, id, "job long done")))
     yield* Effect.all([a.restart(), Effect.sleep(1_800), a.stop, a.restart(), Effect.sleep(2_500)])
     expect(yield* a.run(together(ids, (id) => notes(Shop, id)))).toEqual(ids.map(() => ["done"]))
-    expect(stage.logged(/runs alone/)).toEqual([])
+    expect(stage.logged(/runs alone|begin in groups/)).toEqual([])
   })
 
   story("does not wait for the long jobs that are suspects like it", function*(stage) {
     const { Shop, a } = yield* begin(stage)
     yield* a.run(together(range(30), (n) => call(Shop, `${n}`, "job hang")))
     yield* a.run(call(Shop, "x", "send long done"))
-    yield* Effect.all([a.restart(), Effect.sleep(1_800), a.restart(), Effect.sleep(1_500)])
-    expect(stage.logged(/runs alone/)).not.toEqual([])
+    yield* Effect.all([a.restart(), Effect.sleep(900), a.restart(), Effect.sleep(1_500)])
+    expect(stage.logged(/runs alone|begin in groups/)).not.toEqual([])
     expect(yield* a.run(call(Shop, "x 2", "note served", { timeout: 3_000 }))).toBe("served")
   })
 

@@ -1,7 +1,8 @@
 /**
  * Finds messages that end or block their process. After an unclean takeover, each stored message and each repeated call gets a mark before
- * it begins, and loses it when it has ended. A message that already has a mark runs alone: no other such message runs at
- * its node. If the node is lost then too, the mark counts that. An innocent message ends before the next one begins.
+ * it begins, and loses it when it has ended. A step that already has a mark runs alone: no other such step, and no job on trial, runs
+ * at its node. If the node is lost then too, the mark counts that. An innocent step ends before the next one begins. Jobs take
+ * longer, so `Trials` runs them in groups.
  */
 import { type AnyFiber, interrupt } from "../../../actor/internal/fiber.js"
 import { Ring } from "../../../actor/internal/Ring.js"
@@ -9,9 +10,9 @@ import * as Durations from "../../../time/Durations.js"
 import type { Environment } from "../partition/Environment.js"
 import { type Epoch, removal } from "../partition/Epoch.js"
 import { PerEpoch } from "../partition/PerEpoch.js"
-import { suspectRow } from "../rows/records.js"
 import { hashed } from "../rows/rowKeys.js"
-import { readable } from "../stores/listings.js"
+import { type Evidence, readMark, storeMark } from "./marks.js"
+import { Trials } from "./Trials.js"
 
 const prefix = "~suspect/"
 /** The losses after which a message is quarantined. Fewer also happen beside an innocent one. */
@@ -19,7 +20,6 @@ const maxLosses = 3
 const maxAloneMillis = 60_000
 /** After this time a mark is deleted: its message has run for long without harm. */
 const markLifetimeMillis = 600_000
-const blankMark = { losses: 0, timeouts: 0, trustedUntil: 0 }
 
 export const quarantined = `it is quarantined, because its host was lost ${maxLosses} times while it ran alone. ` +
   "Its handler may end the process, or block it for longer than lostAfter"
@@ -29,8 +29,9 @@ export interface Suspect {
   readonly key: string
   /** `new` has its first mark. `inherited` had one at the takeover, and has not asked to run. */
   status: "new" | "inherited" | "queued" | "admitted" | "cleared"
-  readonly losses: number
+  losses: number
   readonly timeouts: number
+  evidence?: Evidence | undefined
   /** The ticket of the first mark. */
   readonly ticket: number
   /** Whether its message has come in this epoch. Otherwise it has probably ended, and its mark goes soon. */
@@ -43,11 +44,8 @@ type Queued = readonly [Suspect, proceed: () => void]
 
 interface Alone {
   readonly suspect: Suspect
-  readonly isJob: boolean
   beganAt?: number
   timer?: AnyFiber | undefined
-  /** Ends its time alone, once it has begun. */
-  end?: ((outlasted: 0 | 1) => void) | undefined
 }
 
 interface Outlived {
@@ -61,10 +59,14 @@ export class Suspects {
   private readonly suspects = new PerEpoch(() => new Map<string, Suspect>())
   /** By partition, the losses of the suspects of an epoch that this process has outlived. */
   private readonly outlived = new Map<number, Outlived>()
-  private readonly queues = { steps: new Ring<Queued>(), jobs: new Ring<Queued>() }
+  private readonly steps = new Ring<Queued>()
+  /** The step that runs alone. */
   private alone: Alone | undefined = undefined
+  private readonly trials: Trials
 
-  constructor(private readonly env: Environment) {}
+  constructor(private readonly env: Environment) {
+    this.trials = new Trials(env, () => this.next())
+  }
 
   open(epoch: Epoch): void {
     const suspects = this.suspects.of(epoch)
@@ -72,8 +74,7 @@ export class Suspects {
     this.outlived.delete(epoch.partition)
     for (const [key, value] of epoch.inheritance.notes) {
       if (!key.startsWith(prefix)) continue
-      // a damaged marker must not keep the partition closed. Its message stays a suspect, and its losses are counted anew
-      const [{ trustedUntil, ...counts } = blankMark] = readable(() => suspectRow.decode(value))
+      const { trustedUntil = 0, ...counts } = readMark(value)
       // a full store also ends an epoch. That is no loss, unless another host has taken over
       const losses = last?.epoch === epoch.epoch - 1
         ? last.losses.get(key)
@@ -83,13 +84,16 @@ export class Suspects {
         : undefined
       if (losses !== undefined && losses < counts.losses) {
         counts.losses = losses
-        this.mark(epoch, key, counts)
+        storeMark(epoch, key, counts)
       }
       // the host that took over from a lost one may have handed the partition on, so a clean handover proves nothing
       const isMarkedOnly = !epoch.inheritance.isTakeover && epoch.epoch <= trustedUntil
       suspects.set(key, { epoch, key, status: isMarkedOnly ? "new" : "inherited", ...counts, ticket: 0 })
     }
-    if (suspects.size === 0) return
+    if (suspects.size === 0) {
+      epoch.onClose.add(() => this.trials.close(epoch))
+      return
+    }
     const inherited = [...suspects.values()]
     const timer = epoch.run(Durations.sleep(markLifetimeMillis), () => {
       for (const suspect of inherited) {
@@ -97,7 +101,7 @@ export class Suspects {
         if (status === "inherited" && losses >= maxLosses) {
           // a quarantined `onWake` gets one more attempt
           suspects.set(key, { ...suspect, losses: losses - 1 })
-          this.mark(epoch, key, { losses: losses - 1, timeouts })
+          storeMark(epoch, key, { losses: losses - 1, timeouts })
         } else if (status !== "queued") this.clear(suspect)
       }
     })
@@ -111,9 +115,11 @@ export class Suspects {
       if (timer !== undefined) interrupt(timer)
       const losses = new Map(inherited.map((one) => [one.key, one.losses]))
       const { settings, tasks } = this.env
-      const { beganAt = Infinity, suspect } = this.alone?.suspect.epoch === epoch ? this.alone : {}
+      const alone = this.alone ?? this.trials.runsAlone
+      const { beganAt = Infinity, suspect } = alone?.suspect.epoch === epoch ? alone : {}
       const innocent = tasks.now() - beganAt < settings.lostAfter / 2 ? suspect?.key : undefined
       this.outlived.set(epoch.partition, { epoch: epoch.epoch, losses, innocent })
+      this.trials.close(epoch)
       if (suspect !== undefined) this.release(suspect)
     })
   }
@@ -134,21 +140,11 @@ export class Suspects {
     const key = prefix + hashed(name())
     if (!suspects.has(key) && isEarly && epoch.isUpgraded) {
       const counts = { losses: 0, timeouts: 0 }
-      suspects.set(key, { epoch, key, status: "new", ...counts, ticket: this.mark(epoch, key, counts) })
+      suspects.set(key, { epoch, key, status: "new", ...counts, ticket: storeMark(epoch, key, counts) })
     }
     const suspect = suspects.get(key)
     if (suspect !== undefined) suspect.hasCome = true
     return suspect
-  }
-
-  private mark(
-    epoch: Epoch,
-    key: string,
-    counts: Pick<Suspect, "losses" | "timeouts"> & { readonly trustedUntil?: number },
-    onCommitted?: () => void
-  ): number {
-    const value = suspectRow.encode({ trustedUntil: 0, ...counts })
-    return epoch.step({ writes: [{ table: "counters", key, value }], onCommitted })
   }
 
   /** Says whether a message may begin. After `wait` it calls `proceed`, and the message asks again. */
@@ -160,16 +156,25 @@ export class Suspects {
   ): "run" | "wait" | "quarantine" {
     const { epoch, status } = suspect
     if (status === "admitted" || status === "cleared" || (status === "new" && suspect.ticket <= epoch.committed)) {
+      if (kind === "job" && status === "new") this.trials.observe(suspect)
       return "run"
     }
     if (status === "new") epoch.step({ onCommitted: proceed })
     else if (suspect.losses >= maxLosses) return "quarantine"
     else {
-      const text = `${subject} was running when its host was lost, and now runs alone`
-      if (suspect.losses > 0) this.env.tasks.log(`${text}. It may end or block its process`)
-      else this.env.tasks.warn("suspect", `${text}, like the others of that moment`)
+      const text = `${subject} was running when its host was lost`
+      if (suspect.losses > 0) this.env.tasks.log(`${text}, and now runs alone. It may end or block its process`)
+      else if (kind === "step") {
+        this.env.tasks.warn("suspect", `${text}, and now runs alone, like the others of that moment`)
+      } else if (suspect.evidence?.isHealthy !== true) {
+        this.env.tasks.warn(
+          "suspect",
+          `${text}. The jobs of that moment now begin in groups, in case one of them ends its process`
+        )
+      }
       suspect.status = "queued"
-      this.queues[kind === "job" ? "jobs" : "steps"].push([suspect, proceed])
+      if (kind === "job") this.trials.enqueue(suspect, proceed)
+      else this.steps.push([suspect, proceed])
       this.next()
     }
     return "wait"
@@ -181,57 +186,51 @@ export class Suspects {
     const { epoch, key } = suspect
     suspect.status = "cleared"
     this.suspects.of(epoch).delete(key)
+    this.trials.forget(suspect)
     epoch.step({ writes: [removal("counters", key)], onCommitted: () => this.release(suspect) })
   }
 
   /**
-   * Ends the time alone of a job that has left without doing its work. That proves nothing, so it keeps its mark and its losses,
+   * Ends the trial of a job that has left without doing its work. That proves nothing, so it keeps its mark and its losses,
    * and asks again.
    */
   putBack(suspect: Suspect | undefined): void {
-    if (this.alone?.suspect === suspect) this.alone?.end?.(0)
+    if (suspect !== undefined) this.trials.putBack(suspect)
   }
 
   private release(suspect: Suspect): void {
-    if (this.alone?.suspect !== suspect) return
+    if (this.alone?.suspect !== suspect) return this.trials.release(suspect)
     const { timer } = this.alone
     this.alone = undefined
     if (timer !== undefined) interrupt(timer)
     this.next()
   }
 
-  /** Actors wait for their messages, so those go first, and interrupt a job. */
+  /** Actors wait for their steps, so those go first, and interrupt the jobs on trial. */
   private next(): void {
-    const { jobs, steps } = this.queues
-    if (this.alone?.isJob === true && steps.length > 0) this.alone.end?.(0)
-    while (this.alone === undefined && steps.length + jobs.length > 0) {
-      const isJob = steps.length === 0
-      const [suspect, proceed] = (isJob ? jobs : steps).shift()!
-      if (suspect.epoch.status === "serving" && suspect.status === "queued") this.runAlone(suspect, isJob, proceed)
+    const { steps, trials } = this
+    if (steps.length > 0) trials.interruptGroup()
+    while (this.alone === undefined && trials.isIdle && steps.length > 0) {
+      const [suspect, proceed] = steps.shift()!
+      if (suspect.epoch.status === "serving" && suspect.status === "queued") this.runAlone(suspect, proceed)
       else if (suspect.epoch.isOpen) proceed()
     }
+    trials.next(this.alone === undefined && steps.length === 0)
   }
 
-  /** A message that outlasts its time lets the next one begin, and no longer counts a loss. It gets more time next. */
-  private runAlone(suspect: Suspect, isJob: boolean, proceed: () => void): void {
+  /** A step that outlasts its time lets the next one begin, and no longer counts a loss. It gets more time next. */
+  private runAlone(suspect: Suspect, proceed: () => void): void {
     const { epoch, key, losses, timeouts } = suspect
-    const alone: Alone = this.alone = { suspect, isJob }
-    this.mark(epoch, key, { losses: losses + 1, timeouts }, () => {
+    const alone: Alone = this.alone = { suspect }
+    storeMark(epoch, key, { losses: losses + 1, timeouts }, () => {
       if (suspect.status === "queued") {
         suspect.status = "admitted"
         alone.beganAt = this.env.tasks.now()
-        alone.end = (outlasted) => {
-          alone.end = undefined
-          if (this.alone !== alone || suspect.status !== "admitted") return
-          const counts = { losses: outlasted === 0 ? losses : 0, timeouts: timeouts + outlasted }
-          if (outlasted === 0) {
-            suspect.status = "inherited"
-            suspect.preempt?.()
-          }
-          this.mark(epoch, key, counts, () => this.release(suspect))
-        }
         const millis = Math.min(maxAloneMillis, this.env.settings.lostAfter / 10 * 4 ** timeouts)
-        alone.timer = epoch.run(Durations.sleep(millis), () => alone.end?.(1))
+        alone.timer = epoch.run(Durations.sleep(millis), () => {
+          if (this.alone !== alone || suspect.status !== "admitted") return
+          storeMark(epoch, key, { losses: 0, timeouts: timeouts + 1 }, () => this.release(suspect))
+        })
       }
       proceed()
       this.next()
@@ -241,12 +240,15 @@ export class Suspects {
   /** A handover is no loss. It takes two epochs if no host is there. A handover, a loss and another handover take three. */
   drain(epoch: Epoch): void {
     for (const suspect of this.suspects.of(epoch).values()) {
-      const { key, losses, status, timeouts } = suspect
-      if (suspect === this.alone?.suspect) this.mark(epoch, key, { losses, timeouts })
+      const { key, status, timeouts } = suspect
+      const isJob = this.trials.forget(suspect)
+      if (suspect === this.alone?.suspect) storeMark(epoch, key, suspect)
+      // a job that has not begun keeps what earlier losses have shown
+      else if (this.trials.has(suspect) || (isJob && status === "queued")) storeMark(epoch, key, suspect)
       else if (status === "new" || status === "admitted") {
-        this.mark(epoch, key, {
+        storeMark(epoch, key, {
           losses: 0,
-          timeouts: timeouts + (status === "new" ? 0 : 1),
+          timeouts: timeouts + (status === "new" || isJob ? 0 : 1),
           trustedUntil: epoch.epoch + 2
         })
       }
