@@ -14,7 +14,7 @@ forEachKind("healthy work resumes together after a second crash", function*({ ho
   const before = started.length
   yield* Effect.sleep(2_500)
   expect(started.length - before).toBe(ids.length)
-})
+}, { partitions: 2 })
 
 for (const [when, millis, maxDeaths] of [["at once", 0, 6], ["after seconds", 3_000, 8]]) {
   forEachKind(`only the work that kills its process ${when} is given up`, function*({ host, kind }) {
@@ -37,5 +37,5 @@ for (const [when, millis, maxDeaths] of [["at once", 0, 6], ["after seconds", 3_
     expect([...finished].sort()).toEqual(ids.toSorted())
     expect(deaths).toBeGreaterThanOrEqual(5)
     expect(deaths).toBeLessThanOrEqual(kind.label === "item" ? 10 : maxDeaths)
-  })
+  }, { partitions: 2 })
 }

@@ -97,7 +97,7 @@ export class Trials {
 
   /** Interrupts the jobs on trial, which then ask again. */
   interruptGroup(): void {
-    for (const suspect of [...this.group.keys()]) {
+    for (const suspect of this.group.keys()) {
       if (this.running.get(suspect)?.passesAt !== undefined) this.putBack(suspect)
     }
   }
@@ -133,7 +133,7 @@ export class Trials {
 
   close(epoch: Epoch): void {
     for (const suspect of this.running.keys()) if (suspect.epoch === epoch) this.forget(suspect)
-    for (const suspect of [...this.group.keys()]) if (suspect.epoch === epoch) this.release(suspect)
+    for (const suspect of this.group.keys()) if (suspect.epoch === epoch) this.release(suspect)
   }
 
   private first(): readonly [Suspect, () => void] | undefined {
