@@ -81,7 +81,8 @@ export class Trials {
   /** Begins the jobs whose turn has come. With `mayTry` false, those are only the healthy ones. */
   next(mayTry: boolean): void {
     this.resumeHealthy()
-    while (mayTry && this.alone === undefined) {
+    if (!mayTry) return
+    while (this.alone === undefined) {
       const [suspect, proceed] = this.first() ?? []
       if (suspect === undefined || proceed === undefined) break
       const isWaiting = suspect.epoch.status === "serving" && suspect.status === "queued"
