@@ -29,6 +29,9 @@ const maxHeldMillis = 60_000
 /** The reminder that wakes the workers when a paused store is resumed, because none fires until then. No item has this key. */
 const resumeKey = "resume"
 
+/** Under this key, `elements` names the item that last began its final attempt after a lost worker. Other keys are hashes. */
+const finalistKey = "~finalist"
+
 export class Step {
   /** The positions of the items that this step has added to the ready ones, and has removed from them. */
   readonly added: Array<number> = []
@@ -129,7 +132,23 @@ export class Step {
         }
         yield* Effect.logWarning(`durable actors: ${this.nameOf(item)} has lost its worker in attempt ${item.attempts}`)
       }
+      const isFinal = item.lease !== 0 && item.attempts + 1 === item.maxAttempts
+      if (isFinal && !(yield* this.becomesFinalist(key))) {
+        return this.keep(key, { ...item, status: "delayed" }, this.settings.lease / 6)
+      }
       yield* this.makeReady(key, item)
+    })
+  }
+
+  /** An item that kills its process costs all items there an attempt. So they make their last one in turn. */
+  private becomesFinalist(key: string): Effect.Effect<boolean> {
+    return Effect.gen(this, function*() {
+      const { elements } = this.self.collections
+      const last = Option.getOrElse(yield* elements.get(finalistKey), () => key)
+      const status = last === key ? undefined : (yield* this.find(last))?.status
+      if (status === "ready" || status === "leased") return false
+      elements.set(finalistKey, key)
+      return true
     })
   }
 
