@@ -791,7 +791,7 @@ export const bugs = [
   {
     name: "restart-reuses-its-item",
     file: "src/durable/internal/queues/offers.ts",
-    at: "${«history.repairs»}",
+    at: "incarnation, «history.repairs»)",
     bug: "0",
     feature: "workflows"
   },

@@ -1,6 +1,7 @@
 /** Says of an execution what it has failed of, and when. */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
+import type { Range } from "../../../../declare/internal/collections.js"
 import { find } from "../../indexes/find.js"
 import { type Failure, failureOf } from "../../operations/causes.js"
 import { suspect } from "../../operations/tallies.js"
@@ -74,14 +75,10 @@ export const failedExecutions: Source = {
         partition
       ])
     // the first query has checked the index, so one read can show which of the others would find nothing
-    const ranges = laterCategories.map((category) => (
-      {
-        ...index.rowsOf(intervalOf<ReadonlyArray<string>>({ prefix: [category] })),
-        table: "actors",
-        partition,
-        limit: 1
-      } as const
-    ))
+    const ranges = laterCategories.map((category) => {
+      const bounds: Range<ReadonlyArray<string>> = { prefix: [category] }
+      return { ...index.rowsOf(intervalOf(bounds)), table: "actors", partition, limit: 1 } as const
+    })
     const present = Effect.map(
       Effect.suspend(() => env.store.scan(ranges)),
       (pages) => laterCategories.filter((_, i) => pages[i]!.rows.length > 0)
