@@ -85,6 +85,7 @@ export const filter: {
 const checking = <A>(check: AST.Check<A>) => <S extends Schema.Top & { readonly Type: A }>(self: S): S["Rebuild"] =>
   self.check(check)
 
+export const finite = () => checking(Schema.isFinite())
 export const int = () => checking(Schema.isInt())
 export const between = (minimum: number, maximum: number) => checking(Schema.isBetween({ minimum, maximum }))
 export const minLength = (length: number) => checking(Schema.isMinLength(length))

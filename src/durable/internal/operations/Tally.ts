@@ -122,17 +122,16 @@ export class Tally {
 
   private scan(): Effect.Effect<void, unknown> {
     const { epoch, source } = this
-    return Effect.suspend(() =>
-      !epoch.isOpen ? Effect.void : source.scan(epoch.env, epoch.partition, this.limitOf("declared") + 1).pipe(
-        Stream.takeWhile(() => epoch.isOpen && !this.isCut.troubled),
-        Stream.runForEachChunk((rows) =>
-          Effect.sync(() => {
-            for (const [key, member] of rows) if (this.written?.has(key) === false) this.set(key, member)
-          })
-        ),
-        Effect.map(() => void (this.written = undefined))
-      )
-    )
+    return Effect.gen(this, function*() {
+      if (!epoch.isOpen) return
+      const all = source.scan(epoch.env, epoch.partition, this.limitOf("declared") + 1)
+      const wanted = Stream.takeWhile(all, () => epoch.isOpen && !this.isCut.troubled)
+      yield* Stream.runForEachChunk(wanted, (rows) =>
+        Effect.sync(() => {
+          for (const [key, member] of rows) if (this.written?.has(key) === false) this.set(key, member)
+        }))
+      this.written = undefined
+    })
   }
 
   private readonly onWrites = (writes: ReadonlyArray<Row>): void => {
