@@ -1,5 +1,6 @@
 import * as Effect from "effect/Effect"
 import { describe, expect, it } from "vitest"
+import { rareEvents } from "../../src/swarm/durable/work/work.js"
 import { runRange } from "../../src/swarm/run.js"
 import { scaled } from "../scale.js"
 
@@ -15,6 +16,16 @@ describe("the durable profile of the swarm", () => {
       expect(outcomes.flatMap(({ seed, violations }) => violations.map((one) => ({ seed, ...one })))).toEqual([])
     }
   )
+
+  it("reaches each situation with each kind of background work", { timeout: scaled(120_000) }, async () => {
+    const missing = new Set(rareEvents)
+    for (let seed = 1; seed <= 60 && missing.size > 0; seed++) {
+      const [outcome] = await run("work", seed, seed)
+      expect(outcome!.violations, `seed ${seed}`).toEqual([])
+      for (const [event] of outcome!.rareEvents) missing.delete(event)
+    }
+    expect([...missing]).toEqual([])
+  })
 
   it("gives the same run for a seed, with and without its story", async () => {
     const [[plain], [told]] = [await run("load", 18, 18), await run("load", 18, 18, true)]

@@ -1,7 +1,8 @@
 /**
  * The durable profile of the swarm. Most seeds run the joints (`joints/joints.ts`), and a few deploy a tree of releases
- * (`releases/Rollouts.ts`) or restore single nodes (`restores/restores.ts`). The others run the scenario of this file:
- * a long load under faults, on one store in memory. It uses the actors, the history and the models of the joints.
+ * (`releases/Rollouts.ts`), restore single nodes (`restores/restores.ts`) or disturb background work (`work/work.ts`).
+ * The others run the scenario of this file: a long load under faults, on one store in memory.
+ * It uses the actors, the history and the models of the joints.
  *
  * ```
  * draw -> load and faults -> heal -> settle -> one abuse -> settle -> idle -> judge -> stop the nodes
@@ -41,8 +42,9 @@ import { rareEvents as ofStore, SharedStore } from "./SharedStore.js"
 import { rareEvents as ofShelves, Shelves } from "./Shelves.js"
 import { maxReceipts, Siege } from "./Siege.js"
 import { stagesOf } from "./stages.js"
+import { rareEvents as ofWork, work } from "./work/work.js"
 
-export const scenarios = ["joints", "load", "releases", "restores"] as const
+export const scenarios = ["joints", "load", "releases", "restores", "work"] as const
 
 type Scenario = (typeof scenarios)[number]
 
@@ -66,6 +68,7 @@ export const durable = {
     ...ofSite,
     ...ofRestores,
     ...ofRollouts,
+    ...ofWork,
     "a job is given up"
   ],
   cells,
@@ -75,6 +78,7 @@ export const durable = {
         (choice.feature === undefined ? drawScenario(draws.fork("scenario")) : "joints")
       if (scenario === "joints") return yield* joints(draws, observations, choice)
       if (scenario === "restores") return yield* restores(draws, observations)
+      if (scenario === "work") return yield* work(draws, observations)
       const hasReleases = scenario === "releases"
       const setting = hasReleases
         ? settingOfRollouts(draws.fork("setting"), observations)
@@ -90,6 +94,7 @@ export const durable = {
 /** A seed of any other scenario costs several times as much as one of the joints. */
 const drawScenario = (draws: Draws): Scenario => {
   const percent = draws.between(1, 100)
+  if (percent > 90) return "work"
   return percent <= 4 ? "load" : percent <= 6 ? "releases" : percent <= 7 ? "restores" : "joints"
 }
 
