@@ -1,6 +1,6 @@
 /**
  * Three processes on PostgreSQL are restarted with SIGTERM, while each kind of work has tasks of 20 s and a trickle of short ones.
- * The test prints the largest delay of a task. To measure that, use an idle machine and the default, SYNOD_LOST_AFTER=2500ms.
+ * With `--silent=false`, it prints the largest delays. Measure them on an idle machine, with the default SYNOD_LOST_AFTER=2500ms.
  */
 import { Console, Effect } from "effect"
 import { fork } from "node:child_process"

@@ -117,5 +117,7 @@ export const hostOf = ({ group, lease, options, slots }: Design, work: Work, onC
     withService((own) => DurableQueue.worker(Tasks, ({ id }) => own(id), { concurrency: slots })),
     ...workflows.map(({ layerOf }) => withService(layerOf))
   ]
-  return group(layers).reduce((below, some) => Layer.provideMerge(Layer.mergeAll(Layer.empty, ...some), below), node)
+  // the node has the engine and the queues, and no body uses a rate limit
+  const groups = group(layers as ReadonlyArray<Layer.Layer<never, never, DurableActors.DurableActors>>)
+  return groups.reduce((below, some) => Layer.provideMerge(Layer.mergeAll(Layer.empty, ...some), below), node)
 }
