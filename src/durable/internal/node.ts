@@ -353,9 +353,8 @@ class Parts implements Node, Listener {
         const orderly = Effect.all([isHost ? this.left.await : Effect.void, hosting.named.jobs.moved.idle, caller.idle])
         const deadline = Standstill.deadline(shutdown.handoverMillis + stopMillis)
         // this fiber may have been interrupted, so the race needs one of its own
-        const race = tasks.run(Effect.race(Effect.asVoid(orderly), deadline))
+        const race = tasks.run(Effect.zipRight(Effect.race(Effect.asVoid(orderly), deadline), shutdown.report))
         yield* Fibers.exitOf(race!)
-        shutdown.report()
       }
       yield* this.end(detail)
     })

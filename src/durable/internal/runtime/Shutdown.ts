@@ -126,32 +126,30 @@ export class Shutdown {
     this.deadline = undefined
     this.isHolding = false
     this.changed()
-    this.report()
+    this.tasks.run(this.report)
   }
 
   noteInterrupted(kind: Kind): void {
     // a handover without a shutdown has no last moment, so its line follows after a while
     if (this.interrupted.size === 0 && !this.hasBegun) {
-      this.after(minHandoverMillis, () => this.hasBegun || this.report())
+      this.after(minHandoverMillis, () => this.hasBegun || this.tasks.run(this.report))
     }
     this.interrupted.set(kind, (this.interrupted.get(kind) ?? 0) + 1)
   }
 
   /** Logs the work that was interrupted since the last report. */
-  report(): void {
+  readonly report: Effect.Effect<void> = Effect.suspend(() => {
     const counts = kinds.flatMap((kind) => {
       const count = this.interrupted.get(kind)
       return count === undefined ? [] : `${count} ${kind}${count === 1 ? "" : "s"}`
     })
     this.interrupted.clear()
-    if (counts.length === 0) return
-    this.tasks.log(
-      `a handover has interrupted ${
-        counts.join(", ")
-      }. That work runs again. To let it finish, raise handoverTimeout ` +
-        `(SYNOD_HANDOVER_TIMEOUT), which is ${secondsOf(this.handoverTimeout)}`
+    if (counts.length === 0) return Effect.void
+    return Effect.logWarning(
+      `durable actors: a handover has interrupted ${counts.join(", ")}. That work runs again. To let it finish, ` +
+        `raise handoverTimeout (SYNOD_HANDOVER_TIMEOUT), which is ${secondsOf(this.handoverTimeout)}`
     )
-  }
+  })
 
   private begin(): number {
     this.stopTimer()
