@@ -111,7 +111,7 @@ const features = {
     passes: onCore("collections"),
     indexes: onCore("collections", "passes"),
     reminders: onCore("collections"),
-    events: onCore("reminders"),
+    events: onCore("collections", "passes", "reminders"),
     jobs: onCore("keys", "quarantine"),
     results: onCore("jobs", "reminders", "order"),
     order: onCore(),

@@ -46,8 +46,7 @@ describe("the transactions of clients", () => {
   })
 
   it("are checked with several commits, which the report says", async () => {
-    const assumed = async (ann) =>
-      (await gives(bank({ ann }, { always }), "holds")).assumptions.join()
+    const assumed = async (ann) => (await gives(bank({ ann }, { always }), "holds")).assumptions.join()
     expect(await assumed(move("a", "b", 1))).toContain("the protocol with several commits")
     expect(await assumed(ask("a", new Balance()))).not.toContain("transactions")
   })

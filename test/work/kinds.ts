@@ -62,7 +62,7 @@ export const kinds = {
  * A host for all kinds. `work` gets an id, and dies if it ends after the service that only its layer uses has closed. Each
  * kind has `slots` places. The layers close together, or with `inTurns` one after the other.
  */
-export const layerOf = (work, { engine = {}, inTurns = false, queues = {}, slots = 50, ...settings } = {}) => {
+const layerOf = (work, { engine = {}, inTurns = false, queues = {}, slots = 50, ...settings } = {}) => {
   const withService = (layerFor) => {
     let isOpen = true
     const service = Layer.scopedDiscard(Effect.addFinalizer(() => Effect.sync(() => void (isOpen = false))))

@@ -23,7 +23,7 @@ import type { JournalRecord } from "./journal/Journal.js"
 import type { Node } from "./node.js"
 import type { FailureFilter } from "./operations/causes.js"
 import type { Source } from "./operations/Tally.js"
-import type { Environment, Listed, PoolOptions } from "./partition/Environment.js"
+import type { Listed, PoolOptions } from "./partition/Environment.js"
 import { typeOf } from "./schemas/ActorType.js"
 import type { ActorStoreError } from "./stores/types.js"
 import type { Code, Type } from "./types.js"
@@ -226,11 +226,6 @@ export const listedOf = ({ attachment, declared }: Entry, code: Code | undefined
 export const findWorkflows = (node: Node, by: string): WorkflowOperator | undefined => {
   const types: ReadonlyArray<Attached> = [...node.env.types.values()]
   return types.find(({ attachment }) => attachment?.operatorOf !== undefined)?.attachment?.operatorOf?.(node, by)
-}
-
-export const talliedIn = (env: Environment): ReadonlyArray<Source> => {
-  const types: ReadonlyArray<Attached> = [...env.types.values()]
-  return types.flatMap(({ attachment }) => attachment?.tallied ?? [])
 }
 
 /** Each way to a repair begins with this. A node without the engine of workflows refuses none. */

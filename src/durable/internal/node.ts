@@ -427,6 +427,20 @@ const connect = (parts: Parts, lineage: Lineage, equalLimits: { readonly [option
     driver.endpoint = lineage.marking(endpoint, (to) => timelines.withholds(to))
   })
 
+const zeroCounters = (): Environment["counters"] => ({
+  steps: 0,
+  crashes: 0,
+  deadLetters: 0,
+  reminders: 0,
+  wakes: 0,
+  overloads: 0,
+  jobFailures: 0,
+  jobsGivenUp: 0,
+  failedCalls: 0,
+  committedTransactions: 0,
+  abortedTransactions: 0
+})
+
 /** `servicesOf` returns what the types bring along. Handlers and jobs get it beside the node. */
 export const make = (
   types: Environment["types"],
@@ -502,19 +516,7 @@ export const make = (
       initials: new Initials(tasks, controls === undefined),
       carriers: new Carriers({ formats, store, tasks }),
       unknown: new UnknownMessages({ formats, releases, settings, tasks, types }),
-      counters: {
-        steps: 0,
-        crashes: 0,
-        deadLetters: 0,
-        reminders: 0,
-        wakes: 0,
-        overloads: 0,
-        jobFailures: 0,
-        jobsGivenUp: 0,
-        failedCalls: 0,
-        committedTransactions: 0,
-        abortedTransactions: 0
-      },
+      counters: zeroCounters(),
       unique: () => `${driver.state.session}.${(serial++).toString(36)}`
     }
     const parts: Parts = new Parts(env, yield* Deferred.make<void, IncompatibleActor>())

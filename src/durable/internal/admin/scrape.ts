@@ -44,17 +44,15 @@ export const makeScrape = (node: Node): Effect.Effect<Admin["metrics"], never, S
     let causes: Causes | undefined
     let waits: OldestWaits = { items: [] }
     let dueAt = 0
+    const refresh = Effect.gen(function*() {
+      tables = yield* sizes
+      causes = yield* countCauses(node)
+      waits = yield* waitsOf(node)
+    })
     const measure = Effect.suspend(() => {
       if (now() < dueAt) return Effect.void
       dueAt = Infinity
-      return Effect.ensuring(
-        Effect.all([
-          Effect.map(sizes, (found) => void (tables = found)),
-          Effect.map(countCauses(node), (found) => void (causes = found)),
-          Effect.map(waitsOf(node), (found) => void (waits = found))
-        ], { discard: true }),
-        Effect.sync(() => dueAt = now() + measureMillis)
-      )
+      return Effect.ensuring(refresh, Effect.sync(() => dueAt = now() + measureMillis))
     })
     return Effect.gen(function*() {
       yield* Effect.timeoutOption(Effect.fromFiber(yield* Effect.forkIn(measure, scope)), waitMillis)

@@ -15,6 +15,7 @@ import { isMigrated, jobNotePrefix, mayBeCancelled } from "../rows/jobNotes.js"
 import { forcePrefix, hasSender, keyOfNote, standingOf } from "../rows/orderNotes.js"
 import * as records from "../rows/records.js"
 import { type Address, addressOf, part, timeOf, timeOfReminder, tripwirePrefix } from "../rows/rowKeys.js"
+import { decodeOr, noMessage, unreadableDeadLetter } from "../rows/unreadable.js"
 import { jsonIn } from "../schemas/manifests.js"
 import { noteOutsideRead } from "../step/Origin.js"
 import { hasExpiredKeys } from "../step/UsedKeys.js"
@@ -98,17 +99,6 @@ const messageOf = (
   }))
 }
 
-/** One row that cannot be decoded does not end a listing. */
-export const decodeOr = <A>({ decode }: records.Layout<A>, value: Uint8Array, other: (cause: string) => A): A => {
-  try {
-    return decode(value)
-  } catch (error) {
-    return other(textOf(error))
-  }
-}
-
-const noMessage: records.Value = { format: "", tag: "", bytes: new Uint8Array() }
-
 /** It fails at its end if it has met a row that it cannot read. */
 export const ids = (node: Node, type: string): Stream.Stream<string, ActorStoreError> =>
   Stream.flatMap(Stream.fromEffect(noteOutsideRead(`lists the ids of ${type}`)), () => {
@@ -147,15 +137,6 @@ export const reminders = (node: Node): Stream.Stream<Reminder, ActorStoreError> 
       }))
     )
   )
-
-export const unreadableDeadLetter = (cause: string): records.DeadLetterRow => ({
-  type: "",
-  id: "",
-  message: noMessage,
-  isJob: false,
-  origin: "",
-  cause: `the dead letter cannot be read: ${cause}`
-})
 
 /** Reads whether later messages of its sender have passed a dead letter, and whether its retry needs `force`. */
 export const orderOf = (

@@ -2,7 +2,7 @@
 import type * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import type { AnyFiber } from "../../../actor/internal/fiber.js"
-import type { Suspect } from "../quarantine/Suspects.js"
+import type { Suspect } from "../quarantine/marks.js"
 import type * as records from "../rows/records.js"
 import { nameOf } from "../runtime/Waits.js"
 import { type Charge, chargeOfJob } from "../step/Outbox.js"

@@ -5,7 +5,7 @@ import { Buffer } from "node:buffer"
 import { dateIn } from "../../../codec/values/json.js"
 import type { ActorPage, DeadLetterPage, RowPage } from "../../../contract/actors/data.js"
 import type { Table } from "../../../protocols/durable-actors/Rows.js"
-import { decodeOr, orderOf, unreadableDeadLetter } from "../calls/inspection.js"
+import { orderOf } from "../calls/inspection.js"
 import { textOf } from "../errors.js"
 import * as queries from "../indexes/find.js"
 import type { Environment } from "../partition/Environment.js"
@@ -15,7 +15,8 @@ import { actorKey, type Address, generationPrefix, ordered, partitionOf, timeOf,
 import { entryOf } from "../schemas/ActorType.js"
 import { readable, type Row } from "../stores/listings.js"
 import { afterAllKeys } from "../stores/types.js"
-import { checkFilter, type Failure, type FailureFilter, failureOf, isFiltered, isMatch, maxExamined } from "./causes.js"
+import { checkFilter, type FailureFilter, isFiltered, isMatch, maxExamined } from "./causes.js"
+import { failureOfLetter, letterIn } from "./letters.js"
 import { invalid, listLength, maxListedBytes, oneOf, ownJson, presentJson, storedJson, typeNamed } from "./values.js"
 
 export interface Paging {
@@ -172,11 +173,6 @@ export const rows = (env: Environment, query: Paging & Address & { readonly coll
     }
     return { items, cursor: page.cursor } satisfies RowPage
   })
-
-export const letterIn = (value: Uint8Array) => decodeOr(records.deadLetterRow, value, unreadableDeadLetter)
-
-export const failureOfLetter = (key: string, { cause, message, type }: records.DeadLetterRow): Failure =>
-  failureOf([type, message.tag], cause, timeOf(key))
 
 export const deadLetterIn = (env: Environment, [partition, key, value]: Row) => {
   const letter = letterIn(value)

@@ -5,11 +5,10 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import type { HostReport } from "../../../contract/actors/data.js"
 import { firstGroups, joinGroups } from "../../../contract/actors/troubles.js"
-import { talliedIn } from "../attachments.js"
-import type { Environment } from "../partition/Environment.js"
+import type { Environment, Listed } from "../partition/Environment.js"
 import type { Epoch } from "../partition/Epoch.js"
 import { afterAllKeys } from "../stores/types.js"
-import { failureOfLetter, letterIn } from "./pages.js"
+import { failureOfLetter, letterIn } from "./letters.js"
 import { type Member, type Source, Tally } from "./Tally.js"
 
 /** The number of partitions that a host scans at a time, and the pause before it repeats a failed scan. */
@@ -39,6 +38,14 @@ const deadLetters: Source = {
         const members = rows.map(([key, value]) => [key, memberOf(key, value)] as const)
         return [Chunk.unsafeFromArray(members), hasMore ? Option.some(rows.at(-1)![0]) : Option.none()] as const
       }))
+}
+
+/** An attachment can name the failures of its type. */
+type Tallied = Listed & { readonly attachment?: { readonly tallied?: Source } | undefined }
+
+const talliedIn = (env: Environment): ReadonlyArray<Source> => {
+  const types: ReadonlyArray<Tallied> = [...env.types.values()]
+  return types.flatMap(({ attachment }) => attachment?.tallied ?? [])
 }
 
 interface Tallies {

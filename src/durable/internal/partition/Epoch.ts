@@ -86,7 +86,7 @@ export class Epoch {
   readonly dueWatchers: Partial<Record<Table, DueWatcher>> = {}
   /** Sees the writes of each step. It is set only while troubles of an earlier owner are listed. */
   onWrites: ((writes: ReadonlyArray<Row>) => void) | undefined = undefined
-  /** They see the writes of each step too. There are none until an operator asks for the counts of failures. */
+  /** Called with the writes of each step. The list is empty until an operator asks for the counts of failures. */
   readonly writeWatchers: Array<(writes: ReadonlyArray<Row>) => void> = []
   private readonly waiting = new Ring<readonly [ticket: number, then: () => void]>()
   private isMarked: boolean

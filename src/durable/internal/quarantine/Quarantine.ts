@@ -8,7 +8,8 @@ import { type Actor, type Admission, type MailboxItem, refuse, taken, waitFor } 
 import type { Feature, Partition } from "../Feature.js"
 import type { Environment } from "../partition/Environment.js"
 import { callIdOf, type Delivery } from "../partition/Epoch.js"
-import { quarantined, type Suspect, Suspects } from "./Suspects.js"
+import type { Suspect } from "./marks.js"
+import { quarantined, Suspects } from "./Suspects.js"
 
 /** The markers of this many messages share one commit. */
 const markedAtOnce = 32

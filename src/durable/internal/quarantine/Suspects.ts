@@ -11,7 +11,7 @@ import type { Environment } from "../partition/Environment.js"
 import { type Epoch, removal } from "../partition/Epoch.js"
 import { PerEpoch } from "../partition/PerEpoch.js"
 import { hashed } from "../rows/rowKeys.js"
-import { type Evidence, readMark, storeMark } from "./marks.js"
+import { readMark, storeMark, type Suspect } from "./marks.js"
 import { Trials } from "./Trials.js"
 
 const prefix = "~suspect/"
@@ -23,22 +23,6 @@ const markLifetimeMillis = 600_000
 
 export const quarantined = `it is quarantined, because its host was lost ${maxLosses} times while it ran alone. ` +
   "Its handler may end the process, or block it for longer than lostAfter"
-
-export interface Suspect {
-  readonly epoch: Epoch
-  readonly key: string
-  /** `new` has its first mark. `inherited` had one at the takeover, and has not asked to run. */
-  status: "new" | "inherited" | "queued" | "admitted" | "cleared"
-  losses: number
-  readonly timeouts: number
-  evidence?: Evidence | undefined
-  /** The ticket of the first mark. */
-  readonly ticket: number
-  /** Whether its message has come in this epoch. Otherwise it has probably ended, and its mark goes soon. */
-  hasCome?: boolean
-  /** Interrupts a job, which then asks again. */
-  preempt?: () => void
-}
 
 type Queued = readonly [Suspect, proceed: () => void]
 

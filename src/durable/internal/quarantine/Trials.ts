@@ -11,8 +11,7 @@ import { type AnyFiber, interrupt } from "../../../actor/internal/fiber.js"
 import * as Durations from "../../../time/Durations.js"
 import type { Environment } from "../partition/Environment.js"
 import type { Epoch } from "../partition/Epoch.js"
-import { type Evidence, type Mark, maxLevel, storeMark } from "./marks.js"
-import type { Suspect } from "./Suspects.js"
+import { type Evidence, type Mark, maxLevel, storeMark, type Suspect } from "./marks.js"
 
 /** A job reaches this level after about `lostAfter`. */
 const healthyLevel = 5

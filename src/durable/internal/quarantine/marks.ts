@@ -12,6 +12,22 @@ export interface Evidence {
   readonly isHealthy: boolean
 }
 
+export interface Suspect {
+  readonly epoch: Epoch
+  readonly key: string
+  /** `new` has its first mark. `inherited` had one at the takeover, and has not asked to run. */
+  status: "new" | "inherited" | "queued" | "admitted" | "cleared"
+  losses: number
+  readonly timeouts: number
+  evidence?: Evidence | undefined
+  /** The ticket of the first mark. */
+  readonly ticket: number
+  /** Whether its message has come in this epoch. Otherwise it has probably ended, and its mark goes soon. */
+  hasCome?: boolean
+  /** Interrupts a job, which then asks again. */
+  preempt?: () => void
+}
+
 export interface Mark {
   readonly losses: number
   readonly timeouts: number

@@ -6,7 +6,6 @@ import type { Delivery, Epoch } from "../partition/Epoch.js"
 import { outcome, type Refusal } from "../rows/records.js"
 import type { Result } from "../rows/transactions.js"
 import { fullDetail } from "../runtime/Capacity.js"
-import type { Ledger } from "./Ledger.js"
 
 export const attemptOf = (epoch: Epoch, record: string): Attempt => (
   { id: `${epoch.partition}.${epoch.unique()}`, record, home: epoch.partition }
@@ -44,7 +43,7 @@ const sendBytes = 256
 
 /** Returns why no attempt can begin now. Otherwise it takes room in the store for the first send, whose parts have `bytes`. */
 export const obstacleTo = (
-  { epoch: { env, env: { capacity, driver, membership }, handover } }: Ledger,
+  { epoch: { env, env: { capacity, driver, membership }, handover } }: { readonly epoch: Epoch },
   shortage: { readonly detail: string } | undefined,
   bytes: number
 ): { readonly reason: Refusal; readonly detail: string } | undefined => {

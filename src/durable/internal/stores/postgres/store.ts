@@ -152,7 +152,8 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
   const commit = (batches: ReadonlyArray<Batch<Uint8Array>>, expected = 0, by = run): ReturnType<Calls["commit"]> =>
     Effect.suspend(() => {
       if (isReset || expected !== (identity ?? expected)) return Effect.succeed(batches.map((): Verdict => "Fenced"))
-      const [known, at] = [batches.map(seenIn(seen)), boundTo()]
+      const known = batches.map(seenIn(seen))
+      const at = boundTo()
       const statement = batches.some(hasForeign) ? statements.commitForeign : statements.commit
       const answer = by(codesOf(batches.length), statement, waitMillisOf(timeoutMillis), ...argumentsOf(batches, known))
       return Effect.flatMap(answer, (codes) => {

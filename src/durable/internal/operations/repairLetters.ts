@@ -5,10 +5,10 @@ import type { DeadLetterPage } from "../../../contract/actors/data.js"
 import type { RepairPage } from "../../../contract/actors/repairs.js"
 import { guardRepair } from "../attachments.js"
 import type { Node } from "../node.js"
-import { causeOf } from "../operations/causes.js"
-import { boundsOf, orSkipped, repeatOf, skipped, verdictOf } from "../operations/many.js"
-import { operatorOf } from "../operations/operator.js"
 import { failedAgainAt } from "../step/UsedKeys.js"
+import { causeOf } from "./causes.js"
+import { boundsOf, orSkipped, repeatOf, skipped, verdictOf } from "./many.js"
+import { operatorOf } from "./operator.js"
 
 type Letter = DeadLetterPage["items"][number]
 
