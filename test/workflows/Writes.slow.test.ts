@@ -2,11 +2,13 @@
 import { Workflow } from "@effect/workflow"
 import { Effect } from "effect"
 import { DurableActors } from "synod"
+import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { Client } from "synod/durable/internal/workflows/client"
 import { actorIdOf } from "synod/durable/internal/workflows/execution/data"
 import { Read, Signal } from "synod/durable/internal/workflows/execution/declaration"
 import { voidExit } from "synod/durable/internal/workflows/exits"
 import { expect } from "vitest"
+import { range, together } from "../durable-actors/stage.js"
 import { body, declare, finish, interrupt, Job, signal, start, stateOf, story, wait } from "./office.js"
 
 const Child = declare("Child")
@@ -68,6 +70,20 @@ for (const [name, sequel] of Object.entries(sequels)) {
     expect(log.length + gate.leaks).toBeGreaterThan(1)
   }, { wrap })
 }
+
+story("a workflow that acquires a resource after an activity releases it, whenever it ends", function*({ host, step }) {
+  let open = 0
+  const resource = Effect.acquireRelease(Effect.sync(() => open++), () => Effect.sync(() => open--))
+  const steps = Effect.all([step("one", Effect.sleep(100)), resource, step("two", Effect.sleep(100))])
+  const a = yield* host("a", Job.toLayer(() => Effect.as(steps, "done")))
+  yield* a.run(finish("first"))
+
+  const terminateAfter = (id, millis) =>
+    Effect.zipRight(start(id), Effect.delay(ActorWorkflows.terminate(Job, id), millis))
+  yield* a.run(together(range(30), (n) => terminateAfter(`x${n}`, 90 + n)))
+  yield* Effect.sleep(1_000)
+  expect(open).toBe(0)
+})
 
 story("a result is stored although the body asks for nothing more", function*({ host, step }) {
   const a = yield* host("a", Job.toLayer(() => Effect.zipRight(step("one"), Effect.never)))

@@ -15,7 +15,7 @@ import type { Instance } from "../../../../edition/Workflows.js"
 import type { Origin } from "../../step/Origin.js"
 import { type Detail, details } from "../defects.js"
 import type { Engine } from "../Engine.js"
-import { type Entry, entryOf, isItem, keys, type Turn } from "../execution/data.js"
+import { type Entry, entryOf, isItem, keys, type Turn, workflowIn } from "../execution/data.js"
 import { FutileRetries } from "./FutileRetries.js"
 import type { History, Result } from "./History.js"
 import type { Link } from "./Link.js"
@@ -231,7 +231,8 @@ export class Run {
    * start. No other result can then compete for its turn, and no inner Scope can release what a repetition would need.
    */
   mayGoAhead(key: string, turn: Turn | null): boolean {
-    const { history, questions, running, setup: { link, place }, tasks, turns } = this
+    const { history, questions, running, setup: { actorId, engine, link, place }, tasks, turns } = this
+    if (engine.addsFinalizers.has(workflowIn(actorId))) return false
     const isAlone = turn?.isMain === true && questions.isEmpty && running.size === 1 &&
       this.busyCount + tasks.pending === 0
     return isAlone && this.isCalm && this.phase === "body" && place.hasSlot && history.interruption === undefined &&

@@ -1,12 +1,14 @@
 /**
  * Keeps the finalizers of a body from acting on a result that is not durable. One that is added while the body is ahead of its
  * history waits for the write. If the run ends without that write, the finalizer does not run: the next run adds its own.
+ * That leaks what it would have released, so at this node the workflow then waits for each of its writes.
  */
 import * as Effect from "effect/Effect"
 import * as Scope from "effect/Scope"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import { type Finalizer, intercept } from "../../../../edition/Finalizers.js"
+import { workflowIn } from "../execution/data.js"
 import { sceneOf, scopeOf } from "./Run.js"
 
 /** The private state that `intercept` also uses. Effect 4 makes the map for the second finalizer. */
@@ -36,6 +38,8 @@ const afterWrite = (finalizer: Finalizer): Finalizer => {
   const fiber = Fibers.current()
   const run = fiber && sceneOf(fiber)?.run
   if (run === undefined || !run.setup.link.isAhead) return finalizer
+  run.setup.engine.addsFinalizers.add(workflowIn(run.setup.actorId))
+
   let isDurable = false
   run.setup.link.whenDurable(() => {
     isDurable = true
