@@ -46,7 +46,8 @@ export const servicesOf = (own: QueueStore): Context.Context<Services> => {
     make: (options) =>
       Effect.map(plain.make(options), (queue) => ({
         ...queue,
-        take: (f, ...rest) => Effect.andThen(own.enter, queue.take((...item) => own.watch(f(...item)), ...rest))
+        take: (f, ...rest) =>
+          Effect.andThen(own.enter(options.name), queue.take((...item) => own.watch(f(...item)), ...rest))
       }))
   })
   return Context.add(Context.make(PersistedQueueStore, store), PersistedQueueFactory, factory)

@@ -31,7 +31,8 @@ export const servicesOf = (own: QueueStore): Context.Context<Services> => {
     make: (options) =>
       Effect.map(plain.make(options), (queue) => ({
         ...queue,
-        take: (f, ...rest) => Effect.zipRight(own.enter, queue.take((...item) => own.watch(f(...item)), ...rest))
+        take: (f, ...rest) =>
+          Effect.zipRight(own.enter(options.name), queue.take((...item) => own.watch(f(...item)), ...rest))
       }))
   })
   return Context.add(Context.make(PersistedQueueStore, store), PersistedQueueFactory, factory)

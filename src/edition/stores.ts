@@ -23,7 +23,7 @@ export interface TakeOptions {
 export interface QueueStore {
   offer(options: OfferOptions): Effect.Effect<void, Error>
   /** Runs before each `take`, with the Scope of the worker itself. */
-  readonly enter: Effect.Effect<void>
+  enter(name: string): Effect.Effect<void>
   /** The exit of the Scope is that of the attempt. The first attempt has the number 1. */
   take(
     options: TakeOptions

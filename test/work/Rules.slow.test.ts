@@ -1,8 +1,10 @@
 import { expect } from "@effect/vitest"
-import { Clock, Effect, Fiber, Layer } from "effect"
+import { DurableQueue } from "@effect/workflow"
+import { Clock, Effect, Fiber, Layer, Schema } from "effect"
 import { DurableActors } from "synod"
+import * as ActorQueues from "synod/durable/ActorQueues"
 import { range, together } from "../durable-actors/stage.js"
-import { body } from "../workflows/office.js"
+import { body, start, story } from "../workflows/office.js"
 import { forEachKind, kinds } from "./kinds.js"
 
 const ids = (prefix, count) => range(count).map((n) => `${prefix}${n}`)
@@ -102,6 +104,50 @@ forEachKind(
     expect(started.filter((one) => one.endsWith("at a"))).not.toEqual([])
   }
 )
+
+forEachKind("a host does not take its actors back while a slow finalizer delays its stop", function*(stage) {
+  const { host, kind, started } = stage
+  const server = Layer.scopedDiscard(Effect.addFinalizer(() => Effect.sleep(20_000)))
+  const [a, b] = yield* Effect.all([host("a", slow, { beside: server, handoverTimeout: 30_000 }), host("b")])
+  const stop = yield* Effect.fork(Effect.delay(a.stop, 2_000))
+  yield* Effect.delay(beginAll(b, kind, ids("x", 12)), 12_000)
+  yield* Effect.sleep(3_000)
+  expect(started.filter((one) => one.endsWith("at b"))).toHaveLength(12)
+  yield* Fiber.join(stop)
+})
+
+const queueOf = (name) => DurableQueue.make({ name, payload: { id: Schema.String }, idempotencyKey: ({ id }) => id })
+const [Mails, Prints] = [queueOf("Mails"), queueOf("Prints")]
+const printing = body(function*(id) {
+  yield* DurableQueue.process(Prints, { id })
+  return id
+})
+const actors = [ActorQueues.store()]
+
+story("a stop waits for each worker of a layer", function*({ host, log }) {
+  const work = () => Effect.map(Effect.sleep(5_000), () => void log.push("done"))
+  const workers = Layer.scopedDiscard(Effect.gen(function*() {
+    yield* Effect.forkScoped(DurableQueue.makeWorker(Mails, work))
+    yield* Effect.sleep(10)
+    yield* Effect.forkScoped(DurableQueue.makeWorker(Prints, work))
+  }))
+  const a = yield* host("a", [printing, workers], { actors, handoverTimeout: 30_000 })
+  yield* a.run(start())
+  yield* Effect.delay(a.stop, 1_000)
+  expect(log).toEqual(["done"])
+})
+
+story("a worker that stops gives its item back only when the work has ended", function*({ host, log }) {
+  const note = (text) => Effect.sync(() => void log.push(text))
+  const work = Effect.onInterrupt(Effect.zipRight(note("begin"), Effect.never), () => Effect.delay(note("end"), 500))
+  const layers = [printing, DurableQueue.worker(Prints, () => work)]
+  const a = yield* host("a", layers, { actors })
+  yield* a.run(start())
+  yield* Effect.delay(host("b", layers, { actors }), 1_000)
+  yield* Effect.delay(a.stop, 3_000)
+  yield* Effect.sleep(2_000)
+  expect(log).toEqual(["begin", "end", "begin"])
+})
 
 forEachKind("nothing starts in a paused store, until it is resumed", function*({ host, kind, restorePaused, started }) {
   const a = yield* host("a", () => Effect.never, { slots: 1 })

@@ -60,9 +60,13 @@ export const kinds = {
 
 /**
  * A host for all kinds. `work` gets an id, and dies if it ends after the service that only its layer uses has closed. Each
- * kind has `slots` places. The layers close together, or with `inTurns` one after the other.
+ * kind has `slots` places. The layers close together, or with `inTurns` one after the other. The layer `beside` closes
+ * after them, and before the node.
  */
-const layerOf = (work, { engine = {}, inTurns = false, queues = {}, slots = 50, ...settings } = {}) => {
+const layerOf = (
+  work,
+  { beside = Layer.empty, engine = {}, inTurns = false, queues = {}, slots = 50, ...settings } = {}
+) => {
   const withService = (layerFor) => {
     let isOpen = true
     const service = Layer.scopedDiscard(Effect.addFinalizer(() => Effect.sync(() => void (isOpen = false))))
@@ -76,7 +80,7 @@ const layerOf = (work, { engine = {}, inTurns = false, queues = {}, slots = 50, 
       IsDone: (isDone) => Actor.reply(isDone, isDone)
     }), { Task: (_, { id }) => Effect.as(task(id), new Done()) })
     const types = [owner, ActorWorkflows.engine({ maxRunning: slots, ...engine }), ActorQueues.store(queues)]
-    return DurableActors.layer(types, { maxRunningJobs: slots, ...settings })
+    return Layer.provideMerge(beside, DurableActors.layer(types, { maxRunningJobs: slots, ...settings }))
   })
   const layers = [
     withService((task) => DurableQueue.worker(Tasks, ({ id }) => task(id), { concurrency: slots })),

@@ -2,6 +2,7 @@
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import { withFiber } from "../../../actor/internal/fiber.js"
 import * as Requests from "../../../edition/Requests.js"
 import { observed } from "../../../edition/Workflows.js"
@@ -82,7 +83,13 @@ export class Work {
       ),
       (goesOn) => goesOn ? follow : drop("is interrupted")
     )
-    return Effect.flatMap(look, (begins) => begins ? Effect.raceFirst(work, follow) : drop("is dropped"))
+    // Effect 3 interrupts the branches of a race only when its fiber ends. The worker would give the item back before that
+    const race = Effect.acquireUseRelease(
+      Effect.fork(Effect.interruptible(Effect.raceFirst(work, follow))),
+      Fiber.join,
+      Fiber.interrupt
+    )
+    return Effect.flatMap(look, (begins) => begins ? race : drop("is dropped"))
   }
 
   renewEvery(millis: number): Effect.Effect<void> {

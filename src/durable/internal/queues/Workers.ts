@@ -95,22 +95,26 @@ export class Workers {
   /** The latest of each worker's fiber. */
   private readonly works = new WeakMap<object, Work>()
 
-  /** By the Scope in which workers run, such as that of their layer. */
-  private readonly byScope = new WeakMap<object, RunningWork>()
+  /** By the Scope in which workers run, such as that of their layer, and by the name of their queue. */
+  private readonly byScope = new WeakMap<object, Map<string, RunningWork>>()
 
   /** By the fiber of a worker. */
   private readonly byFiber = new WeakMap<object, RunningWork>()
 
   constructor(private readonly settings: Settings) {}
 
-  /** The Scope of a worker waits for its running items. That finalizer comes last, so it runs before the worker is interrupted. */
-  enter({ env: { shutdown } }: Node): Effect.Effect<void> {
+  /**
+   * The Scope of a worker waits for its running items. That finalizer is added after the fork, so it runs before the worker is
+   * interrupted. Each queue needs its own, because the worker of another one may be forked later.
+   */
+  enter({ env: { shutdown } }: Node, name: string): Effect.Effect<void> {
     return withFiber((fiber) => {
       const scope = Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), Scope.Scope))
       if (scope === undefined) return Effect.void
-      const known = this.byScope.get(scope)
+      const queues = this.byScope.get(scope) ?? new Map<string, RunningWork>()
+      const known = queues.get(name)
       const running = known ?? new RunningWork()
-      this.byScope.set(scope, running)
+      this.byScope.set(scope, queues.set(name, running))
       this.byFiber.set(fiber, running)
       const close = Effect.suspend(() => running.all.size === 0 ? Effect.void : shutdown.close(running))
       return known === undefined ? Scope.addFinalizer(scope, close) : Effect.void

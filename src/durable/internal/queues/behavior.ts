@@ -60,7 +60,7 @@ export const behaviorOf = (settings: Settings) => {
       const workers = new Workers(settings)
       const services = servicesOf({
         offer: (options) => Effect.flatMap(ground.node, (node) => offer(node, options)),
-        enter: Effect.flatMap(ground.node, (node) => workers.enter(node)),
+        enter: (name) => Effect.flatMap(ground.node, (node) => workers.enter(node, name)),
         take: (options) => Effect.flatMap(ground.node, (node) => workers.take(node, options)),
         watch: (work) => workers.watch(work)
       })

@@ -4,7 +4,7 @@
  * A program closes the layers of its workflows and workers, and the services that only they use, before its node. So the shutdown
  * begins when the first such layer closes: the host hands over its actors and takes no new work, and each layer waits for its
  * running work. They all share one deadline. A layer can also close while its program goes on, so the node resumes its work if it
- * is not stopped soon afterwards.
+ * has not been stopped by the deadline.
  */
 import * as Effect from "effect/Effect"
 import { type AnyFiber, interrupt } from "../../../actor/internal/fiber.js"
@@ -46,8 +46,8 @@ export class RunningWork {
 /** The next layer begins to close within this time, so no new work starts between the two. */
 const gapMillis = 250
 
-/** The other finalizers of the application get this time before the node itself stops. */
-const lingerMillis = 5_000
+/** The other finalizers of the application get at least this time before the node itself stops. */
+const minLingerMillis = 5_000
 
 /** A handover that begins after the deadline still gets this time for the handlers of its actors. */
 const minHandoverMillis = 1_000
@@ -168,7 +168,8 @@ export class Shutdown {
     this.timer = this.after(gapMillis, () => {
       this.isHolding = false
       this.changed()
-      this.timer = this.after(lingerMillis, () => this.resume())
+      const left = (this.deadline ?? 0) - this.tasks.now()
+      this.timer = this.after(Math.max(left, minLingerMillis), () => this.resume())
     })
   }
 
