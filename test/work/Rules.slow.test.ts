@@ -1,10 +1,11 @@
 import { expect } from "@effect/vitest"
 import { DurableQueue } from "@effect/workflow"
 import { Clock, Effect, Fiber, Layer, Schema } from "effect"
-import { DurableActors } from "synod"
+import { DurableActor, DurableActors } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
+import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { range, together } from "../durable-actors/stage.js"
-import { body, start, story } from "../workflows/office.js"
+import { body, finish, Job, start, story } from "../workflows/office.js"
 import { forEachKind, kinds } from "./kinds.js"
 
 const ids = (prefix, count) => range(count).map((n) => `${prefix}${n}`)
@@ -147,6 +148,23 @@ story("a worker that stops gives its item back only when the work has ended", fu
   yield* Effect.delay(a.stop, 3_000)
   yield* Effect.sleep(2_000)
   expect(log).toEqual(["begin", "end", "begin"])
+})
+
+story("the item of a paused execution waits, and lets other items pass", function*({ host, log }) {
+  const a = yield* host("a", printing, { actors })
+  for (const id of ["paused", "other"]) yield* Effect.delay(a.run(start(id)), 100)
+  const executionId = yield* a.run(Job.executionId({ id: "paused" }))
+  const execution = yield* a.run(DurableActor.ref(ActorWorkflows.engine(), `Job/${executionId}`))
+  yield* Effect.delay(a.run(DurableActors.pause(execution)), 100)
+
+  const worker = DurableQueue.worker(Prints, ({ id }) => Effect.sync(() => void log.push(id)))
+  yield* host("b", [printing, worker], { actors })
+  yield* Effect.sleep(5_000)
+  expect(log).toEqual(["other"])
+
+  yield* Effect.delay(a.run(DurableActors.resume(execution)), "7 minutes")
+  expect(yield* a.run(finish("paused"))).toBe("paused")
+  expect(log).toEqual(["other", "paused"])
 })
 
 forEachKind("nothing starts in a paused store, until it is resumed", function*({ host, kind, restorePaused, started }) {

@@ -105,8 +105,10 @@ export class Step {
       if (outcome === "success") return Effect.sync(() => this.end(key, item, "done"))
       if (item.isWithdrawn === true) return this.drop(key, item)
       if (outcome === "interruption") {
+        const returned = { ...item, lease: 0, attempts: item.attempts - 1 }
+        if (delay > 0) return Effect.sync(() => this.keep(key, { ...returned, status: "delayed" }, delay))
         this.self.cancel(key)
-        return this.makeReady(key, { ...item, lease: 0, attempts: item.attempts - 1 })
+        return this.makeReady(key, returned)
       }
       if (item.waiter?.isHeld === true) return this.hold(key, item, cause, Math.min(delay, maxHeldMillis))
       return item.attempts >= item.maxAttempts || delay === Infinity

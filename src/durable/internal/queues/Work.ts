@@ -8,7 +8,7 @@ import * as Requests from "../../../edition/Requests.js"
 import { observed } from "../../../edition/Workflows.js"
 import * as Durations from "../../../time/Durations.js"
 import type { Target } from "../calls/calls.js"
-import { briefOf } from "../errors.js"
+import { briefOf, Refused } from "../errors.js"
 import { stuckFailures } from "../jobs/troubles.js"
 import { secondsOf } from "../runtime/Waits.js"
 import { executionIdIn, workflowIn } from "../workflows/execution/data.js"
@@ -27,7 +27,11 @@ Requests.addService(CurrentItem)
 /** A worker asks this often whether the execution of its item has been terminated. */
 const lookMillis = 2_000
 
+const isPaused = (error: unknown): boolean => error instanceof Refused && error.reason === "Paused"
+
 export class Work {
+  /** True if the work has not begun, because its execution is paused. */
+  isPostponed = false
   private status: "held" | "withdrawn" | "lost" = "held"
   /** The last failure since the last renewal, of a loop that has failed often enough to be reported. */
   private failure: string | undefined = undefined
@@ -70,10 +74,17 @@ export class Work {
   private whileWanted<A, E, R>(work: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
     const { item, queue } = this
     const { tasks } = queue.node.env
-    const look = Effect.orDie(persistently(isWanted(queue, item), { isOver: () => tasks.isStopped }))
+    const postpone = () =>
+      Effect.sync(() => {
+        this.isPostponed = true
+        return false
+      })
+    const once = Effect.catchIf(isWanted(queue, item), isPaused, postpone)
+    const look = Effect.orDie(persistently(once, { isOver: () => tasks.isStopped }))
     const drop = (what: string) =>
       Effect.sync(() => {
-        tasks.warn(`dropped ${queue.id} ${what}`, `${this.describe()} ${what}, because that was terminated or deleted`)
+        const text = `${this.describe()} ${what}, because that was terminated or deleted`
+        if (!this.isPostponed) tasks.warn(`dropped ${queue.id} ${what}`, text)
         return undefined as A
       })
     const follow: Effect.Effect<A> = Effect.flatMap(

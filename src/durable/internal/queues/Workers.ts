@@ -34,9 +34,9 @@ const pauseMillis = 1_000
 const patiently = <A, E>({ node }: Target, call: Effect.Effect<A, E>) =>
   persistently(call, { isOver: () => node.caller.problem !== undefined })
 
-const release = (queue: Target, { key, lease }: Lease): Effect.Effect<void> =>
+const release = (queue: Target, { key, lease }: Lease, delay = 0): Effect.Effect<void> =>
   Effect.ignore(
-    ask(queue, new Settle({ key, lease, outcome: "interruption", cause: "", delay: 0 }), { timeout: releaseMillis })
+    ask(queue, new Settle({ key, lease, outcome: "interruption", cause: "", delay }), { timeout: releaseMillis })
   )
 
 /** Waits for an event after this one, and returns its number. */
@@ -140,7 +140,10 @@ export class Workers {
         this.works.set(fiber, work)
         yield* Effect.addFinalizer((exit) => {
           Fibers.interrupt(renewal)
-          return Effect.map(Standstill.finalizer(this.settle(queue, taken, exit, options)), () => remove?.())
+          const report = work.isPostponed
+            ? release(queue, taken, this.settings.lease)
+            : this.settle(queue, taken, exit, options)
+          return Effect.map(Standstill.finalizer(report), () => remove?.())
         })
         const { value }: { readonly value?: unknown } = JSON.parse(taken.element)
         return { id: taken.id, attempt: taken.attempt, element: value }

@@ -49,7 +49,7 @@ export class Renew extends Request("Renew", {
 }) {}
 /** No further attempt begins, also if the offer has still to arrive. Answers with true while a worker has the item. */
 export class Withdraw extends Request("Withdraw", { payload: { key: Text, id: Text }, success: Flag }) {}
-/** A failure has a `cause`, and the `delay` of the next attempt. `Infinity` gives the item up. */
+/** A failure has a `cause`, and the `delay` of the next attempt. `Infinity` gives the item up. An interruption may have a `delay`. */
 export class Settle extends Request("Settle", {
   payload: {
     key: Text,

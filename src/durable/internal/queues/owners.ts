@@ -21,8 +21,12 @@ const isOwner = ({ incarnation, length = 0, status }: Summary, { id, key }: Leas
   return false
 }
 
+/** A call waits this long for a paused execution, and is then refused. */
+const timeout = 2_000
+
 /** Returns false if the item's execution has been terminated or deleted. */
 export const isWanted = ({ node }: Target, item: Lease): Effect.Effect<boolean, Error> =>
   item.waiter === null
     ? Effect.succeed(true)
-    : Effect.map(ask(targetOf(node, Execution, item.waiter.execution), new Look()), (found) => isOwner(found, item))
+    : Effect.map(ask(targetOf(node, Execution, item.waiter.execution), new Look(), { timeout }), (found) =>
+      isOwner(found, item))
