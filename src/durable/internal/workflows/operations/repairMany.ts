@@ -6,7 +6,7 @@ import type { RepairPage } from "../../../../contract/actors/repairs.js"
 import { compensationText } from "../../../../contract/actors/repairTexts.js"
 import type { ExecutionQuery, SteeringError, WorkflowOperator } from "../../attachments.js"
 import type { Node } from "../../node.js"
-import { causeOf } from "../../operations/causes.js"
+import { causeOf, isFiltered } from "../../operations/causes.js"
 import { boundsOf, orSkipped, repeatOf, skipped, type Verdict, verdictOf } from "../../operations/many.js"
 import { invalid } from "../../operations/values.js"
 import { type Entry, hasEnded, keys } from "../execution/data.js"
@@ -33,17 +33,22 @@ const repeatIn = (request: Request, stored: Stored, isMark: (entry: Entry) => bo
 
 /** Nobody looks at each of them, so the history must also not contradict the claim that a step was undone. */
 const doubtOf = ({ compensations = [], steps }: RestartPreview, { undone = [] }: Request): string | undefined => {
-  const failed = compensations.find(({ kind, outcome }) => kind === "compensation" && outcome === "failed")
+  // the step that has failed may be the refund, even if a later one has succeeded
+  const failed = compensations.find((one) =>
+    one.kind === "compensation" && [one, ...one.steps].some(({ outcome }) => outcome === "failed")
+  )
   if (failed !== undefined) return `${compensationText(failed, quote)}, so its step may or may not be undone`
   const unfinished = steps.find(({ name, outcome }) => undone.includes(name) && outcome !== "succeeded")
   return unfinished && `${quote(unfinished.name)} has not succeeded, so no compensation has undone it`
 }
 
-const planOf = ({ compensations = [], from, parents }: RestartPreview): string =>
+const planOf = ({ compensations = [], from, parents, steps }: RestartPreview): string =>
   [
     from === null ? "after its last step" : `from ${quote(from)}`,
     ...compensations.slice(0, 20).map((one) => compensationText(one, quote)),
     ...compensations.length === 0 ? ["no compensation has run"] : [],
+    ...steps.filter(({ action, kind, outcome }) => action === "repeat" && kind !== "child" && outcome === "succeeded")
+      .slice(0, 20).map(({ name }) => `${quote(name)} has succeeded, and runs again`),
     ...parents.length > 0 ? ["its parent has failed too, and needs a repair afterwards"] : []
   ].join("; ")
 
@@ -111,10 +116,27 @@ const queryOf = (request: Request, limit: number): ExecutionQuery => {
   return { ...filters, status: needsFailure ? "failed" : status, cursor, limit }
 }
 
+/** Returns the next page, without those that the operator has not singled out and that the repair does not concern. */
+const pageOf = Effect.fnUntraced(function*(singles: Singles, request: Request, limit: number) {
+  const query = queryOf(request, limit)
+  const page = yield* singles.list(query)
+  if (isFiltered(query) || (query.status ?? query.trouble ?? query.idempotencyKey) !== undefined) return page
+
+  // this list has all executions in the order of their statuses, so those that have ended come last
+  const open = page.items.filter(({ status }) => !hasEnded(status))
+  return {
+    items: request.action === "resume" ? open.filter(isStopped) : open,
+    cursor: open.length < page.items.length ? null : page.cursor
+  }
+})
+
+const isStopped = ({ status, waitsFor }: ExecutionSummary): boolean =>
+  status === "blocked" || status === "suspended" || waitsFor.some(({ kind }) => kind === "any")
+
 export const repairMany = Effect.fnUntraced(function*(node: Node, singles: Singles, request: Request) {
   if (request.action === "signal" && request.name === undefined) return yield* invalid("a signal needs a name")
   const { latest, limit, time } = yield* boundsOf(node.env, request)
-  const page = yield* singles.list(queryOf(request, limit))
+  const page = yield* pageOf(singles, request, limit)
   const executions = page.items.filter(({ failedAt, startedAt }) => (failedAt ?? startedAt ?? 0) <= latest)
 
   const itemOf = (one: ExecutionSummary) =>

@@ -10,7 +10,8 @@ import {
   compensations as directCompensations,
   type Entry,
   entryOf,
-  keys
+  keys,
+  retryPrefix
 } from "../execution/data.js"
 import { isSuccess } from "../exits.js"
 import { type Amendment, amendmentOf, type Fate } from "./amendments.js"
@@ -47,6 +48,7 @@ const stepsOf = (entries: ReadonlyArray<Entry>, end: number): ReadonlyMap<string
     const isStart = entry.kind === "begin" || entry.kind === "start"
     if (!isStart && !isWork(entry)) return
     const name = entry.kind === "begin" ? waitOf(entry.name).name : entry.name
+    if (name.startsWith(retryPrefix)) return
     const kind = entry.kind === "signal" ? "item" : entry.kind === "start" ? "child" : "activity"
     if (position < end && !steps.has(name)) {
       const isNested = entry.kind === "activity" && entry.turn === null

@@ -7,6 +7,7 @@ import {
   keys,
   plainPrefix,
   queuePrefix,
+  retryPrefix,
   signalSources
 } from "../execution/data.js"
 import { isSuccess } from "../exits.js"
@@ -16,7 +17,7 @@ import { waitOf } from "./timeline.js"
 /** True for the result of something that may have had an effect. */
 export const isWork = ({ kind, name }: Entry): boolean =>
   kind === "activity"
-    ? !name.startsWith(clockPrefix)
+    ? !name.startsWith(clockPrefix) && !name.startsWith(retryPrefix)
     : kind === "child" || (kind === "signal" && name.startsWith(queuePrefix))
 
 /** Nobody would send such a signal again, so each repair keeps it. */

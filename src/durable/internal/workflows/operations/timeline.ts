@@ -197,14 +197,16 @@ class Timeline {
   }
 
   /** The names of steps on earlier pages are missing. */
-  private outcomeOf({ after, hasFailed, results, undoes }: Compensation): Partial<Span> & Pick<Span, "kind"> {
-    const own = this.spans.filter(({ kind, position }) => kind === "activity" && results.includes(position!))
-    const steps = own.filter(({ name }) => !name.startsWith(retryPrefix))
-      .map(({ name, outcome }) => `${name} (${outcome})`)
+  private outcomeOf({ after, hasCalls, hasFailed, results, undoes }: Compensation): Partial<Span> & Pick<Span, "kind"> {
+    const own = this.spans.filter((span) => span.kind === "activity" && results.includes(span.position!))
+      .filter(isShown)
+    const steps = own.map(({ name, outcome }) => `${name} (${outcome})`)
+    // a compensation that ignores the failure of its refund ends normally
+    const isFruitless = !hasCalls && own.length > 0 && own.every(({ outcome }) => outcome === "failed")
     return {
       kind: "compensate",
       name: undoes ? this.steps.get(after) ?? "(an earlier step)" : "(a finalizer)",
-      outcome: hasFailed ? "failed" : "succeeded",
+      outcome: hasFailed || isFruitless ? "failed" : "succeeded",
       detail: steps.length === 0 ? null : `ran ${steps.join(", ")}`
     }
   }
