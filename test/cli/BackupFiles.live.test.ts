@@ -77,6 +77,13 @@ describe("a backup", { concurrent: false }, () => {
     expect(refusal(await verify(join(root, "missing")))).toContain("ENOENT")
   })
 
+  it.skipIf(zlib.zstdCompressSync === undefined)("in zstd that Node.js reads in part is not misjudged", async () => {
+    const { archive, write } = released()
+    const frames = [archive.subarray(0, 600), archive.subarray(600)].map((part) => zlib.zstdCompressSync(part))
+    expect((await verify(write("file", Buffer.concat(frames)))).stderr).not.toContain("damaged")
+    expect((await verify(write("file", zlib.zstdCompressSync(archive).subarray(0, 40)))).stderr).toContain("cut off")
+  })
+
   it("of an application with the SQL inbox is restored with a warning", async () => {
     const { archive, root, write } = released()
     const rows = ["rank/SqlInbox/format", "#outlived"].map((key) => [key, Uint8Array.of(1, 0)] as const)

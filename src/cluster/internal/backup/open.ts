@@ -134,9 +134,14 @@ const headOf = async (pieces: AsyncGenerator<Uint8Array>): Promise<Buffer> => {
 }
 
 async function* decompressed(source: Source, { name, tool, unpack }: Compression): AsyncGenerator<Uint8Array> {
+  const input = Readable.from(source, { objectMode: false })
+  const unpacker = unpack()
+  let given = 0
+  input.on("data", (piece: Uint8Array) => given += piece.length)
   try {
     // a failure of either stream also ends the iteration
-    yield* pipeline(Readable.from(source, { objectMode: false }), unpack(), () => {})
+    yield* pipeline(input, unpacker, () => {})
+    if (name === "zstd" && unpacker.bytesWritten < given) throw new Error("Node.js reads only its first frame")
   } catch (error) {
     if (!(error instanceof Error) || error instanceof ActorArchiveError || "syscall" in error) throw error
     throw refusal(
@@ -155,6 +160,8 @@ const reasonOf = (content: Content, head: Buffer, layers: ReadonlyArray<Compress
     case "Unusable":
       return content.reason
     case "Unknown":
+      // Node.js does not report the early end of a frame of zstd
+      if (head.length === 0 && layers.length > 0) return "is cut off, or has an empty content. Use another copy"
       return head.length === 0
         ? "is empty, so the command that should have written the backup has failed"
         : `${foreign}, or has lost its first bytes. If it is compressed or encrypted, pipe its plain content into ` +

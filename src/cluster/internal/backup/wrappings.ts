@@ -7,9 +7,12 @@ import { magic } from "./format.js"
 /** The archive of an application, or the lines of JSON that the key-value server writes. */
 export type Kind = "application" | "server"
 
+/** `bytesWritten` counts the input that it has used. */
+type Unpacker = Duplex & { readonly bytesWritten: number }
+
 export type Content =
   | { readonly _tag: "Backup"; readonly kind: Kind }
-  | { readonly _tag: "Compressed"; readonly name: string; readonly tool: string; readonly unpack: () => Duplex }
+  | { readonly _tag: "Compressed"; readonly name: string; readonly tool: string; readonly unpack: () => Unpacker }
   /** `tool` writes the backup to its standard output, if it is given the file. */
   | { readonly _tag: "Wrapped"; readonly what: string; readonly tool: string }
   | { readonly _tag: "Unusable"; readonly reason: string }
@@ -19,7 +22,7 @@ export type Content =
 export const headBytes = 512
 
 /** Node.js has it from version 22.15 on. */
-const { createZstdDecompress } = zlib as { readonly createZstdDecompress?: () => Duplex }
+const { createZstdDecompress } = zlib as { readonly createZstdDecompress?: () => Unpacker }
 
 /** The patterns match the hexadecimal digits of the first bytes. */
 const binaryMarks: ReadonlyArray<readonly [mark: RegExp, what: string, tool: string]> = [
