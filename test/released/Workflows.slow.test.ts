@@ -5,6 +5,7 @@ import { mkdirSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 import * as present from "synod/durable"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
+import { makeScrape } from "synod/durable/internal/admin/scrape"
 import { expect } from "vitest"
 import { range, together } from "../durable-actors/stage.js"
 import { body, finish, signal, sleep, start, story, wait } from "../workflows/office.js"
@@ -105,3 +106,16 @@ for (const [version, synod] of [["0.5.0", previous], ["0.6.0", latest]]) {
     expect(office.log.toSorted()).toEqual(ids.map((id) => `slow ${id}`))
   })
 }
+
+story("the metric of troubled executions includes those at a host of 0.6.0", function*(office) {
+  const layer = body(function*() {
+    return yield* Effect.die("a bug")
+  })
+  yield* office.start("old", Layer.provideMerge(layer, latest.DurableActors.layer([latest.ActorWorkflows.engine()])))
+  const a = yield* office.host("a", layer)
+  yield* Effect.sleep(20_000)
+  yield* a.run(together(range(20), (n) => finish(String(n))))
+  const scrape = Effect.flatten(Effect.flatMap(present.DurableActors.DurableActors, makeScrape))
+  const { samples } = (yield* a.run(Effect.scoped(scrape))).find(({ name }) => name.endsWith("troubled_executions"))
+  expect(samples.find(({ labels }) => labels.trouble === "defect").value).toBe(20)
+}, { crashes: true })

@@ -31,6 +31,25 @@ const countCauses = Effect.fnUntraced(function*(node: Node) {
   return causes
 })
 
+type Counts = ReadonlyArray<readonly [trouble: string, count: number]>
+
+/** While the hosts have no whole count, as during an upgrade, the lists give one up to 100. */
+const troublesOf = (node: Node, causes: Causes): Effect.Effect<Counts> => {
+  const workflows = findWorkflows(node, "a scrape")
+  if (workflows === undefined) return Effect.succeed([])
+  return Effect.forEach([...executionTroubles, "suspended" as const], (trouble) => {
+    const counted = countOf(causes, trouble)
+    if (causes.gap === null) return Effect.succeed([trouble, counted] as const)
+    return Effect.match(
+      workflows.list({ ...trouble === "suspended" ? { status: trouble } : { trouble }, limit: 100 }),
+      {
+        onFailure: () => [trouble, counted] as const,
+        onSuccess: ({ items }) => [trouble, Math.max(counted, items.length)] as const
+      }
+    )
+  })
+}
+
 const waitsOf = (node: Node): Effect.Effect<OldestWaits> => {
   const [workflows, none] = [findWorkflows(node, "a scrape"), { items: [] }]
   return workflows === undefined ? Effect.succeed(none) : Effect.orElseSucceed(workflows.oldestWaits(), () => none)
@@ -42,11 +61,13 @@ export const makeScrape = (node: Node): Effect.Effect<Admin["metrics"], never, S
     const sizes = Effect.orElseSucceed(sizesOf(node.env.store), (): Usage["tables"] => ({}))
     let tables: Usage["tables"] = {}
     let causes: Causes | undefined
+    let troubles: Counts = []
     let waits: OldestWaits = { items: [] }
     let dueAt = 0
     const refresh = Effect.gen(function*() {
       tables = yield* sizes
       causes = yield* countCauses(node)
+      troubles = yield* troublesOf(node, causes)
       waits = yield* waitsOf(node)
     })
     const measure = Effect.suspend(() => {
@@ -56,7 +77,7 @@ export const makeScrape = (node: Node): Effect.Effect<Admin["metrics"], never, S
     })
     return Effect.gen(function*() {
       yield* Effect.timeoutOption(Effect.fromFiber(yield* Effect.forkIn(measure, scope)), waitMillis)
-      return familiesOf(node, tables, causes, waits)
+      return familiesOf(node, tables, causes, troubles, waits)
     })
   })
 
@@ -64,6 +85,7 @@ const familiesOf = (
   node: Node,
   tables: Usage["tables"],
   causes: Causes | undefined,
+  troubles: Counts,
   waits: OldestWaits
 ): ReadonlyArray<Prometheus.Family | Prometheus.Histogram> => {
   const labels = { node: node.env.store.node }
@@ -94,12 +116,10 @@ const familiesOf = (
         ))
       )
     ],
-    ...causes === undefined || findWorkflows(node, "a scrape") === undefined ? [] : [gauge(
+    ...troubles.length === 0 ? [] : [gauge(
       "troubled_executions",
       "Executions of the whole store with each trouble.",
-      [...executionTroubles, "suspended" as const].map((trouble) => (
-        { labels: { ...labels, trouble }, value: countOf(causes, trouble) }
-      ))
+      troubles.map(([trouble, value]) => ({ labels: { ...labels, trouble }, value }))
     )],
     ...waits.items.length === 0 ? [] : [gauge(
       "oldest_signal_wait_seconds",
