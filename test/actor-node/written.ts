@@ -30,6 +30,8 @@ export const nodes: ReadonlyArray<Environment> = [
     SYNOD_JOIN: "true",
     SYNOD_CREATE: "false",
     SYNOD_LOST_AFTER: "10s",
+    SYNOD_HANDOVER_TIMEOUT: "30s",
+    SYNOD_RELEASE: "3f2a9c1",
     SYNOD_ALGORITHM: "multi-paxos",
     SYNOD_TOKENS: `[{"name":"operator","token":"a-token-of-this-test","grants":[]}]`,
     ...Object.fromEntries(

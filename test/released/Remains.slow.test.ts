@@ -84,7 +84,10 @@ for (const [version, synod] of Object.entries(versions)) {
 story("a waiter of 0.6.0 follows an execution whose id is used again, also through a downgrade", function*(office) {
   const { ActorWorkflows, DurableActors } = versions["0.6.0"]
   const callerLayer = DurableActors.layerCaller([ActorWorkflows.engine()], settings)
+  // only a store that 0.6.0 has served can go back to it
+  const first = yield* office.start("first", oldLayer())
   const a = yield* newHost(office, "a")
+  yield* first.stop
   const caller = yield* office.start("caller", callerLayer)
   const round = (value, between) =>
     Effect.gen(function*() {

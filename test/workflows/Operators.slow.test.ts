@@ -369,7 +369,7 @@ story("a suspect that waits for its turn is stuck, and a clean stop does not acq
   yield* lab.node.run(together(range(4), (i) => start(`slow ${i}`)))
   yield* Effect.sleep(1_000)
   const id = `Job/${yield* lab.node.run(start("poison"))}`
-  yield* watch(60, () => lab.deaths === 4)
+  yield* watch(60, () => lab.deaths === 5)
   yield* next
   const stuck = Effect.map(operatorAt(lab.node).report(), ({ stuck }) => stuck)
   for (let i = 0; i < 50 && (yield* stuck).length === 0 && !lab.isDead; i++) yield* Effect.sleep(100)
@@ -377,8 +377,8 @@ story("a suspect that waits for its turn is stuck, and a clean stop does not acq
   // its turn comes while the layer of the workflow waits for the slow activities
   yield* lab.node.stop
   yield* next
-  yield* watch(120, () => lab.deaths > 5)
-  expect(lab.deaths).toBe(5)
+  yield* watch(120, () => lab.deaths > 6)
+  expect(lab.deaths).toBe(6)
   expect((yield* lab.node.run(operate("describe", "poison"))).status).toBe("blocked")
 }, { partitions: 1 })
 
