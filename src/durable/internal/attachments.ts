@@ -200,6 +200,8 @@ export interface Attachment {
   /** `by` is the name of the operator, for the log. */
   readonly operatorOf?: (node: Node, by: string) => WorkflowOperator
   readonly presentation?: Presentation
+  /** Protects its sends, jobs and reminders from `discard`, and says what an operator can do instead. */
+  readonly insteadOfDiscard?: string
   /** Its failures, which the reports of hosts count by their causes. */
   readonly tallied?: Source
 }
@@ -228,9 +230,10 @@ export const findWorkflows = (node: Node, by: string): WorkflowOperator | undefi
   return types.find(({ attachment }) => attachment?.operatorOf !== undefined)?.attachment?.operatorOf?.(node, by)
 }
 
-/** Each way to a repair begins with this. A node without the engine of workflows refuses none. */
-export const guardRepair = (node: Node, by: string, repair: Repair): Effect.Effect<void, ReadError> =>
-  findWorkflows(node, by)?.guard(repair) ?? Effect.void
+export const attachmentNamed = ({ env }: Node, type: string): Attachment | undefined => {
+  const listed: Attached | undefined = env.types.get(type)
+  return listed?.attachment
+}
 
 export const workflowsAt = (node: Node, by: string): Effect.Effect<WorkflowOperator, OperationRefused> => {
   const found = findWorkflows(node, by)

@@ -56,7 +56,11 @@ export const relayOn = <R>(
         return reply(answer, answer.batch.length === 0 ? state : { ...state, listed: answer.batch })
       })
   }))
-  const attachment: Attachment = { servicesOn: (ground) => Context.make(CurrentGround, ground), inbox }
+  const attachment: Attachment = {
+    servicesOn: (ground) => Context.make(CurrentGround, ground),
+    inbox,
+    insteadOfDiscard: "To stop a message that waits in the inbox, delete its row"
+  }
   return { ...behavior, attachment }
 }
 

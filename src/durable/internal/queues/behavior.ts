@@ -56,6 +56,7 @@ export const behaviorOf = (settings: Settings) => {
     }
   })
   const attachment: Attachment = {
+    insteadOfDiscard: "To stop an item, terminate its execution, or withdraw it as `synod actors due` shows",
     servicesOn: (ground) => {
       const workers = new Workers(settings)
       const services = servicesOf({

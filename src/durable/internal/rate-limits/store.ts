@@ -53,6 +53,7 @@ const storeOn = (ground: Ground): RateLimitStore => {
 }
 
 export const attachment: Attachment = {
+  insteadOfDiscard: "To reset the limit, purge that actor",
   servicesOn: (ground) =>
     Context.add(
       servicesOf(storeOn(ground)),

@@ -4,26 +4,10 @@
  */
 import * as Effect from "effect/Effect"
 import type { Repair } from "../../attachments.js"
-import { isKeyOfDeploy } from "../../deploys/operations.js"
 import type { Node } from "../../node.js"
-import { findReminder, isByName } from "../../reminders/handles.js"
-import { deadLetterRow } from "../../rows/records.js"
-import { messageIn, readable, tableOf } from "../../stores/listings.js"
+import { receiverOf } from "../../operations/guards.js"
 import { hasEnded, typeName } from "../execution/data.js"
 import { conflict, findStored, nameIn, subjectOf } from "./stored.js"
-
-/** Returns the actor for which the message with this key of `discard` is stored. */
-const receiverOf = ({ env: { store } }: Node, name: string) =>
-  Effect.gen(function*() {
-    const [, word, digits, key] = /^(?:(send|job|reminder)\/)?(\d{1,9})\/(.+)$/.exec(name) ?? []
-    const [kind, partition] = [word as keyof typeof tableOf | undefined, Number(digits)] // the pattern has these words
-    if (key === undefined || partition >= store.partitions) return undefined
-    if (kind === undefined ? !/^[!-~]{1,200}$/.test(key) : !isKeyOfDeploy(name)) return undefined
-    yield* store.coordinate([], [])
-    if (kind === "reminder" && isByName(key)) return yield* findReminder(store, partition, key)
-    const [value] = yield* store.get([{ table: kind === undefined ? "dead_letters" : tableOf[kind], partition, key }])
-    return value && (kind === undefined ? readable(() => deadLetterRow.decode(value)) : messageIn(kind, value))[0]
-  })
 
 /** Returns why a repair must not be made. */
 const obstacleTo = (node: Node, repair: Repair) =>
