@@ -1,6 +1,6 @@
 import * as RateLimiter from "@effect/experimental/RateLimiter"
 import { expect, it } from "@effect/vitest"
-import { Activity } from "@effect/workflow"
+import { Activity, DurableClock } from "@effect/workflow"
 import { Clock, Duration, Effect, Layer } from "effect"
 import { ActorStore, DurableActor, DurableActors } from "synod"
 import * as ActorRateLimits from "synod/durable/ActorRateLimits"
@@ -11,6 +11,7 @@ import { advance } from "synod/lab/testing/DurableActorTest"
 import { tell } from "../durable-actors/bank.js"
 import { range, together } from "../durable-actors/stage.js"
 import { all } from "../durable-actors/worker.js"
+import { operatorAt } from "../operations/operator.js"
 import { body, declare, finish, interrupt, Job, resume, signal, sleep, start, stateOf, story, wait } from "./office.js"
 
 const held = (step, workflow = Job) =>
@@ -135,6 +136,43 @@ for (const algorithm of ["fixed-window", "token-bucket"]) {
       expect(times.map((time) => Math.round((time - times[0]) / 10_000))).toEqual([0, 4, 8])
     })
   }
+}
+
+for (
+  const [label, name, inMemoryThreshold] of [
+    ["the recipe of the manual", "turn", 1],
+    ["DurableRateLimiter", "DurableRateLimiter/turn", undefined]
+  ]
+) {
+  story(`a wait in ${label} is no long job, and delays no stop`, function*({ host, logged, step }) {
+    const times = []
+    const layer = body(function*(id) {
+      yield* Activity.make({
+        name,
+        execute: Effect.flatMap(
+          Effect.orDie(consume({ key: "key", window: 20_000, limit: 1, onExceeded: "delay" })),
+          ({ delay }) => DurableClock.sleep({ name, duration: delay, inMemoryThreshold })
+        )
+      })
+      return yield* step(id, Effect.map(Clock.currentTimeMillis, (now) => times.push(now)))
+    })
+    const options = { actors, engine: { suspendAfter: 60_000 }, handoverTimeout: 15_000, warnAfter: 2_000 }
+    const a = yield* host("a", layer, options)
+    yield* inTurn(a, [start("1"), start("2"), start("3"), start("4"), interrupt("4")])
+    expect((yield* a.run(stateOf("4"))).status).toBe("interrupted")
+    yield* Effect.sleep(5_000)
+    const { slow = [], stuck } = yield* operatorAt(a).report()
+    expect([...slow, ...stuck]).toEqual([])
+    const { env, hosting } = yield* a.run(DurableActors.DurableActors)
+    expect([env.waits.oldest("job"), hosting.named.jobs.runner.age]).toEqual([0, 0])
+
+    const [took] = yield* Effect.timed(a.stop)
+    expect(Duration.toMillis(took)).toBeLessThan(1_000)
+    yield* host("b", layer, options)
+    yield* Effect.sleep(60_000)
+    expect(times.map((time) => Math.round((time - times[0]) / 2_000))).toEqual([0, 10, 20])
+    expect(logged(/handover|has not ended/)).toEqual([])
+  })
 }
 
 for (const [algorithm, id] of [["fixed-window", "FixedWindow/key"], ["token-bucket", "TokenBucket/key"]]) {

@@ -35,10 +35,15 @@ export class JobTable implements BacklogSource {
     this.places = new Places(env)
   }
 
-  /** The age of the oldest job, in seconds. */
+  /** The age of the oldest job, in seconds. A run that has given its slot back only waits, and does not count. */
   get age(): number {
     const now = this.env.tasks.now()
-    const oldest = Array.from(this.epochs.values(), ([first]) => first?.[1].since ?? now)
+    const oldest = Array.from(this.epochs.values(), (jobs) => {
+      for (const { since, slot, status } of jobs.values()) {
+        if (status !== "running" || slot?.isHeld !== false) return since
+      }
+      return now
+    })
     return (now - Math.min(now, ...oldest)) / 1_000
   }
 

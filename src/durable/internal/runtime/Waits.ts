@@ -67,10 +67,12 @@ export class Waits {
     return next
   }
 
-  /** Returns the age of the oldest wait, in seconds. */
+  /** Returns the age of the oldest wait that the program has not asked for, in seconds. */
   oldest(kind: Kind): number {
-    const [first] = this.all[kind]
-    return first === undefined ? 0 : (this.tasks.now() - first.since) / 1_000
+    for (const { isIntended, since } of this.all[kind]) {
+      if (isIntended?.() !== true) return (this.tasks.now() - since) / 1_000
+    }
+    return 0
   }
 
   check(): void {

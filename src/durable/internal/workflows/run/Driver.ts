@@ -357,7 +357,7 @@ export class Driver {
 
   private awaitActivities(): Move {
     const { history, phase, retries, running, setup: { engine, place } } = this.run
-    // a short sleep inside an activity, as in `DurableRateLimiter`
+    // a short sleep inside an activity
     if (
       [...running.values()].every(({ concurrent, key, nested }) => isSleep(key) || (nested > 0 && concurrent === 0))
     ) {

@@ -208,7 +208,8 @@ export class Reports {
   }
 
   readonly diagnose = (): Diagnosis | undefined => {
-    const { failing, key, run: { phase }, waits: [oldest] } = this
+    const { failing, key, run: { phase }, waits } = this
+    const [oldest] = [...waits].filter(([, wait]) => wait.isIntended?.() !== true)
     const place = `${key === undefined ? "" : `key ${JSON.stringify(key)}: `}${
       phase === "ending" ? "in a compensation, " : ""
     }`
@@ -217,7 +218,7 @@ export class Reports {
       return { reason: `${place}${activityOf(oldest[0].name)} has not ended`, since: oldest[0].since, isSlow: true }
     }
     const { run: { questions }, steppedAt: since } = this
-    return questions.isEmpty
+    return questions.isEmpty && waits.size === 0
       ? { reason: `${place}code outside of an activity has not ended`, since, isSlow: true }
       : undefined
   }

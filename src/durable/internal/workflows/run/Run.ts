@@ -32,7 +32,7 @@ export interface Running extends Begun {
   readonly key: string
   readonly attempt: number
   readonly instance: Instance
-  /** True for a short sleep of the body. It takes no concurrency slot, and nothing waits for its end. */
+  /** True for a short sleep of the body or of a rate limiter. It takes no concurrency slot, and nothing waits for its end. */
   readonly isSleep: boolean
   /** True if an earlier run has begun it, or the activity around it. */
   readonly isRepeated: boolean

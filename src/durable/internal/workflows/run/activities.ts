@@ -29,6 +29,9 @@ import { instanceWithin, isolated } from "./isolation.js"
 import { decoded, nested, resultOf, warnOfReuse } from "./operations.js"
 import { CurrentScene, type Run, type Running, type Scene, type Stop } from "./Run.js"
 
+/** Begins the name of the activity of Effect 3's `DurableRateLimiter`. It can begin again without an effect, and keeps its turn. */
+const rateLimiterPrefix = "DurableRateLimiter/"
+
 /** Returns the text that stands for an activity's exit. One that cannot be stored becomes a defect, so that it does not run again. */
 const textOf = (run: Run, activity: AnyActivity, exit: AnyExit): Effect.Effect<string> =>
   Effect.suspend(() => {
@@ -79,7 +82,7 @@ const perform = (
     if (run.isUnderWay(key) || run.history.results.has(key) || run.phase === "abandoned") return Effect.succeed("taken")
     const instance = instanceWithin(run.setup.instance)
     const origin = originOfActivity(run, { name, attempt, turn }, (stop) => nested(scene, run.halt(stop)))
-    const isNap = within === undefined && isSleep(key)
+    const isNap = isSleep(key) && (within === undefined || within.name.startsWith(rateLimiterPrefix))
     const isRepeated = within?.isRepeated ?? (run.history.firstStarts.get(key) ?? Infinity) < run.firstLength
     run.starts.onBegin(key)
     const running: Running = {
