@@ -71,7 +71,11 @@ export const Shell = ({ session, signOut }: { session: Output<"session"> | undef
           </Notice>
         ))}
         {overview?.isPaused && (
-          <Notice tone="warn" title="Jobs and reminders are paused" action={<ChangeButton {...changes.resumeStore} />}>
+          <Notice
+            tone="warn"
+            title="Jobs, reminders, workflows and queue items are paused"
+            action={<ChangeButton {...changes.resumeStore} />}
+          >
             The store was restored from a backup.
           </Notice>
         )}

@@ -112,9 +112,10 @@ export const retry = (actor: Address, job: Stored): Change => ({
 
 export const resumeStore: Change = {
   verb: "Resume all",
-  title: "Resume all jobs and reminders?",
-  text: "Jobs and reminders that ran after the backup run again. You cannot pause the store a second time.",
+  title: "Resume all jobs, reminders, workflows and queue items?",
+  text:
+    "Jobs, reminders, workflows and queue items that ran after the backup run again. You cannot pause the store a second time.",
   isDestructive: true,
   call: (api) => api.change("resumeStore", {}),
-  done: "Jobs and reminders run again."
+  done: "Jobs, reminders, workflows and queue items run again."
 }

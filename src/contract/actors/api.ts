@@ -88,7 +88,7 @@ export const routes = {
   describe: read("/api/describe", "An actor, and all that it waits for", actor, Description),
   rows: read("/api/rows", "The rows of a collection", { ...actor, collection: Text, ...page }, RowPage),
   deadLetters: read("/api/dead-letters", "The dead letters of all actors", { ...failures, ...page }, DeadLetterPage),
-  due: read("/api/due", "The jobs and the due reminders of all actors", page, DuePage),
+  due: read("/api/due", "The jobs and the due reminders of all actors, and the items of queues", page, DuePage),
   executions: read(
     "/api/executions",
     "The executions of workflows",
@@ -116,7 +116,7 @@ export const routes = {
   interrupt: write("/api/interrupt", "Interrupts the running step", { ...actor, step: optional(Text) }, Changed),
   pause: write("/api/pause", "Pauses an actor", actor, Changed),
   resume: write("/api/resume", "Resumes an actor", actor, Changed),
-  resumeStore: write("/api/resume-store", "Starts the jobs and reminders of a restored store", {}, Changed),
+  resumeStore: write("/api/resume-store", "Starts the background work of a restored store", {}, Changed),
   discard: write("/api/discard", "Deletes a send, a job, a reminder or a dead letter", { key: Text }, Changed),
   retry: write("/api/retry", "Tries a dead letter or a job again", { key: Text, force: optional(Flag) }, Changed),
   interruptExecution: write("/api/interrupt-execution", "Ends an execution with its compensations", execution, Changed),

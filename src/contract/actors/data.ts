@@ -235,8 +235,36 @@ export const Description = Struct({
 })
 export type Description = typeof Description.Type
 
-/** The jobs come first. Only a reminder has a time at which it was `due`. */
-export const DuePage = pageOf(Struct({ ...stored, ...actor, kind: Literal("job", "reminder"), due: NullOr(Num) }))
+/** `key` is the idempotency key, if that is known. */
+const DueExecution = Struct({ workflow: Text, executionId: Text, key: NullOr(Text) })
+export type DueExecution = typeof DueExecution.Type
+
+/** `queue` is the id of its actor. `Withdraw` takes its `itemKey` and `itemId`. `execution` is the one that waits for it. */
+const QueueItem = Struct({
+  queue: Text,
+  itemId: Text,
+  itemKey: Text,
+  json: Json,
+  execution: Schema.optional(DueExecution)
+})
+export type QueueItem = typeof QueueItem.Type
+
+/**
+ * The jobs come first, and the items of queues last. Only a reminder has a time at which it was `due`. A node of 0.6.0 sends
+ * neither `execution` nor `queueItems`.
+ */
+export const DuePage = Struct({
+  ...pageOf(
+    Struct({
+      ...stored,
+      ...actor,
+      kind: Literal("job", "reminder"),
+      due: NullOr(Num),
+      execution: Schema.optional(DueExecution)
+    })
+  ).fields,
+  queueItems: Schema.optional(List(QueueItem))
+})
 export type DuePage = typeof DuePage.Type
 
 export const ActorPage = pageOf(Struct({ id: Text, state: Json }))

@@ -6,6 +6,7 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { Input } from "../../contract/actors/api.js"
+import type { DueExecution, QueueItem } from "../../contract/actors/data.js"
 import type {
   ExecutionDescription,
   ExecutionName,
@@ -175,6 +176,8 @@ export interface WorkflowOperator {
   readonly list: (query: ExecutionQuery) => Effect.Effect<ExecutionPage, ReadError | QueryRefused>
   readonly oldestWaits: () => Effect.Effect<OldestWaits, ReadError | QueryRefused>
   readonly describe: (query: ExecutionName & Paging) => Effect.Effect<ExecutionDescription, ReadError>
+  /** Names the execution of this actor. Returns null if it has been terminated or deleted. */
+  readonly identify: (actorId: string) => Effect.Effect<DueExecution | null, ActorStoreError>
   readonly interrupt: (name: ExecutionName) => Effect.Effect<boolean, SteeringError>
   readonly terminate: (name: ExecutionName) => Effect.Effect<boolean, SteeringError>
   readonly resume: (
@@ -202,6 +205,12 @@ export interface Attachment {
   readonly presentation?: Presentation
   /** Protects its sends, jobs and reminders from `discard`, and says what an operator can do instead. */
   readonly insteadOfDiscard?: string
+  /** Lists the work that `due` shows in place of its reminders. The first cursor is empty. */
+  readonly listItems?: (
+    node: Node,
+    cursor: string,
+    limit: number
+  ) => Effect.Effect<{ readonly items: ReadonlyArray<QueueItem>; readonly cursor: string | null }, ReadError>
   /** Its failures, which the reports of hosts count by their causes. */
   readonly tallied?: Source
 }

@@ -81,10 +81,12 @@ export const resume = remote(
 )
 
 export const resumeStore = remote(
-  "start the jobs and reminders of a store that was restored as paused",
+  "start the jobs, reminders, workflows and queue items of a store that was restored as paused",
   {},
   (api, { json }) =>
-    api.call("resumeStore", {}).pipe(saying(json, "Jobs and reminders run again.", "The store was not paused."))
+    api.call("resumeStore", {}).pipe(
+      saying(json, "Jobs, reminders, workflows and queue items run again.", "The store was not paused.")
+    )
 )
 
 const target = nameOrFilters(

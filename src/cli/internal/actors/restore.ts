@@ -59,7 +59,8 @@ const target = {
   postgresSchema: maybe("postgres-schema", "its schema; defaults to SYNOD_POSTGRES_SCHEMA, or synod_actors")
 }
 
-const pauseNotice = "Jobs and reminders wait for `synod actors resume-store`. `synod actors due` lists them."
+const pauseNotice =
+  "Jobs, reminders, workflows and queue items wait for `synod actors resume-store`. `synod actors due` lists them."
 
 const inboxWarning = "WARNING: work that has ended since the backup runs again, and repeats the changes that it has " +
   "made to your tables with `SqlInbox.once` or `WithTransaction`. Rows that were taken from the SQL inbox since then " +
@@ -68,7 +69,7 @@ const inboxWarning = "WARNING: work that has ended since the backup runs again, 
 export const restore = local("fill a new folder or an empty schema of PostgreSQL from a backup", {
   file: Options.argument("FILE"),
   ...target,
-  paused: flag("paused", "hold all jobs and reminders until `synod actors resume-store`")
+  paused: flag("paused", "hold all jobs, reminders, workflows and queue items until `synod actors resume-store`")
 }, ({ file, json, paused, ...given }) =>
   Effect.gen(function*() {
     const plan = yield* planFor(given)

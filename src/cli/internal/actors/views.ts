@@ -187,7 +187,9 @@ export const overviewLines = (
       : `${word(node)} runs ${services.length} ${
         services.length === 1 ? "service" : "services"
       }, and no durable actors.`,
-    ...isPaused ? ["Jobs and reminders are paused. `synod actors resume-store` starts them."] : [],
+    ...isPaused
+      ? ["Jobs, reminders, workflows and queue items are paused. `synod actors resume-store` starts them."]
+      : [],
     ...inboxLines(hosts, 0).filter((line) => !problems.includes(line)).map((line) => `${line}.`),
     ...lastBackupLines(overview),
     ...countLines("Dead letters", letters, "dead-letters"),

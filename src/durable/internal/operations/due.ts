@@ -1,7 +1,9 @@
-/** Lists what a paused store runs as soon as it is resumed: all jobs, and the reminders that are due or wait for a retry. */
+/** Lists what a paused store runs when it is resumed: all jobs, the reminders that are due or wait for a retry, and queue items. */
 import * as Effect from "effect/Effect"
 import { Buffer } from "node:buffer"
 import type { DuePage } from "../../../contract/actors/data.js"
+import { attachmentNamed, type ReadError } from "../attachments.js"
+import type { Node } from "../node.js"
 import type { Environment } from "../partition/Environment.js"
 import { retryOf } from "../reminders/retries.js"
 import * as records from "../rows/records.js"
@@ -15,10 +17,10 @@ import { invalid } from "./values.js"
 type Kind = "job" | "reminder"
 
 /** Two partitions can have the same key, so the list goes through one after the other, and its cursor names both. */
-const cursorOf = (kind: Kind, partition: number, after: string): string =>
+const cursorOf = (kind: Kind | "item", partition: number, after: string): string =>
   Buffer.from(`${kind}/${partition}/${after}`, "latin1").toString("base64url")
 
-const cursorPattern = /^(job|reminder)\/(\d{1,4})\/([ -~]{0,1024})$/
+const cursorPattern = /^(job|reminder|item)\/(\d{1,4})\/([ -~]{0,4096})$/
 
 /** Returns up to `limit` rows, and whether the table may have further ones. */
 const rowsFrom = (env: Environment, kind: Kind, first: number, after: string, limit: number) =>
@@ -49,8 +51,9 @@ const isHousekeeping = (value: Uint8Array): boolean =>
   readable(() => records.reminderRow.decode(value).message === undefined)[0] === true
 
 /** A page has the due ones among `limit` rows, so it may be empty before the list ends. */
-export const due = (env: Environment, paging: Paging) =>
+export const due = (node: Node, paging: Paging): Effect.Effect<DuePage, ReadError> =>
   Effect.gen(function*() {
+    const { env } = node
     const limit = yield* limitOf(paging)
     const place = cursorPattern.exec(
       Buffer.from(paging.cursor ?? cursorOf("job", 0, ""), "base64url").toString("latin1")
@@ -58,7 +61,13 @@ export const due = (env: Environment, paging: Paging) =>
     if (place === null || Number(place[2]) >= env.store.partitions) {
       return yield* invalid("the cursor is not one of this list; begin without it")
     }
-    const kind = place[1] as Kind // the pattern has these words
+    const listItems = [...env.types.keys()].map((type) => attachmentNamed(node, type)?.listItems).find(Boolean)
+    const kind = place[1] as Kind | "item" // the pattern has these words
+    if (kind === "item") {
+      const page = listItems === undefined ? { items: [], cursor: null } : yield* listItems(node, place[3]!, limit)
+      return { items: [], queueItems: page.items, cursor: page.cursor && cursorOf(kind, 0, page.cursor) }
+    }
+
     yield* env.store.coordinate([], [])
     const { hasMore, rows } = yield* rowsFrom(env, kind, Number(place[2]), place[3]!, limit)
     const now = env.time.now()
@@ -66,8 +75,17 @@ export const due = (env: Environment, paging: Paging) =>
       kind === "job" || retryOf(key) !== undefined || !(timeOfReminder(key) > now || isHousekeeping(value))
     )
     const items: Array<DuePage["items"][number]> = []
-    for (const row of listed) items.push(yield* itemOf(env, kind, row))
+    for (const row of listed) {
+      const item = yield* itemOf(env, kind, row)
+      const attachment = attachmentNamed(node, item.type)
+      // its reminders run no code of the application
+      if (attachment?.insteadOfDiscard !== undefined) continue
+      const execution = attachment?.operatorOf && (yield* attachment.operatorOf(node, "").identify(item.id))
+      items.push(execution ? { ...item, execution } : item)
+    }
+
     const last = rows.at(-1)!
-    const cursor = hasMore ? cursorOf(kind, last[0], last[1]) : kind === "job" ? cursorOf("reminder", 0, "") : null
-    return { items, cursor } satisfies DuePage
+    if (hasMore) return { items, cursor: cursorOf(kind, last[0], last[1]) }
+    if (kind === "job") return { items, cursor: cursorOf("reminder", 0, "") }
+    return { items, cursor: listItems === undefined ? null : cursorOf("item", 0, "") }
   })

@@ -97,7 +97,7 @@ export const operatorOf = (node: Node, by: string) => {
     find: pages.find.bind(undefined, env),
     rows: pages.rows.bind(undefined, env),
     deadLetters: pages.deadLetters.bind(undefined, env),
-    due: due.bind(undefined, env),
+    due: due.bind(undefined, node),
     describe: describe.bind(undefined, node),
     ask: (message: Message) =>
       atActor(`send ${JSON.stringify(message.tag.slice(0, 200))} to`, message, ask(node, message)),

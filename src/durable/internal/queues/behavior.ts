@@ -10,6 +10,7 @@ import { draftOf } from "../step/self.js"
 import { queuePrefix } from "../workflows/execution/data.js"
 import { notifyNeighbours } from "../workflows/neighbours.js"
 import { Queue, type State } from "./declaration.js"
+import { listItems } from "./listing.js"
 import { offer } from "./offers.js"
 import type { Settings } from "./settings.js"
 import { type Self, Step } from "./Step.js"
@@ -57,6 +58,7 @@ export const behaviorOf = (settings: Settings) => {
   })
   const attachment: Attachment = {
     insteadOfDiscard: "To stop an item, terminate its execution, or withdraw it as `synod actors due` shows",
+    listItems,
     servicesOn: (ground) => {
       const workers = new Workers(settings)
       const services = servicesOf({

@@ -12,7 +12,7 @@ import { describe } from "./reads.js"
 import { repairMany, type Singles } from "./repairMany.js"
 import { dismiss, isResumable, previewOf, restart, resumeOnce, retry } from "./repairs.js"
 import { signal } from "./signals.js"
-import { ask, conflict, missing, nameIn, storedOf, subjectOf } from "./stored.js"
+import { ask, conflict, findStored, missing, nameIn, storedOf, subjectOf } from "./stored.js"
 
 /** Returns whether there was anything to do. It reads the store first, so a mistyped id wakes no actor. */
 const steer = (
@@ -33,6 +33,15 @@ const steer = (
     return found === "absent" || found === "early" ? yield* missing(name) : !hasEnded(found)
   })
 
+/** An execution that this node cannot read is named without its key. */
+const identify = (node: Node, name: ExecutionName) =>
+  findStored(node, name).pipe(
+    Effect.map((found) =>
+      found === undefined || found.state.status === "terminated" ? null : { ...name, key: found.state.key ?? null }
+    ),
+    Effect.catchTag("OperationRefused", () => Effect.succeed({ ...name, key: null }))
+  )
+
 const quoted = (name: string): string => JSON.stringify(name.slice(0, 200))
 
 export const operatorOf = (node: Node, by: string): WorkflowOperator => {
@@ -48,6 +57,7 @@ export const operatorOf = (node: Node, by: string): WorkflowOperator => {
     list: (query) => list(node, query),
     oldestWaits: () => oldestWaits(node),
     describe: (query) => describe(node, query),
+    identify: (actorId) => identify(node, nameIn(actorId)),
     interrupt: (name) =>
       logged(
         `interrupt ${subjectOf(name)}`,
