@@ -48,7 +48,7 @@ export const resolve = (
 const titles = [
   ["compensation", "Executions whose compensation has failed"],
   ["defect", "Executions that have a defect"],
-  ["retries", "Executions that keep retrying an activity, or have a failing or slow queue item"]
+  ["retries", "Executions that keep retrying an activity, or have a failing queue item"]
 ] as const
 
 const countOne = (api: Api, whole: Causes | undefined, trouble: ExecutionTrouble) =>

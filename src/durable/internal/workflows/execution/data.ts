@@ -309,7 +309,11 @@ export const keepsFailing = " keeps failing: "
 export const troubleOf = (state: State) => {
   const { status, trouble } = state
   if (status === "blocked" || status === "suspended") return status
-  if (status === "waiting") return categoryOf(state) === "retries" ? "retries" : undefined
+  if (status === "waiting") {
+    // the category also has the executions whose item is only slow
+    const isFailing = state.isRetrying === true || state.itemTrouble?.isFailing === true
+    return isFailing && categoryOf(state) === "retries" ? "retries" : undefined
+  }
   if (status === "failed") return categoryOf(state) as "compensation" | "defect" | "failed" // those of this status
   if (status !== "running" || trouble === undefined) return undefined
   return trouble.text.includes(keepsFailing) ? "retries" : trouble.isInCompensation ? "compensation" : "defect"
