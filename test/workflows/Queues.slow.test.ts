@@ -1,7 +1,7 @@
 import * as PersistedQueue from "@effect/experimental/PersistedQueue"
 import { expect, it } from "@effect/vitest"
 import { DurableQueue } from "@effect/workflow"
-import { Effect, Fiber, Layer, Schedule, Schema } from "effect"
+import { Effect, Fiber, Layer, Queue, Schedule, Schema } from "effect"
 import { ActorStore, DurableActors } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
@@ -212,3 +212,57 @@ for (const [repair, result] of [["the provider returns", "a"], ["an interruption
     expect([calls, log]).toEqual([before, ["a"]])
   })
 }
+
+/** Thirty workers of the plain queue, which allows two attempts. */
+const plainWorkers = (work) =>
+  Layer.scopedDiscard(Effect.forkScoped(together(range(30), () => Effect.forever(take(work)))))
+
+for (const crashes of [1, 2]) {
+  story(`items with two attempts resume together after ${crashes} crashes`, function*({ host, log }) {
+    const work = (id) => Effect.map(Effect.sleep(20_000), () => log.push(id))
+    const a = yield* host("a", [plainWorkers(work)], queues({ lease: 6_000 }))
+    yield* a.run(together(range(30), (n) => offer(String(n))))
+    for (const _ of range(crashes)) yield* Effect.delay(a.restart(), 15_000)
+    yield* Effect.sleep(35_000)
+    expect(log).toHaveLength(30)
+  })
+}
+
+for (const killers of [["bad"], ["bad", "worse"]]) {
+  story(`${killers.length} killers among 20 items cost six crashes each`, function*({ host, log, logged }) {
+    const ids = range(20).map(String)
+    const kills = yield* Queue.unbounded()
+    const kill = Effect.zipRight(Effect.delay(Queue.offer(kills, "kill"), 500), Effect.never)
+    const work = (id) => killers.includes(id) ? kill : Effect.as(Effect.sleep(8_000), id)
+    const a = yield* host("a", [printing, worker(log, work, 30)], queues())
+    const starts = (id) => log.filter((one) => one === id).length
+    yield* Effect.fork(Effect.forever(Effect.zipRight(Queue.take(kills), a.restart())))
+    yield* a.run(together(ids, (id) => start(id)))
+    yield* Effect.exit(a.run(together(killers, (id) => start(id))))
+
+    yield* Effect.sleep(80_000)
+    const { items } = yield* a.run(ActorWorkflows.list({ trouble: "retries" }))
+    expect(items[0].cause).toMatch(/has lost its worker \d times in a row/)
+    expect(logged(/for the execution Job\/.* has lost its worker/)).not.toEqual([])
+
+    yield* Effect.sleep(400_000)
+    expect(yield* a.run(together(ids, (id) => finish(id)))).toEqual(ids)
+    for (const id of killers) expect(yield* a.run(finish(id))).toMatch(/probably kills its process/)
+    expect(killers.map(starts)).toEqual(killers.map(() => 6))
+    expect(Math.max(...ids.map(starts))).toBeLessThanOrEqual(5)
+  })
+}
+
+story("a suspect that outlasts its trial lets the next one begin", function*({ host, log }) {
+  const a = yield* host("a", [printing, worker(log, () => Effect.never, 3)], queues({ lease: 6_000 }))
+  yield* a.run(together(["x", "y", "z"], (id) => start(id)))
+  for (const count of [3, 6, 9, 12]) {
+    while (log.length < count) yield* Effect.sleep(500)
+    yield* a.restart()
+  }
+  while (log.length === 12) yield* Effect.sleep(500)
+  yield* Effect.sleep(2_000)
+  expect(log).toHaveLength(13)
+  yield* Effect.sleep(20_000)
+  expect(log.slice(12).sort()).toEqual(["x", "y", "z"])
+})

@@ -18,6 +18,7 @@ import {
   type Withdraw
 } from "./declaration.js"
 import type { Settings } from "./settings.js"
+import { cleared, isSuspect, maxLosses, renewed, Suspects, withLoss } from "./Suspects.js"
 
 export type Self = Parameters<Extract<Parameters<typeof Queue.on>[0], (self: never) => unknown>>[0]
 
@@ -28,9 +29,6 @@ const maxHeldMillis = 60_000
 
 /** The reminder that wakes the workers when a paused store is resumed, because none fires until then. No item has this key. */
 const resumeKey = "resume"
-
-/** Under this key, `elements` names the item that last began its final attempt after a lost worker. Other keys are hashes. */
-const finalistKey = "~finalist"
 
 export class Step {
   /** The positions of the items that this step has added to the ready ones, and has removed from them. */
@@ -70,7 +68,7 @@ export class Step {
       const [, key] = first
       const item = Option.getOrThrow(yield* items.get(key))
       const [lease, attempt] = [this.next(), item.attempts + 1]
-      this.lease(key, { ...item, lease, attempts: attempt, maxAttempts })
+      this.lease(key, { ...item, lease, attempts: attempt, maxAttempts, renewals: undefined })
       return {
         taken: {
           key,
@@ -87,16 +85,16 @@ export class Step {
 
   /** A lease that has ended during an outage goes on, unless another worker has taken the item. */
   renew({ isFailing, key, lease, trouble }: Renew): Effect.Effect<"held" | "withdrawn" | "lost"> {
-    return Effect.map(this.find(key), (item) => {
-      if (item?.lease !== lease) return "lost"
-      this.lease(key, item)
+    return this.change(key, (item) => {
+      if (item?.lease !== lease) return Effect.succeed("lost")
+      this.lease(key, renewed(item))
       if (trouble !== undefined) this.report(item, trouble, isFailing)
-      return item.isWithdrawn === true ? "withdrawn" : "held"
+      return Effect.succeed(item.isWithdrawn === true ? "withdrawn" : "held")
     })
   }
 
   settle({ cause, delay, key, lease, outcome }: Settle): Effect.Effect<void> {
-    return Effect.flatMap(this.find(key), (item) => {
+    return this.change(key, (item) => {
       // a success counts also after its lease, but not for a later item with the same id
       const isValid = item !== undefined && !hasEnded(item) &&
         (outcome === "success" ? lease > item.position : lease === item.lease)
@@ -110,64 +108,87 @@ export class Step {
         this.self.cancel(key)
         return this.makeReady(key, returned)
       }
-      if (item.waiter?.isHeld === true) return this.hold(key, item, cause, Math.min(delay, maxHeldMillis))
+      const failed = cleared(item)
+      if (item.waiter?.isHeld === true) return this.hold(key, failed, cause, Math.min(delay, maxHeldMillis))
       return item.attempts >= item.maxAttempts || delay === Infinity
         ? this.giveUp(key, item, cause)
-        : Effect.sync(() => this.keep(key, { ...item, status: "delayed", lease: 0 }, delay))
+        : Effect.sync(() => this.keep(key, { ...failed, status: "delayed", lease: 0 }, delay))
     })
   }
 
   due({ key }: Due): Effect.Effect<void> {
-    return Effect.gen(this, function*() {
-      if (key === resumeKey) return this.wakeWorkers()
+    if (key === resumeKey) return Effect.sync(() => this.wakeWorkers())
+    return this.change(key, (item) => {
+      if (item === undefined) return Effect.void
       const { failed, items } = this.self.collections
-      const item = Option.getOrThrow(yield* items.get(key))
       if (item.status === "failed") failed.remove(key)
-      if (hasEnded(item)) return items.remove(key)
-      if (item.status === "leased") {
-        if (item.isWithdrawn === true) return yield* this.drop(key, item)
-        if (item.attempts >= item.maxAttempts) {
-          const cause = "its worker was lost"
-          return yield* item.waiter?.isHeld === true
-            ? this.hold(key, item, cause, maxHeldMillis)
-            : this.giveUp(key, item, cause)
-        }
-        yield* Effect.logWarning(`durable actors: ${this.nameOf(item)} has lost its worker in attempt ${item.attempts}`)
-      }
-      const isFinal = item.lease !== 0 && item.attempts + 1 === item.maxAttempts
-      if (isFinal && !(yield* this.becomesFinalist(key))) {
-        return this.keep(key, { ...item, status: "delayed" }, this.settings.lease / 6)
-      }
-      yield* this.makeReady(key, item)
-    })
-  }
-
-  /** An item that kills its process costs all items there an attempt. So they make their last one in turn. */
-  private becomesFinalist(key: string): Effect.Effect<boolean> {
-    return Effect.gen(this, function*() {
-      const { elements } = this.self.collections
-      const last = Option.getOrElse(yield* elements.get(finalistKey), () => key)
-      const status = last === key ? undefined : (yield* this.find(last))?.status
-      if (status === "ready" || status === "leased") return false
-      elements.set(finalistKey, key)
-      return true
+      if (hasEnded(item)) return Effect.sync(() => items.remove(key))
+      if (item.status !== "leased") return this.resume(key, item)
+      return item.isWithdrawn === true ? this.drop(key, item) : this.lose(key, withLoss(item))
     })
   }
 
   withdraw({ id, key }: Withdraw): Effect.Effect<boolean> {
+    return this.change(key, (item) =>
+      Effect.gen(this, function*() {
+        if (item === undefined) {
+          const done: Item = { id, status: "done", position: 0, lease: 0, attempts: 0, maxAttempts: 0, waiter: null }
+          this.keep(key, done, this.settings.retention)
+        } else if (item.status === "leased") {
+          if (item.isWithdrawn !== true) this.self.collections.items.set(key, { ...item, isWithdrawn: true })
+        } else if (!hasEnded(item)) {
+          this.leaveReady(item)
+          yield* this.drop(key, item)
+        }
+        return item?.status === "leased"
+      }))
+  }
+
+  /** A change of a suspect may free a place on trial, and a new suspect asks for one. */
+  private change<A>(key: string, apply: (item: Item | undefined) => Effect.Effect<A>): Effect.Effect<A> {
+    return Effect.flatMap(this.find(key), (before) => {
+      if (before?.losses === undefined) return apply(before)
+      return Effect.gen(this, function*() {
+        const result = yield* apply(before)
+        const after = (yield* this.find(key)) ?? before
+        if (isSuspect(before) || isSuspect(after)) yield* this.admitSuspects()
+        return result
+      })
+    })
+  }
+
+  private admitSuspects(): Effect.Effect<void> {
     return Effect.gen(this, function*() {
-      const { items } = this.self.collections
-      const item = yield* this.find(key)
-      if (item === undefined) {
-        const done: Item = { id, status: "done", position: 0, lease: 0, attempts: 0, maxAttempts: 0, waiter: null }
-        this.keep(key, done, this.settings.retention)
-      } else if (item.status === "leased") {
-        if (item.isWithdrawn !== true) items.set(key, { ...item, isWithdrawn: true })
-      } else if (!hasEnded(item)) {
-        this.leaveReady(item)
-        yield* this.drop(key, item)
+      for (const [key, item] of yield* new Suspects(this.self.collections).admit()) {
+        this.self.cancel(key)
+        yield* this.makeReady(key, item)
       }
-      return item?.status === "leased"
+    })
+  }
+
+  /** Another item may have killed the worker, so `maxAttempts` ends an item here only if it forbids any repetition. */
+  private lose(key: string, item: Item): Effect.Effect<void> {
+    const { attempts, losses = 0, maxAttempts, waiter } = item
+    if (losses >= maxLosses || maxAttempts <= 1) {
+      const cause = losses >= maxLosses
+        ? `its worker was lost ${losses} times in a row, so it probably kills its process`
+        : "its worker was lost"
+      return waiter?.isHeld === true ? this.hold(key, item, cause, maxHeldMillis) : this.giveUp(key, item, cause)
+    }
+
+    if (isSuspect(item)) this.report(item, `has lost its worker ${losses} times in a row, and is tried again`, true)
+    return Effect.zipRight(
+      Effect.logWarning(`durable actors: ${this.nameWithOwnerOf(item)} has lost its worker in attempt ${attempts}`),
+      this.resume(key, item)
+    )
+  }
+
+  /** A suspect waits for its turn. Its reminder is for the case that a host of 0.6.0 takes the queue over. */
+  private resume(key: string, item: Item): Effect.Effect<void> {
+    if (!isSuspect(item)) return this.makeReady(key, item)
+    return Effect.sync(() => {
+      this.keep(key, { ...item, status: "delayed" }, this.settings.lease)
+      new Suspects(this.self.collections).enqueue(key, item)
     })
   }
 
@@ -200,6 +221,10 @@ export class Step {
 
   private nameOf({ id }: Item): string {
     return `the item ${JSON.stringify(id)} of the queue ${JSON.stringify(this.self.id)}`
+  }
+
+  private nameWithOwnerOf(item: Item): string {
+    return this.nameOf(item) + (item.waiter === null ? "" : ` for the execution ${item.waiter.execution}`)
   }
 
   private next(): number {
@@ -248,14 +273,15 @@ export class Step {
   private giveUp(key: string, item: Item, cause: string): Effect.Effect<void> {
     const { self, self: { collections: { elements, failed } } } = this
     const { attempts, id, waiter } = item
-    const text = `${this.nameOf(item)} was given up in attempt ${attempts}: ${cause}`
+    const outcome = `was given up in attempt ${attempts}: ${cause}`
+    const text = `${this.nameOf(item)} ${outcome}`
     return Effect.flatMap(elements.get(key), (element) => {
       failed.set(key, { id, element: Option.getOrThrow(element), cause })
       this.end(key, item, "failed")
       if (waiter !== null) {
         self.send(Execution, waiter.execution, new Signal({ name: waiter.deferred, exit: defectExit(text) }))
       }
-      return Effect.logError(`durable actors: ${text}`)
+      return Effect.logError(`durable actors: ${this.nameWithOwnerOf(item)} ${outcome}`)
     })
   }
 }

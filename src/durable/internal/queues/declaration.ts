@@ -3,7 +3,8 @@
  *
  *     Offer -> delayed -Due-> ready -Take-> leased -Settle-> done or failed -Due-> (deleted)
  *
- * A leased item is delayed after a failure, and is ready again when its lease ends or its worker is interrupted.
+ * A leased item is delayed after a failure, and is ready again when its lease ends or its worker is interrupted. One that keeps
+ * losing its worker is delayed until its turn (see `Suspects`).
  */
 import * as Schema from "effect/Schema"
 import { Message, Request } from "../../../declare/Actor.js"
@@ -25,7 +26,13 @@ const Item = Schema.Struct({
   maxAttempts: Num,
   waiter: Waiter,
   /** True if its present attempt is its last. */
-  isWithdrawn: Schema.optional(Flag)
+  isWithdrawn: Schema.optional(Flag),
+  /** How often in a row it has lost its worker. */
+  losses: Schema.optional(Int),
+  /** How often its last lease was renewed, if that has followed a loss. It measures how long the attempt has run. */
+  renewals: Schema.optional(Int),
+  /** The most `renewals` of an attempt that was lost. */
+  mostRenewals: Schema.optional(Int)
 })
 export type Item = typeof Item.Type
 
@@ -73,7 +80,7 @@ export const Queue = make("WorkflowQueue", {
   initial: () => ({ unfinished: 0, counter: 0, event: 0 }),
   collections: {
     items: map(Text, Item),
-    /** The JSON of the unfinished items. It is apart, so that it is written once. */
+    /** The JSON of the unfinished items. It is apart, so that it is written once. `Suspects` has its rows here too. */
     elements: map(Text, Text),
     /** The keys of the ready items, by their positions. */
     ready: map(Int, Text),
