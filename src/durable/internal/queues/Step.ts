@@ -151,7 +151,8 @@ export class Step {
       return Effect.gen(this, function*() {
         const result = yield* apply(before)
         const after = (yield* this.find(key)) ?? before
-        if (isSuspect(before) || isSuspect(after)) yield* this.admitSuspects()
+        const keepsRunning = after.status === "leased" && after.losses === before.losses
+        if (!keepsRunning && (isSuspect(before) || isSuspect(after))) yield* this.admitSuspects()
         return result
       })
     })
