@@ -25,7 +25,7 @@ import type { Settings } from "./settings.js"
 import { Work } from "./Work.js"
 
 /** How long a worker that stops waits for its queue. The end of its lease frees the item otherwise. */
-const releaseMillis = 1_000
+const releaseMillis = 5_000
 
 /** Effect's worker takes again at once after a failure. */
 const pauseMillis = 1_000
