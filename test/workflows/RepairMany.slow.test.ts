@@ -5,7 +5,9 @@ import { DurableActors } from "synod"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { operatorOf } from "synod/durable/internal/workflows/operations/operator"
 import { expect } from "vitest"
+import { ask } from "../durable-actors/bank.js"
 import { range, together } from "../durable-actors/stage.js"
+import { Add, Till } from "./histories.js"
 import { body, declare, finish, start, story, wait } from "./office.js"
 
 /** Returns the items of all pages of a repair. */
@@ -50,6 +52,44 @@ story("a restart skips an execution whose compensation has ignored a failed refu
     const { timeline } = yield* a.run(ActorWorkflows.describe("Job", id))
     expect(timeline.items.findLast(({ kind }) => kind === "compensate")).toMatchObject({ outcome: "failed" })
   }
+})
+
+story("a compensation that has called no actor does not show that a debit was undone", function*({ host, log, step }) {
+  const add = (id, amount) => Effect.orDie(ask(Till, id, new Add({ amount })))
+  const refunds = {
+    direct: add("direct", 5),
+    forced: Effect.void,
+    inner: step("refund", step("inner", add("inner", 5))),
+    paid: Effect.void,
+    refunded: step("refund", add("refunded", 5))
+  }
+  const ids = Object.keys(refunds)
+  let isBroken = true
+  const layer = body(function*(id) {
+    const refund = Effect.orDie(Effect.zipRight(step("cancel"), refunds[id]))
+    yield* Workflow.withCompensation(step("debit", add(id, -5)), () => refund)
+    return yield* step("pay", isBroken ? Effect.fail("no answer") : Effect.void)
+  })
+  const a = yield* host("a", layer, { actors: [Till] })
+  yield* a.run(together(ids, (id) => finish(id)))
+  isBroken = false
+
+  const named = yield* repair(a, restart)
+  expect(outcomesOf(named))
+    .toEqual(["direct repaired", "forced skipped", "inner repaired", "paid skipped", "refunded repaired"])
+  expect(named[3].detail).toContain(`the history does not show that "debit" was undone`)
+
+  const preview = (force) => ActorWorkflows.previewRestart("Job", "forced", { undone: ["debit"], force })
+  expect((yield* a.run(Effect.flip(preview(false)))).message).toMatch(/does not show.*force/)
+  const { revision } = yield* a.run(preview(true))
+  yield* a.run(ActorWorkflows.restart("Job", "forced", { undone: ["debit"], force: true, revision }))
+  yield* a.run(finish("forced"))
+
+  log.length = 0
+  expect(yield* repair(a, { ...restart, undone: [] }))
+    .toMatchObject([{ name: "paid", outcome: "repaired", detail: expect.stringContaining("does not show") }])
+  expect(log).toEqual(["pay"])
+  expect(yield* a.run(together(ids, (id) => add(id, 0)))).toEqual([-5, -10, -5, -5, -5])
 })
 
 story("the plan of a restart names the successful steps that run again", function*({ host, step, undoable }) {

@@ -137,7 +137,9 @@ const CompensationRun = Struct({
   after: NullOr(Text),
   /** It has also `failed` if all its steps have. */
   outcome: Literal("succeeded", "failed"),
-  steps: List(Struct({ name: Text, outcome: Literal("succeeded", "failed") }))
+  steps: List(Struct({ name: Text, outcome: Literal("succeeded", "failed") })),
+  /** True if its step has called an actor, and it has succeeded without calling any. */
+  isInconclusive: optional(Flag)
 })
 export type CompensationRun = typeof CompensationRun.Type
 

@@ -3,14 +3,17 @@ import type { CompensationRun } from "./executions.js"
 
 /** Returns a clause such as `the compensation of debit has succeeded (refund succeeded)`. */
 export const compensationText = (
-  { after, kind, outcome, steps }: CompensationRun,
+  { after, isInconclusive, kind, outcome, steps }: CompensationRun,
   quote: (name: string) => string
 ): string => {
   const subject = after === null
     ? `a ${kind} before the first step`
     : `${kind === "compensation" ? "the compensation of" : "a finalizer after"} ${quote(after)}`
   const own = steps.slice(0, 10).map((step) => `${quote(step.name)} ${step.outcome}`).join(", ")
-  return `${subject} has ${outcome}${own && ` (${own})`}`
+  const doubt = isInconclusive === true && after !== null
+    ? ` without calling an actor, so the history does not show that ${quote(after)} was undone`
+    : ""
+  return `${subject} has ${outcome}${own && ` (${own})`}${doubt}`
 }
 
 /** The past participle of each repair. */

@@ -149,7 +149,8 @@ export interface RestartOptions {
   /** All activities that were undone, perhaps none. Only their calls take effect again. A restart without it is refused. */
   readonly undone?: ReadonlyArray<string> | undefined
   /**
-   * Restarts although `undone` lacks a step whose compensation has succeeded.
+   * Restarts although `undone` lacks a step whose compensation has succeeded, or names one that has called an actor while its
+   * compensation has called none.
    *
    * @since 0.7.0
    */

@@ -122,7 +122,7 @@ export const Restart = ({ activities, execution }: { activities: ReadonlyArray<s
       <label>
         <input type="checkbox" onChange={({ currentTarget }) => choose({ ...choice, force: currentTarget.checked })} />
         {" "}
-        Force: a compensation has succeeded, but has not undone its step
+        Force: my choice of undone steps is right, although the history disagrees
       </label>
       <Table
         rows={steps}

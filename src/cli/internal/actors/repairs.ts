@@ -212,7 +212,7 @@ export const restart = remote(
       Options.withDescription("an activity that was undone, or `none`; repeat it for each one")
     ),
     revision: maybe("revision", "confirm the preview that has printed this revision"),
-    force: flag("force", "restart although --undone lacks a step whose compensation has succeeded"),
+    force: flag("force", "restart although --undone disagrees with what the history shows"),
     yes,
     rate,
     again

@@ -118,9 +118,10 @@ export const restartOf = (
     const { result } = steps.get(name)!
     return [name, ...result === undefined ? [] : nestedIn(entries, result).map((one) => entries[one]!.name)]
   }))
+  const runs = runsOf(entries, compensations)
   // Effect shows neither what a compensation covers, nor whether it has undone that. So this guess renews no key
-  const likely = compensations.filter(({ after, undoes }) => undoes && after >= 0).map((one) => entries[one.after]!)
-  const suspects = new Set(likely.map(({ name }) => name))
+  const likely = runs.filter(({ isInconclusive, kind }) => kind === "compensation" && isInconclusive !== true)
+  const suspects = new Set(likely.map(({ after }) => after))
   for (const step of all) step.isUndone = renewed.has(step.name) || suspects.has(step.name)
   // the history does not say to which of two concurrent activities an inner one belongs
   const others = outer.filter(({ kind, name }) => kind === "activity" && !renewed.has(name))
@@ -138,7 +139,6 @@ export const restartOf = (
     } was compensated or is part of a compensation, and its id cannot execute again. ` +
       "Start a new execution with another key"
   }
-  const runs = runsOf(entries, compensations)
   // an error handler that refunds looks like any other step, so no history proves that nothing was undone
   if (undone === undefined) {
     const compensated = runs.slice(0, 20).map((one) => compensationText(one, quote)).join("; ")
@@ -159,6 +159,15 @@ export const restartOf = (
   if (unnamed !== undefined) {
     return `${compensationText(unnamed, quote)}, so the restart would build on a step that was undone. ` +
       `Name it (--undone ${quote(unnamed.after!)}). If it was not undone, restart this execution alone with force`
+  }
+  const unproven = runs.find(({ after, isInconclusive }) =>
+    isInconclusive === true && named.includes(after!) && !suspects.has(after)
+  )
+  if (unproven !== undefined && force !== true) {
+    return `${
+      compensationText(unproven, quote)
+    }. Do not name it as undone, or its calls of actors take effect twice. ` +
+      "If it was undone in another way, restart this execution alone with force"
   }
   const fateOf = fatesFrom(entries, cut)
   const ofSteps = all.map(({ kind, name, result }) => {

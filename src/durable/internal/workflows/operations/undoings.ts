@@ -3,6 +3,21 @@ import type { CompensationRun } from "../../../../contract/actors/executions.js"
 import type { Compensation, Entry } from "../execution/data.js"
 import { isSuccess } from "../exits.js"
 import { isWork, nestedIn } from "./retry.js"
+import { waitOf } from "./timeline.js"
+
+/** True if the activity at this position, or one inside of it, has called an actor since a restart last renewed its keys. */
+const hasCalled = (entries: ReadonlyArray<Entry>, position: number): boolean =>
+  [position, ...nestedIn(entries, position)].some((one) => {
+    const { kind, name } = entries[one]!
+    const activity = kind === "begin" ? waitOf(name).name : name
+    const calls = entries.findLast((entry) => entry.kind === "calls" && entry.name === activity)
+    return calls !== undefined && calls.value !== "[]"
+  })
+
+/** The history does not have the calls of a child, or of the worker of a queue. */
+const mayHaveCalled = (entries: ReadonlyArray<Entry>, { hasCalls, results }: Compensation): boolean =>
+  hasCalls ||
+  results.some((one) => hasCalled(entries, one) || (isWork(entries[one]!) && entries[one]!.kind !== "activity"))
 
 const runOf = (entries: ReadonlyArray<Entry>, compensation: Compensation): CompensationRun => {
   const { after, hasCalls, hasFailed, results, undoes } = compensation
@@ -12,11 +27,15 @@ const runOf = (entries: ReadonlyArray<Entry>, compensation: Compensation): Compe
   const steps = Array.from(outcomes, ([name, outcome]) => ({ name, outcome }))
   // a compensation that ignores the failure of its refund ends normally
   const isFruitless = !hasCalls && steps.length > 0 && steps.every(({ outcome }) => outcome === "failed")
+  const outcome = hasFailed || isFruitless ? "failed" : "succeeded"
+  const isInconclusive = undoes && after >= 0 && outcome === "succeeded" && hasCalled(entries, after) &&
+    !mayHaveCalled(entries, compensation)
   return {
     kind: undoes ? "compensation" : "finalizer",
     after: entries[after]?.name ?? null,
-    outcome: hasFailed || isFruitless ? "failed" : "succeeded",
-    steps
+    outcome,
+    steps,
+    ...isInconclusive && { isInconclusive }
   }
 }
 
@@ -37,17 +56,14 @@ export const unnamedIn = (
   compensations: ReadonlyArray<Compensation>,
   named: ReadonlySet<string>
 ): CompensationRun | undefined => {
-  const callers = new Set(entries.filter(({ kind }) => kind === "calls").map(({ name }) => name))
-  const hasCalled = (position: number) =>
-    [position, ...nestedIn(entries, position)].some((one) => callers.has(entries[one]!.name))
   const ofSteps = compensations.filter(({ after, undoes }) => undoes && after >= 0)
 
   const isNamed = ({ after }: Compensation): boolean => {
     if (named.has(entries[after]!.name)) return true
     const previous = ofSteps.reduce((last, one) => one.after < after ? Math.max(last, one.after) : last, -1)
-    const caller = entries.findLast((one, i) => previous < i && i <= after && isWork(one) && hasCalled(i))
+    const caller = entries.findLast((one, i) => previous < i && i <= after && isWork(one) && hasCalled(entries, i))
     return caller !== undefined && named.has(caller.name)
   }
   return ofSteps.filter((one) => !isNamed(one)).map((one) => runOf(entries, one))
-    .find(({ outcome }) => outcome === "succeeded")
+    .find(({ isInconclusive, outcome }) => outcome === "succeeded" && isInconclusive !== true)
 }
