@@ -24,7 +24,7 @@ const copyOf = (name: string, edit = (code: string) => code) => {
 
 const printed = copyOf("printed")
 await printed("payout.test.ts")
-const { app, Payout, payOut, Wallet } = await printed("payout.ts")
+const { app, onWebhook, Payout, payOut, Wallet } = await printed("payout.ts")
 
 const timeout = "20 minutes" // it counts real time, also on a busy machine
 
@@ -35,7 +35,7 @@ it("the payout holds with one fault, in few states", { timeout: 0 }, async ({ an
 })
 
 it("a payout that refunds without cancelling pays twice", async () => {
-  const faulty = copyOf("faulty", (code) => code.replaceAll(/yield\* cancel\(".*?"\)/g, "true"))
+  const faulty = copyOf("faulty", (code) => code.replaceAll(/yield\* cancel\(.*?\)/g, "true"))
   const { default: check } = await faulty("payout.check.ts")
   await gives({ ...check, timeout }, "violated", "violated: a paid transfer is debited", "real runtime has repeated")
 })
@@ -65,3 +65,23 @@ it.effect.each([true, false])(
       expect(yield* outcomeOf(bank, (id) => Payout.interrupt(id))).toBe(cancels ? "interrupted 0" : "interrupted -100")
     })
 )
+
+it.effect("a payout that was refunded is paid after a restart", () => {
+  const cancelled = new Set()
+  const transfers = []
+  const bank = {
+    transfer: (id, _amount, token) => Effect.sync(() => void (cancelled.has(id) || transfers.push(token))),
+    cancel: (id) => Effect.sync(() => cancelled.add(id).has(id))
+  }
+  const restart = Effect.fnUntraced(function*(id) {
+    yield* DurableActorTest.advance("3 days")
+    const { revision, steps } = yield* ActorWorkflows.previewRestart(Payout, id, { undone: ["debit"] })
+    expect(steps.map(({ action, name }) => `${action} ${name}`))
+      .toEqual(["redo debit", "repeat transfer", "repeat cancel"])
+    yield* ActorWorkflows.restart(Payout, id, { undone: ["debit"], revision })
+    yield* DurableActorTest.advance("2 seconds")
+    expect(transfers).toHaveLength(2)
+    yield* onWebhook(transfers[1], true)
+  })
+  return Effect.map(outcomeOf(bank, restart), (outcome) => expect(outcome).toBe("succeeded -100"))
+})
