@@ -218,6 +218,30 @@ story(
   }
 )
 
+story("a slow retry is a trouble from its third failure, and not from the next attempt", function*({ host, step }) {
+  const grown = yield* meter
+  const slowly = (work) => Effect.retry(work, Schedule.spaced("5 minutes"))
+  let failures = 2
+  const recovers = slowly(Effect.suspend(() => failures-- > 0 ? Effect.fail("503") : Effect.void))
+  const a = yield* host(
+    "a",
+    body(function*(id) {
+      return yield* step(
+        id,
+        id === "down" ? slowly(Effect.fail("503")) : Effect.zipRight(recovers, Effect.sleep("1 hour"))
+      )
+    })
+  )
+  const troubled = Effect.map(ActorWorkflows.list({ trouble: "retries" }), ({ items }) => items)
+  yield* a.run(Effect.all([start("down"), start("up"), Effect.sleep("6 minutes")]))
+  expect(yield* a.run(troubled)).toEqual([])
+  expect(yield* grown("retries_total")).toEqual({ "a Job down": 2, "a Job up": 2 })
+
+  yield* Effect.sleep("5 minutes")
+  expect(yield* a.run(troubled)).toMatchObject([{ idempotencyKey: "down", cause: expect.stringContaining("503") }])
+  expect(yield* grown("retries_total")).toEqual({ "a Job down": 3, "a Job up": 2 })
+})
+
 story("metrics count each execution and each attempt once, by outcome", function*({ host, step }) {
   const grown = yield* meter
   const a = yield* host(

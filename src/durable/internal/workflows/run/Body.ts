@@ -121,7 +121,7 @@ export class Body {
   /** Names the execution in the application's log lines, gives recorded activities no span, and watches its fibers. */
   private reported<A, E, R>(payload: unknown, body: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
     const { registration: { workflow }, run: { history, reports, retries, setup } } = this
-    const { onFailure, onOperation: watchRetries } = retries.watch
+    const { onFailure, watch: { onOperation: watchRetries } } = retries
     const onOperation = (fiber: AnyFiber): void => {
       watchRetries(fiber)
       if (setup.link.isAhead) guardScopeOf(fiber)

@@ -2,6 +2,7 @@
  * The loops of `Effect.retry` inside activities. An interruption ends such a loop where its next attempt would begin, so it never
  * cuts an attempt off.
  */
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import * as Fibers from "../../../../edition/Fibers.js"
@@ -13,6 +14,9 @@ import type { Begun, Reported, Reports, Streak } from "./Reports.js"
 interface Loop extends Streak {
   /** The metadata of its latest attempt. */
   readonly iteration: object
+  /** The last failure within that attempt. It is counted when the sleep begins. */
+  failure: Cause.Cause<unknown> | undefined
+  isCounted: boolean
   hasSlept: boolean
   /** Set during the first sleep after that attempt. */
   wake: (() => void) | undefined
@@ -44,8 +48,9 @@ export class Retries {
     const { loops, run, run: { reports } } = this
     if (!loops.has(fiber)) fiber.addObserver(() => loops.delete(fiber))
     const { name, since } = activity
-    loops.set(fiber, { name, count, error: briefOf(error), since, iteration, hasSlept: false, wake: undefined })
-    reports.onRetry(name, count, error)
+    if (loops.get(fiber)?.isCounted !== true) reports.onRetry(name, count, error)
+    const attempt = { iteration, failure: undefined, isCounted: false, hasSlept: false, wake: undefined }
+    loops.set(fiber, { name, count, error: briefOf(error), since, ...attempt })
     run.wake()
     if (!this.isEnded || run.phase !== "body") return
     activity.isGivenUp = true
@@ -53,11 +58,18 @@ export class Retries {
     throw new Error(`an interruption has ended the retries of the activity ${JSON.stringify(name)}`, { cause: error })
   })
 
+  readonly onFailure = (fiber: AnyFiber, cause: Cause.Cause<unknown>): void => {
+    this.watch.onFailure(fiber, cause)
+    const loop = this.loops.get(fiber)
+    if (loop !== undefined && iterationOf(Fibers.contextOf(fiber)) === loop.iteration) loop.failure = cause
+  }
+
   /** Lets an interruption shorten the sleep between two attempts, which may take hours. */
   sleep(fiber: AnyFiber, sleep: Effect.Effect<void>): Effect.Effect<void> {
     const loop = this.loops.get(fiber)
     if (loop === undefined || loop.hasSlept || iterationOf(Fibers.contextOf(fiber)) === loop.iteration) return sleep
     loop.hasSlept = true
+    this.countFailure(loop)
     if (this.isEnded && this.run.phase === "body") return Effect.void
     // a race could not interrupt its loser in an uninterruptible region
     return Effect.acquireUseRelease(
@@ -72,6 +84,14 @@ export class Retries {
           Fibers.interrupt(timer)
         })
     )
+  }
+
+  private countFailure(loop: Loop): void {
+    const [error] = Cause.failures(loop.failure ?? Cause.empty)
+    if (error === undefined) return
+    Object.assign(loop, { count: loop.count + 1, error: briefOf(error), isCounted: true })
+    this.run.reports.onRetry(loop.name, loop.count, error)
+    this.run.wake()
   }
 
   /** No further attempt begins, except in compensations. */
