@@ -26,17 +26,15 @@ const texts: Readonly<Record<OfExecutions["action"], string>> = {
 
 const finalActions: ReadonlyArray<string> = ["dismiss", "interrupt", "terminate", "discard"]
 
-/** A text takes effect when its field is left, or at Enter, which must not start the repair. */
+/** Enter must not start the repair. */
 const Choice = ({ label, onChange }: { label: string; onChange: (text: string | undefined) => void }) => (
   <Field label={label}>
     <input
       {...verbatim}
-      onChange={({ currentTarget }) =>
+      onInput={({ currentTarget }) =>
         onChange(currentTarget.value.trim() || undefined)}
       onKeyDown={(event) => {
-        if (event.key !== "Enter") return
-        event.preventDefault()
-        event.currentTarget.blur()
+        if (event.key === "Enter") event.preventDefault()
       }}
     />
   </Field>

@@ -26,6 +26,9 @@ interface Props {
 
 const maxListed = 500
 
+/** A preview reads all that match, so it waits for a pause in the typing. */
+const typingMillis = 300
+
 export const verbOf = (action: string): string => action[0]!.toUpperCase() + action.slice(1)
 
 /** `onPage` returns false to stop. */
@@ -52,11 +55,14 @@ const usePreview = ({ call, input }: Props, again: number | undefined): Preview 
   useEffect(() => {
     let isCurrent = true
     const pass = new RepairPass()
-    run(pass, call, again, () => isCurrent).then(
-      () => isCurrent && setPreview({ subject, tally: pass.tally, time: pass.previewedAt }),
-      (error: unknown) => isCurrent && setPreview({ subject, error: messageOf(error) })
-    )
+    const begin = () =>
+      run(pass, call, again, () => isCurrent).then(
+        () => isCurrent && setPreview({ subject, tally: pass.tally, time: pass.previewedAt }),
+        (error: unknown) => isCurrent && setPreview({ subject, error: messageOf(error) })
+      )
+    const timer = setTimeout(begin, typingMillis)
     return () => {
+      clearTimeout(timer)
       isCurrent = false
     }
   }, [subject])
