@@ -115,6 +115,7 @@ it.skipIf(chromium === undefined)(`500 failed payouts are each paid once, althou
 
   const lie = await actors("workflows restart --cause iban --undone none --yes")
   expect(lie).toMatchObject({ status: 1, stdout: expect.stringMatching(/ 300 {2}.*compensation of "debit" has succ/) })
+  expect(lie.stdout.trim().split("\n").slice(3)).toEqual(["", "0 executions would be restarted, and 300 skipped."])
   expect(refusal(await actors("workflows restart --cause iban --undone none --force"))).toMatch(/one execution/)
 
   // the correction misses some, which fail again with the same cause
@@ -123,7 +124,7 @@ it.skipIf(chromium === undefined)(`500 failed payouts are each paid once, althou
     hasIban(id) ? new RangeError(`unknown currency in order ${id}`) : isMissed(id) ? noIban : undefined
   const restart = "workflows restart --cause iban --undone debit"
   const unasked = await actors(restart)
-  expect(unasked.stdout).toMatch(/^300 executions would be restarted[^]*300 {2}Cannot read[^]*"refund" succeeded/)
+  expect(unasked.stdout).toMatch(/300 {2}Cannot read[^]*"refund" succeeded[^]*\n300 executions would be restarted/)
   expect(unasked).toMatchObject({ status: 2, stderr: expect.stringContaining("--yes") })
   expect(attempts).toHaveLength(500)
 

@@ -74,12 +74,12 @@ const nameOf = ({ name, type }: Pick<RepairItem, "name" | "type">): string => `$
 
 const groupLines = (title: string, groups: ReadonlyArray<Group>): ReadonlyArray<string> =>
   groups.length === 0 ? [] : [
-    "",
     title,
     ...groups.flatMap(({ count, examples, text }) => [
       `${String(count).padStart(6)}  ${text}`,
       `        such as ${examples.map(nameOf).join(", ")}`
-    ])
+    ]),
+    ""
   ]
 
 const againLines = ({ needAgain }: Tally, { action }: Many, time: number): ReadonlyArray<string> =>
@@ -88,13 +88,12 @@ const againLines = ({ needAgain }: Tally, { action }: Many, time: number): Reado
   ]
 
 const previewLines = (tally: Tally, many: Many, time: number): ReadonlyArray<string> => [
-  `${counted(tally.ready, many.noun)} would be ${participles[many.action]}, and ${tally.skipped} skipped.`,
   ...groupLines("Causes", tally.causes),
   ...groupLines("Restarts", tally.plans),
   ...groupLines("Skipped", tally.reasons),
-  "",
   ...againLines(tally, many, time),
-  ...many.caution === undefined || tally.ready === 0 ? [] : [many.caution]
+  ...many.caution === undefined || tally.ready === 0 ? [] : [many.caution],
+  `${counted(tally.ready, many.noun)} would be ${participles[many.action]}, and ${tally.skipped} skipped.`
 ]
 
 const run = Effect.fnUntraced(function*(pass: RepairPass, { call }: Many, onPage: (page: RepairPage) => void) {
@@ -136,6 +135,9 @@ const withAdvice = (problem: Problem): Problem => {
   return problem._tag === "Undecided" ? new Undecided({ message }) : new CheckFailed({ message })
 }
 
+const skippedProblem = ({ skipped }: Tally, { noun }: Many) =>
+  new CheckFailed({ message: `${counted(skipped, noun)} skipped` })
+
 /** It fails if it has left out any, so that a script notices them. */
 export const repairMany = Effect.fnUntraced(function*(manner: Manner, many: Many) {
   const { json } = manner
@@ -154,9 +156,10 @@ export const repairMany = Effect.fnUntraced(function*(manner: Manner, many: Many
   const time = preview.previewedAt! // the first page has set it
   report(json, { preview: shown, time }, previewLines(shown, many, time))
   if (shown.ready + shown.skipped === 0) return
+  if (shown.ready === 0 && !json) return yield* skippedProblem(shown, many)
   if (shown.ready > 0 && !manner.yes) yield* confirm(many, shown.ready)
 
-  // if none is ready, nobody was asked, so a second preview lists the skipped ones
+  // if none is ready, nobody was asked, so a second preview gives the JSON of the skipped ones
   const pass = new RepairPass(shown.ready > 0 ? manner.rate : undefined, time)
   const onPage = ({ items }: RepairPage): void => {
     for (const item of items) {
@@ -175,5 +178,5 @@ export const repairMany = Effect.fnUntraced(function*(manner: Manner, many: Many
     ...againLines(tally, many, time)
   ])
   if (unknown > 0) return yield* withAdvice(new Undecided({ message: `${unknown} may or may not have been ${done}` }))
-  if (skipped > 0) return yield* new CheckFailed({ message: `${counted(skipped, many.noun)} skipped` })
+  if (skipped > 0) return yield* skippedProblem(tally, many)
 })
