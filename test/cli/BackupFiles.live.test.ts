@@ -139,6 +139,8 @@ describe("a backup", { concurrent: false }, () => {
     expect(await put("ann")).toEqual(good)
     const all = (await states("--json")).stdout.trim().split("\n").map((line) => JSON.parse(line))
     expect(all.map(({ id }) => id).toSorted()).toEqual(ids)
+    const present = (await node.synod("list", "Wallet", "--all", "--json")).stdout.trim().split("\n")
+    expect(all.map(({ id, state }) => JSON.stringify({ id, state })).toSorted()).toEqual(present.toSorted())
     expect(await states("an")).toMatchObject({ status: 1, stdout: "" })
     fs.writeFileSync(file, Buffer.concat([...pieces]).subarray(0, -1))
     expect(await states()).toMatchObject({ status: 1, stdout: "", stderr: expect.stringContaining("damaged") })
