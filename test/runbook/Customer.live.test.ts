@@ -106,14 +106,14 @@ it.skipIf(Postgres.binaries() === undefined)("no row names a customer who was de
   const tables = new Set((await rowsOfCustomer()).map((line) => /\.(\w+) VALUES/.exec(line)?.[1]))
   expect([...tables]).toEqual(expect.arrayContaining(["actors", "dead_letters", "events", "keys", "reminders"]))
 
-  expect((await node.synod("purge", "Payout", order, "--yes")).stderr).toContain("Terminate it first")
+  expect((await node.synod("purge", "Payout", order, "--yes")).stderr).toContain("Interrupt it first")
   expect(refusal(await node.synod("purge", "Payout", "order-0", "--yes"))).toContain(
     `"order-0" of "Payout" does not exist`
   )
   expect(refusal(await node.synod("purge", "WorkflowExecution", "order-0", "--yes"))).toContain(
     "no execution has the key"
   )
-  expect((await node.synod("purge", "WorkflowExecution", order, "--yes")).stderr).toContain("Terminate it first")
+  expect((await node.synod("purge", "WorkflowExecution", order, "--yes")).stderr).toContain("Interrupt it first")
   expect(refusal(await node.synod("purge", "Acount", customer, "--yes"))).toContain("there is no type")
   expect(await node.synod("purge", "Account", "nobody", "--yes")).toMatchObject({
     status: 0,

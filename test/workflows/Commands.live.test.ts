@@ -112,7 +112,7 @@ describe("synod actors workflows", () => {
       const [words, reason] of [
         [`discard ${reminders.items[0].key}`, /would wait for it forever/],
         [`discard ${(await described(blocked)).jobs.items[0].key}`, /would wait for it forever/],
-        [`purge ${actor} --yes`, /is waiting, .* Terminate it first/],
+        [`purge ${actor} --yes`, /is waiting, .* Interrupt it first/],
         [`ask ${actor} ChildEnded {"child":"x","exit":""}`, /only the engine/],
         [`set-state ${actor} ${state.replaceAll(" ", "")} --revision ${revision}`, /only the engine/]
       ] as const

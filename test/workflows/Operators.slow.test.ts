@@ -292,7 +292,7 @@ story("code cannot discard the timer of an execution, or purge an open one", fun
   const purge = Effect.flatMap(DurableActor.ref(ActorWorkflows.engine(), id), DurableActors.purge)
   expect(yield* a.run(Effect.all([DurableActors.discard(key), purge].map(Effect.flip)))).toMatchObject([
     { _tag: "Refused", reason: "Unsupported", detail: expect.stringMatching(/would wait for it forever/) },
-    { _tag: "OperationRefused", reason: "Conflict", detail: expect.stringMatching(/Terminate it first/) }
+    { _tag: "OperationRefused", reason: "Conflict", detail: expect.stringMatching(/Interrupt it first/) }
   ])
   expect(yield* a.run(finish())).toBe("rested")
   yield* a.run(purge)

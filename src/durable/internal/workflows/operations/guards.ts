@@ -31,7 +31,8 @@ const obstacleTo = (node: Node, repair: Repair) =>
     })
     return status === undefined || status === "early" || hasEnded(status)
       ? undefined
-      : `${subject} is ${status}, and its callers, parents and children would never learn of its end. Terminate it first`
+      : `${subject} is ${status}, and its callers, parents and children would never learn of its end. ` +
+        "Interrupt it first, which runs its compensations. To end it without them, terminate it"
   })
 
 export const guard = (node: Node, repair: Repair) =>
