@@ -63,7 +63,7 @@ const RepairExecutions = (given: OfExecutions) => {
             onChange={(text) => set({ undone: undoneIn(text) })}
           />
           <Choice
-            label="From, unless it is the first that was undone or has failed"
+            label="Restart from this activity (if empty: the first undone one, or else the one that failed)"
             onChange={(from) => set({ from })}
           />
         </>

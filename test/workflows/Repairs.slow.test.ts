@@ -173,7 +173,7 @@ story("a restart repeats the effect of compensated steps, and of no others", fun
   expect(yield* a.run(refusalOf(restart({ from: "male" })))).toMatch(/no step "male".*"mail"/)
   for (const undone of [[], ["check"], ["pay"]]) {
     expect(yield* a.run(refusalOf(restart({ undone })))).toMatch(
-      /compensation of "debit" has succeeded.*--undone "debit"/
+      /compensation of "debit" has succeeded.*Name "debit" as undone/
     )
   }
   const preview = yield* a.run(restart({ undone: ["debit"] }))

@@ -33,7 +33,7 @@ export const actionOf = ({ action, kind }: RestartPreview["steps"][number]): str
   if (kind === "item") return "is processed again"
   return action === "redo"
     ? "was undone, and takes effect again"
-    : "runs again; equal calls of actors take no second effect"
+    : "runs again, but an actor ignores a call that it has already handled"
 }
 
 export const restartCaution =

@@ -34,7 +34,7 @@ export class Api {
     if (response === undefined) throw new Error(silence)
     if (response.status === 401) this.onRefused("The node has refused the token.")
     if (response.status === 403 && path === "session") {
-      this.onRefused("The token needs the role read, without a prefix.")
+      this.onRefused("The token needs the role read. A role that is limited to a key prefix does not count.")
     }
     const body: (A & { readonly message?: unknown }) | undefined = await response.json().catch(() => undefined)
     if (response.ok && body) return body

@@ -24,7 +24,12 @@ export const Causes = (overview: Overview) => {
   const rows = [...groups.filter((one) => !isDeclared(one)), ...declared.slice(0, declaredShown)]
   if (rows.length === 0 && (gap === null || isCounting)) return null
   return (
-    <Card title="Failures by cause" aside={gap !== null && <Badge tone="warn">incomplete</Badge>}>
+    <Card
+      title="Failures by cause"
+      aside={gap !== null && (
+        <Badge tone="warn" title={`There may be more failures than shown: ${visible(gap)}`}>incomplete</Badge>
+      )}
+    >
       <Table
         rows={rows}
         keyOf={({ id, status, trouble }) => [id, status, trouble]}

@@ -170,7 +170,7 @@ export const RepairMany = (props: Props) => {
                 checked={again !== undefined}
                 onChange={() => setAgain(again === undefined ? time : undefined)}
               />{" "}
-              Again: also those that were {done} before
+              Include those that were {done} before
             </label>
           )}
           <p class="quiet">{text}</p>

@@ -35,8 +35,8 @@ export const Card = ({ aside, children, title }: { title?: string; aside?: Child
   </section>
 )
 
-export const Badge = ({ children, tone = "neutral" }: { tone?: Tone; children: Children }) => (
-  <span class={`badge ${tone}`}>{children}</span>
+export const Badge = ({ children, title, tone = "neutral" }: { tone?: Tone; title?: string; children: Children }) => (
+  <span class={`badge ${tone}`} title={title}>{children}</span>
 )
 
 export const Notice = (props: { tone: Tone; title?: string; action?: Children; children: Children }) => (

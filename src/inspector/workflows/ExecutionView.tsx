@@ -136,7 +136,7 @@ const Timeline = ({ spans }: { spans: ReadonlyArray<Span> }) => {
             <span class="quiet">{repair ?? kind}</span>{" "}
             {child ? <ExecutionLink {...child} /> : name && <bdi class="id">{idText(name)}</bdi>}{" "}
             {attempt !== null && attempt > 1 && <Badge>attempt {attempt}</Badge>}
-            {isSetAside && <Badge>set aside</Badge>}
+            {isSetAside && <Badge>superseded by a restart or retry</Badge>}
           </>
         )],
         ["Course", (span) => <Bar span={span} {...barOf(span)} />, "tight"],

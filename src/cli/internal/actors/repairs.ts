@@ -4,11 +4,11 @@ import type { Input } from "../../../contract/actors/api.js"
 import type { ExecutionName, RestartPreview } from "../../../contract/actors/executions.js"
 import { actionOf, ifBlocked, restartCaution } from "../../../contract/actors/executionTexts.js"
 import { compensationText } from "../../../contract/actors/repairTexts.js"
-import { BadInput } from "../../Errors.js"
+import { BadInput, CheckFailed } from "../../Errors.js"
 import * as Options from "../arguments/inputs.js"
 import { flag, maybe, remote } from "./action.js"
 import { saying } from "./changes.js"
-import type { Api } from "./connection.js"
+import type { Api, Problem } from "./connection.js"
 import { execution, nameOf, resolve } from "./executions.js"
 import { executionFilters } from "./filters.js"
 import { again, type Manner, nameOrFilters, rate, repairMany, yes } from "./many.js"
@@ -202,6 +202,12 @@ const previewLines = (name: ExecutionName, preview: RestartPreview): ReadonlyArr
   `Nothing has changed. To restart it, repeat this command with --revision ${word(preview.revision)}`
 ]
 
+/** The node's refusal names no option, because the inspector shows it too. */
+const withUndoneHint = (problem: Problem): Problem =>
+  problem._tag === "Undecided" ? problem : new (problem._tag === "BadInput" ? BadInput : CheckFailed)({
+    message: `${problem.message}. A restart needs --undone NAME for each undone activity, or --undone none`
+  })
+
 export const restart = remote(
   "show how a failed execution would run again; with --revision, restart it",
   {
@@ -234,5 +240,5 @@ export const restart = remote(
       }
       const preview = yield* api.call("previewRestart", input)
       report(json, preview, previewLines(one, preview))
-    })
+    }).pipe(Effect.mapError((problem) => names.length === 0 ? withUndoneHint(problem) : problem))
 )

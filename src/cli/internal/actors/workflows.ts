@@ -67,7 +67,7 @@ const timelineLines = (spans: ReadonlyArray<Span>): ReadonlyArray<string> => {
         (" ".repeat(first) + mark.repeat(Math.max(1, Math.round(to * barWidth) - first))).padEnd(barWidth),
         [repair ?? kind, name && word(name), attempt !== null && attempt > 1 && `(attempt ${attempt})`].filter(Boolean)
           .join(" "),
-        [outcome, isSetAside && "(set aside)"].filter(Boolean).join(" "),
+        [outcome, isSetAside && "(superseded by a restart or retry)"].filter(Boolean).join(" "),
         detailOf(span)
       ]
     })

@@ -160,7 +160,7 @@ const explain = (url: string, error: Failure): BadInput | CheckFailed => {
 /** Why a request failed. */
 export const reasonOf = (error: Failure): string => {
   if (error._tag === "Unauthorized") return "the token is missing or not valid; set SYNOD_TOKEN or --token-file"
-  if (error._tag === "Forbidden") return "the token does not permit this: it needs the role admin, without a prefix"
+  if (error._tag === "Forbidden") return "the token does not permit this: it needs the role admin for all keys"
   if (error._tag === "RequestError" && "cause" in error) {
     const { cause } = error
     const code = cause instanceof Error && "code" in cause ? String(cause.code) : ""

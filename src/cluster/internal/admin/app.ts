@@ -111,7 +111,9 @@ export const appOf = (handlers: Handlers, tokens: Tokens): Effect.Effect<App, ne
 const authorize = ({ needs }: Route, token: Token | undefined): Effect.Effect<Token, Failure> => {
   if (needs === "nothing") return Effect.succeed(token ?? { name: "", grants: [] })
   if (token === undefined) return fail("Unauthorized", "this node needs a valid token: Authorization: Bearer ...")
-  return needs === "token" || permits(token.grants, needs, "")
-    ? Effect.succeed(token)
-    : fail("Forbidden", `the token ${JSON.stringify(token.name)} needs the role ${needs}, without a prefix`)
+  if (needs === "token" || permits(token.grants, needs, "")) return Effect.succeed(token)
+  const note = token.grants.some(({ prefix }) => prefix)
+    ? ". A role that is limited to a key prefix does not count"
+    : ""
+  return fail("Forbidden", `the token ${JSON.stringify(token.name)} needs the role ${needs}${note}`)
 }

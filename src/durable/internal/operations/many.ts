@@ -33,7 +33,7 @@ export const boundsOf = Effect.fnUntraced(function*(env: Environment, request: R
 export const repeatOf = ({ action, again = -Infinity }: Request, repairedAt: number | undefined): Verdict | undefined =>
   repairedAt === undefined || repairedAt <= again ? undefined : {
     outcome: "skipped",
-    detail: `it was ${participles[action]} before, and has failed again. Only the option "again" repeats that`,
+    detail: `it was ${participles[action]} before, and has failed again. It is left alone unless you include those`,
     needsAgain: true
   }
 

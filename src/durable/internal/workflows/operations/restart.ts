@@ -142,8 +142,8 @@ export const restartOf = (
   // an error handler that refunds looks like any other step, so no history proves that nothing was undone
   if (undone === undefined) {
     const compensated = runs.slice(0, 20).map((one) => compensationText(one, quote)).join("; ")
-    return "only its code says what was undone. Name each such activity as undone (--undone NAME), or none " +
-      `(--undone none, or an empty list). Its last steps are ${listed(outer)}, and ` +
+    return "Synod cannot tell what was undone, such as a debit that was refunded. Name those activities, or say that " +
+      `there are none. Its last steps are ${listed(outer)}, and ` +
       (compensated || "no compensation has run")
   }
   const failed = failedStepOf(entries, end, steps)
@@ -158,7 +158,7 @@ export const restartOf = (
   const unnamed = force === true ? undefined : unnamedIn(entries, compensations, renewed)
   if (unnamed !== undefined) {
     return `${compensationText(unnamed, quote)}, so the restart would build on a step that was undone. ` +
-      `Name it (--undone ${quote(unnamed.after!)}). If it was not undone, restart this execution alone with force`
+      `Name ${quote(unnamed.after!)} as undone. If it was not undone, restart this execution alone with force`
   }
   const unproven = runs.find(({ after, isInconclusive }) =>
     isInconclusive === true && named.includes(after!) && !suspects.has(after)
