@@ -76,12 +76,12 @@ const maxTurns = 400_000
 const reached = new Map(bugs.map(({ name }) => [name, new Set()]))
 
 /** With a `feature`, the seed runs the joints of durable actors. */
-const violationOf = async (seed, some, { disturbance, feature, law } = some[0]) => {
+const violationOf = async (seed, some, { disturbance, feature, law, scenario } = some[0]) => {
   const on = new Set(some.map(({ name }) => name))
   globalThis.plantedBugs = { has: (name) => on.has(name) && reached.get(name).add(seed).size > 0 }
-  const joints = feature && { profile: "durable", scenario: "joints", feature, disturbance }
+  const choice = (feature ?? scenario) && { profile: "durable", scenario: scenario ?? "joints", feature, disturbance }
   const [{ violations }] = await runPromise(
-    runRange({ from: seed, to: seed }, { ...joints, maxTurns: some.length > 0 ? maxTurns : maxTurns / 2 })
+    runRange({ from: seed, to: seed }, { ...choice, maxTurns: some.length > 0 ? maxTurns : maxTurns / 2 })
   )
   return violations.find(({ property }) => property === (law ?? property))
 }

@@ -1,6 +1,7 @@
 // Faults that Synod has had. `at` is a text of the file, in which «» mark the expression that has fixed the fault, and
 // `bug` replaces that expression. `needs` names what a seed must draw to meet the fault, or after "no" must not draw.
 // With a `feature`, the bug is sought in the joints of durable actors, where a `disturbance` comes in each round.
+// With a `scenario`, it is sought in that scenario of durable actors.
 // `design` has the values that such a seed must draw.
 // With a `law`, only that law counts as finding it.
 // The expression must run in each seed, and not only when its module is loaded.
@@ -864,6 +865,30 @@ export const bugs = [
     at: "const refusal = «yield* ask(stored, new Signal({ name, exit }))»",
     bug: "null",
     feature: "workflows"
+  },
+  {
+    name: "repeated-batch-of-elements",
+    file: "src/durable/internal/jobs/LeasedElements.ts",
+    at: "this, «inheritedPosition(job.epoch, job) ?? after»)",
+    bug: "after",
+    scenario: "streams",
+    law: "elements come in order, each once"
+  },
+  {
+    name: "ended-attempt-keeps-its-elements",
+    file: "src/durable/internal/jobs/Intake.ts",
+    at: "&& «producer.isCurrent()»",
+    bug: "true",
+    scenario: "streams",
+    law: "attempts do not mix"
+  },
+  {
+    name: "waiting-element-passes-a-cancellation",
+    file: "src/durable/internal/jobs/Intake.ts",
+    at: "if («this.intake.isOpen») return undefined",
+    bug: "true",
+    scenario: "streams",
+    law: "no element follows a cancellation"
   }
 ]
 

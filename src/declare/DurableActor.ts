@@ -4,7 +4,6 @@
  * @since 0.4.0
  */
 import type * as Duration from "effect/Duration"
-import type * as Effect from "effect/Effect"
 import type * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import type {
@@ -17,7 +16,7 @@ import type {
   RowConversions
 } from "./internal/collections.js"
 import { type Exposed, exposedOf, type Exposure } from "./internal/exposed.js"
-import type { AnyHandlers, Needs, Program } from "./internal/generators.js"
+import type { AnyHandlers, JobWork, Needs } from "./internal/generators.js"
 import type { AnyClass, AnyRequest, Success, Tagged } from "./internal/messages.js"
 import type { NotAState, Returned } from "./internal/state.js"
 import type { Supervision } from "./internal/supervision.js"
@@ -51,7 +50,7 @@ type JobHandlers<Job extends Tagged, M> = {
   readonly [Tag in Job["_tag"]]: (
     job: Extract<Job, { readonly _tag: Tag }>,
     context: JobContext
-  ) => Effect.Effect<M | void, unknown, unknown> | Program<M | void, unknown>
+  ) => JobWork<M>
 }
 
 /**
@@ -68,7 +67,7 @@ export interface Declaration<in M, S, Event, All extends Tagged, Job extends Tag
   readonly _Collections?: C
   /**
    * Adds the handlers of the messages, and those of the jobs. A job may return a message, which its actor then handles
-   * exactly once.
+   * exactly once, or a Stream of messages, which it handles in order.
    */
   readonly on: <const H extends AnyHandlers<S, All>, const J extends JobHandlers<Job, All>>(
     handlers: H | ((self: SelfWith<All, Event, Job, C>) => H),

@@ -14,6 +14,7 @@ import { forEachKind } from "./kinds.js"
 
 const classes = {
   job: { kind: "job", name: "Task of Owner" },
+  stream: { kind: "job", name: "Task of Owner" },
   activity: { kind: "workflow", name: "Acts" },
   compensation: { kind: "workflow", name: "Undoes" },
   item: { kind: "queue", name: "Tasks" }

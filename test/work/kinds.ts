@@ -1,14 +1,14 @@
 /** The kinds of background work, behind one interface, so that each rule is tested for all of them. */
 import { Activity, DurableQueue, Workflow } from "@effect/workflow"
-import { Effect, Layer, Schema } from "effect"
+import { Effect, Layer, Schema, Stream } from "effect"
 import { Actor, DurableActor, DurableActors } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { ask, tell } from "../durable-actors/bank.js"
 import { story } from "../durable-actors/stage.js"
 
-class Begin extends Actor.Message("Begin") {}
-class Task extends Actor.Message("Task") {}
+class Begin extends Actor.Message("Begin", { isStream: Schema.Boolean }) {}
+class Task extends Actor.Message("Task", { isStream: Schema.Boolean }) {}
 class Done extends Actor.Message("Done") {}
 class IsDone extends Actor.Request("IsDone", { success: Schema.Boolean }) {}
 
@@ -24,6 +24,12 @@ const fields = { payload: { id: Schema.String }, idempotencyKey: ({ id }) => id 
 const Tasks = DurableQueue.make({ name: "Tasks", ...fields })
 
 const activity = (execute) => Activity.make({ name: "task", execute })
+
+const ofJob = (isStream) => ({
+  begin: (id) => tell(Owner, id, new Begin({ isStream })),
+  isDone: (id) => ask(Owner, id, new IsDone()),
+  end: (id) => Effect.flatMap(DurableActor.ref(Owner, id), DurableActors.purge)
+})
 
 const ofWorkflow = (name, bodyOf) => {
   const workflow = Workflow.make({ name, ...fields, error: Schema.String })
@@ -44,11 +50,8 @@ const ofWorkflow = (name, bodyOf) => {
 
 /** `begin` adds the work with an id, and `end` terminates or purges its owner. */
 export const kinds = {
-  job: {
-    begin: (id) => tell(Owner, id, new Begin()),
-    isDone: (id) => ask(Owner, id, new IsDone()),
-    end: (id) => Effect.flatMap(DurableActor.ref(Owner, id), DurableActors.purge)
-  },
+  job: ofJob(false),
+  stream: ofJob(true),
   activity: ofWorkflow("Acts", (id, work) => activity(work(id))),
   compensation: ofWorkflow("Undoes", (id, work) =>
     Effect.zipRight(
@@ -75,10 +78,15 @@ const layerOf = (
   }
   const node = withService((task) => {
     const owner = Owner.on((self) => ({
-      Begin: (isDone) => (self.run(new Task()), isDone),
+      Begin: (isDone, { isStream }) => (self.run(new Task({ isStream })), isDone),
       Done: () => true,
       IsDone: (isDone) => Actor.reply(isDone, isDone)
-    }), { Task: (_, { id }) => Effect.as(task(id), new Done()) })
+    }), {
+      Task: ({ isStream }, { id }) => {
+        const work = Effect.as(task(id), new Done())
+        return isStream ? Stream.fromEffect(work) : work
+      }
+    })
     const types = [owner, ActorWorkflows.engine({ maxRunning: slots, ...engine }), ActorQueues.store(queues)]
     return Layer.provideMerge(beside, DurableActors.layer(types, { maxRunningJobs: slots, ...settings }))
   })

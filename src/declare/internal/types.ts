@@ -2,11 +2,10 @@
 import type * as Cron from "effect/Cron"
 import type * as DateTime from "effect/DateTime"
 import type * as Duration from "effect/Duration"
-import type * as Effect from "effect/Effect"
 import type * as Schedule from "effect/Schedule"
 import type * as Schema from "effect/Schema"
 import type { Collections, CollectionSchemas, Index } from "./collections.js"
-import type { Program } from "./generators.js"
+import type { JobWork } from "./generators.js"
 import type { AnyClass, Tagged } from "./messages.js"
 import type { Supervision } from "./supervision.js"
 import type { FailureOf, Part, TransactionOutcomes } from "./transactions.js"
@@ -182,13 +181,7 @@ export type Handlers = Readonly<Record<string, ((state: unknown, message: Tagged
 
 export interface Code {
   readonly handlers: Handlers | ((self: Self<Tagged, unknown, Tagged>) => Handlers)
-  readonly jobs: Readonly<
-    Record<
-      string,
-      | ((job: Tagged, context: JobContext) => Effect.Effect<Tagged | void, unknown> | Program<Tagged | void, unknown>)
-      | undefined
-    >
-  >
+  readonly jobs: Readonly<Record<string, ((job: Tagged, context: JobContext) => JobWork<Tagged, never>) | undefined>>
 }
 
 /** The services that a behaviour needs. Without `exactOptionalPropertyTypes`, the compiler infers `undefined` for none. */

@@ -20,6 +20,7 @@ export {
   catchCause as catchAllCause,
   fromEffectDrain as execute,
   fromEffectRepeat as repeatEffect,
+  TypeId as StreamTypeId,
   unwrap as unwrapScoped
 } from "effect/Stream"
 

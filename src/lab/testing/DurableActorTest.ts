@@ -12,7 +12,7 @@ import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import type { AnyRequest, Failure, Success, Tagged } from "../../actor/Actor.js"
 import { Purpose } from "../../cluster/internal/purpose.js"
-import type { Needs as NeedsOfAll, Program } from "../../declare/internal/generators.js"
+import type { JobWork, Needs as NeedsOfAll } from "../../declare/internal/generators.js"
 import type { NeedsOf } from "../../declare/internal/types.js"
 import type {
   Behavior,
@@ -44,7 +44,7 @@ type Replacements<T> = {
   readonly [Job in JobOf<T> as Job["_tag"]]?: (
     job: Job,
     context: JobContext
-  ) => Effect.Effect<MessageOf<T> | void, unknown, unknown> | Program<MessageOf<T> | void, unknown>
+  ) => JobWork<MessageOf<T>>
 }
 
 type Values<A> = A[keyof A]

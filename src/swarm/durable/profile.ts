@@ -42,9 +42,10 @@ import { rareEvents as ofStore, SharedStore } from "./SharedStore.js"
 import { rareEvents as ofShelves, Shelves } from "./Shelves.js"
 import { maxReceipts, Siege } from "./Siege.js"
 import { stagesOf } from "./stages.js"
+import { rareEvents as ofStreams, streams } from "./streams/streams.js"
 import { rareEvents as ofWork, work } from "./work/work.js"
 
-export const scenarios = ["joints", "load", "releases", "restores", "work"] as const
+export const scenarios = ["joints", "load", "releases", "restores", "streams", "work"] as const
 
 type Scenario = (typeof scenarios)[number]
 
@@ -68,6 +69,7 @@ export const durable = {
     ...ofSite,
     ...ofRestores,
     ...ofRollouts,
+    ...ofStreams,
     ...ofWork,
     "a job is given up"
   ],
@@ -78,6 +80,7 @@ export const durable = {
         (choice.feature === undefined ? drawScenario(draws.fork("scenario")) : "joints")
       if (scenario === "joints") return yield* joints(draws, observations, choice)
       if (scenario === "restores") return yield* restores(draws, observations)
+      if (scenario === "streams") return yield* streams(draws, observations)
       if (scenario === "work") return yield* work(draws, observations)
       const hasReleases = scenario === "releases"
       const setting = hasReleases
@@ -95,6 +98,7 @@ export const durable = {
 const drawScenario = (draws: Draws): Scenario => {
   const percent = draws.between(1, 100)
   if (percent > 90) return "work"
+  if (percent > 80) return "streams"
   return percent <= 4 ? "load" : percent <= 6 ? "releases" : percent <= 7 ? "restores" : "joints"
 }
 

@@ -6,6 +6,7 @@ import * as Exit from "effect/Exit"
 import { type AnyFiber, interrupt } from "../../../actor/internal/fiber.js"
 import { type Gate, surrounded } from "../../../edition/Surroundings.js"
 import { briefOf, type Refused, textOf } from "../errors.js"
+import type { Host } from "../Feature.js"
 import type { SpentKeys } from "../keys/SpentKeys.js"
 import type { Send } from "../partition/Epoch.js"
 import type { Suspects } from "../quarantine/Suspects.js"
@@ -18,6 +19,7 @@ import { type Callee, Origin, type RunningJob } from "../step/Origin.js"
 import { isAbandoned, runWithin } from "../step/timeouts.js"
 import { attempt, Hopeless, Parked } from "./attempts.js"
 import { callsByContent, contentIn, gateAtOwner, type KeyUse } from "./callKeys.js"
+import { Elements, type Forward } from "./Elements.js"
 import { type Diagnosis, type Job, subjectOf } from "./Job.js"
 import { formatsOfCall } from "./migrations.js"
 
@@ -29,6 +31,7 @@ export interface Remote {
     call: Pick<Gated, "callee" | "deadline">,
     use: KeyUse
   ) => Effect.Effect<void, Refused>
+  readonly forward: Forward
   onEnd(outcome: Outcome): void
 }
 
@@ -52,10 +55,12 @@ export class Attempt implements RunningJob {
   /** A handler that knows what fails or takes long inside it sets this. */
   diagnose?: () => Diagnosis | undefined
   private readonly isByContent: boolean
+  /** Set if its handler has returned a Stream. */
+  private elements: Elements | undefined = undefined
 
   constructor(
     readonly job: Job,
-    readonly services: { readonly suspects: Suspects; readonly spentKeys: SpentKeys },
+    readonly services: { readonly host: Host; readonly suspects: Suspects; readonly spentKeys: SpentKeys },
     private readonly onEnd: (outcome: Outcome) => void
   ) {
     this.since = job.epoch.env.tasks.now()
@@ -98,13 +103,25 @@ export class Attempt implements RunningJob {
     ticker.rouse()
     journal?.add(jobRecordOf(env, row, "started"))
     const handler = Effect.ensuring(
-      surrounded(attempt(job, origin), { gate }),
+      surrounded(attempt(job, origin, () => this.openElements()), { gate }),
       Effect.sync(() => waits.end(wait))
     )
     this.fiber = runWithin(epoch, handler, timeout, (exit) => {
       waits.end(wait)
       this.end(exit)
     })
+  }
+
+  private openElements(): Elements {
+    this.elements = new Elements(this.services.host, this.job, () => this.job.attempt === this)
+    if (this.remote !== undefined) this.elements.move(this.remote.forward)
+    return this.elements
+  }
+
+  /** Its partition moves without it. */
+  move(remote: Remote): void {
+    this.remote = remote
+    this.elements?.move(remote.forward)
   }
 
   disown(reason: string): void {

@@ -43,6 +43,8 @@ export interface Job extends Attempted, Placed {
   attempt?: { disown(reason: string): void; readonly diagnose?: () => Diagnosis | undefined } | undefined
   /** The epoch of the former owner at which it runs instead. */
   lease: number | undefined
+  /** True if the position of its Stream may be stored. */
+  hasPosition?: boolean
   /** The fiber of its attempt, or of whatever it waits for. It is interrupted when the job is removed. */
   fiber: AnyFiber | undefined
   /** Whether it was there when the last owner was lost. */

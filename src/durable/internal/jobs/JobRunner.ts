@@ -4,6 +4,7 @@ import { constVoid } from "effect/Function"
 import { interrupt } from "../../../actor/internal/fiber.js"
 import * as Durations from "../../../time/Durations.js"
 import { briefOf, textOf } from "../errors.js"
+import type { Host } from "../Feature.js"
 import type { SpentKeys } from "../keys/SpentKeys.js"
 import { Continuations } from "../partition/Continuations.js"
 import type { Environment } from "../partition/Environment.js"
@@ -23,6 +24,7 @@ import { storeNotes } from "./notes.js"
 import { type Failure, failureOf, streakAfter } from "./retrySchedule.js"
 
 interface Services {
+  readonly host: Host
   readonly outbox: Outbox
   readonly suspects: Suspects
   readonly spentKeys: SpentKeys

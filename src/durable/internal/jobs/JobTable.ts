@@ -11,7 +11,7 @@ import { cached } from "../schemas/manifests.js"
 import type { Outbox } from "../step/Outbox.js"
 import { chargeOf, type Job, nameIn } from "./Job.js"
 import { JobLetters } from "./JobLetters.js"
-import { inheritedNotes, noteRow, removalOf, withEarlierFailures } from "./notes.js"
+import { inheritedNotes, inheritPositions, noteRow, removalOf, withEarlierFailures } from "./notes.js"
 import { classOf, Places } from "./Places.js"
 import { Pool, Slot } from "./Pool.js"
 
@@ -109,7 +109,9 @@ export class JobTable implements BacklogSource {
       if (letter === undefined) epoch.step({ writes: [noteRow(jobKey, undefined)] })
       else letters.inherit({ ...letter, formats, generation, jobKey })
     }
-    return this.all(epoch)
+    const jobs = this.all(epoch)
+    inheritPositions(epoch, jobs)
+    return jobs
   }
 
   private close(epoch: Epoch): void {

@@ -12,13 +12,16 @@ import * as records from "../rows/records.js"
 import { part } from "../rows/rowKeys.js"
 import type { Intents } from "../rows/transactions.js"
 import { type Draft, rowIdOf, type StepPart } from "../step/Draft.js"
+import type { Input } from "../step/Input.js"
 import { assertName, encodeMessage, storedTrace } from "../step/messages.js"
 import type { Restored, RestoredPart } from "../step/prepared.js"
+import type { Result } from "../step/Result.js"
 import type { Subject } from "../step/Subject.js"
 import { timeIn } from "../step/UsedKeys.js"
 import { readable } from "../stores/listings.js"
 import { assertKnown } from "../stores/options.js"
 import { newJobKey } from "./callKeys.js"
+import { ElementItem } from "./Intake.js"
 import { chargeOf, nameIn, rowKeyOf } from "./Job.js"
 import { JobChanges } from "./JobChanges.js"
 import { JobRunner } from "./JobRunner.js"
@@ -141,14 +144,15 @@ export class Jobs implements Feature {
     Attempt: ({ epoch }, delivery, body) => this.leases.onReport(epoch, delivery, body)
   }
 
-  constructor({ env, outbox }: Host, { suspects }: Quarantine, { spentKeys }: Keys, caller: Caller) {
+  constructor(host: Host, { suspects }: Quarantine, { spentKeys }: Keys, caller: Caller) {
+    const { env, outbox } = host
     // an attempt that begins during a handover must be able to have all its time at this node
     const mayStart = (epoch: Epoch) =>
       epoch.handover === undefined || (!env.driver.isStopping && this.moved.isPossible(epoch))
     this.env = env
-    this.runner = new JobRunner(env, { mayStart, outbox, suspects, spentKeys })
+    this.runner = new JobRunner(env, { host, mayStart, outbox, suspects, spentKeys })
     this.moved = new MovedAttempts(env, caller, spentKeys)
-    this.leases = new Leases(this.runner)
+    this.leases = new Leases(host, this.runner)
   }
 
   open(partition: Partition): void {
@@ -160,6 +164,10 @@ export class Jobs implements Feature {
 
   tick(): number {
     return this.moved.tick()
+  }
+
+  onAttempt(_: Subject, item: Input, result: Result): void {
+    if (item instanceof ElementItem && result._tag === "Succeeded") item.intake.onHandled()
   }
 
   /** True if the dead letter with this key no longer counts, although its row has just been read. */

@@ -8,15 +8,20 @@ import * as Cause from "effect/Cause"
 import { interrupt } from "../../../actor/internal/fiber.js"
 import * as Durations from "../../../time/Durations.js"
 import { Refused, textOf } from "../errors.js"
+import type { Host } from "../Feature.js"
 import type { Delivery, Epoch } from "../partition/Epoch.js"
 import type * as records from "../rows/records.js"
+import { cached } from "../schemas/manifests.js"
 import { gateAtOwner } from "./callKeys.js"
 import { type Job, subjectOf } from "./Job.js"
 import type { JobRunner } from "./JobRunner.js"
+import { LeasedElements } from "./LeasedElements.js"
 import { storeNotes } from "./notes.js"
 
 export class Leases {
-  constructor(private readonly runner: JobRunner) {}
+  private readonly elements = new WeakMap<Job, LeasedElements>()
+
+  constructor(private readonly host: Host, private readonly runner: JobRunner) {}
 
   /** Waits for the next report of the former owner. */
   watch(job: Job): void {
@@ -65,6 +70,8 @@ export class Leases {
           epoch.decline(delivery, "Unreachable", error instanceof Refused ? error.detail : textOf(error))
         })
       }
+      case "Elements":
+        return cached(this.elements, job, () => new LeasedElements(this.host, job, report)).receive(delivery, report)
       case "Succeeded":
         this.end(job)
         return runner.endings.end(job, { sends: report.sends, delivery })

@@ -1,7 +1,7 @@
 /**
  * The attempts that continue at this node although their partitions have moved. So a handover waits for no job, and loses no
  * work. Each attempt reports to the present owner of its job, which has `Leases`: regularly that it still runs, each call that
- * it wants to make, and at last its outcome. The answers tell it of a cancellation.
+ * it wants to make, the elements of its Stream, and at last its outcome. The answers tell it of a cancellation.
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -29,6 +29,8 @@ class MovedAttempt implements Remote {
   private readonly env: Environment
   private readonly job: Job
   private fibers: Array<AnyFiber | undefined> = []
+  /** Sends the latest batch of elements. */
+  private forwarding: AnyFiber | undefined = undefined
   private status: "running" | "reporting" | "ended" = "running"
 
   constructor(private readonly attempt: Attempt, private readonly services: MovedAttempts) {
@@ -68,18 +70,33 @@ class MovedAttempt implements Remote {
     return this.services.caller.call({ partition, body, timeout: deadline - this.env.tasks.now() })
   }
 
-  /** Returns true if the owner has accepted the report. An owner of 0.4.0 does not know it, and has begun another attempt. */
-  private insist(report: Report): Effect.Effect<boolean> {
+  /** Repeats a report until it is answered, or the owner has been silent for too long. An earlier version may not know it. */
+  private answerTo(report: Report): Effect.Effect<records.Outcome | undefined> {
     const { settings, tasks } = this.env
-    const until = (deadline: number): Effect.Effect<boolean> =>
+    const until = (deadline: number): Effect.Effect<records.Outcome | undefined> =>
       Effect.catchAll(
-        Effect.map(this.ask(report, deadline), ({ _tag }) => _tag === "Done"),
+        this.ask(report, deadline),
         (error) =>
           error.reason === "Unsupported" || tasks.now() >= deadline
-            ? Effect.succeed(false)
+            ? Effect.succeed(undefined)
             : Effect.flatMap(this.pause, () => until(deadline))
       )
     return Effect.suspend(() => until(tasks.now() + patience * settings.lostAfter))
+  }
+
+  /** Returns true if the owner has accepted the report. */
+  private insist(report: Report): Effect.Effect<boolean> {
+    return Effect.map(this.answerTo(report), (answer) => answer?._tag === "Done")
+  }
+
+  readonly forward: Remote["forward"] = (batch, onEnd) => {
+    if (this.status !== "running") return
+    this.forwarding = this.env.tasks.run(this.answerTo(batch), (exit) => {
+      if (exit._tag === "Failure" || this.status !== "running") return
+      if (exit.value?._tag === "Done") onEnd()
+      else if (exit.value?._tag === "Crashed") onEnd(exit.value.detail)
+      else this.abandon()
+    })
   }
 
   /** Only the owner knows whether the earlier sends of the actor have been handled, and can store how the job calls. */
@@ -141,7 +158,7 @@ class MovedAttempt implements Remote {
 
   private stopFibers(status: MovedAttempt["status"]): void {
     this.status = status
-    for (const fiber of this.fibers.splice(0)) if (fiber !== undefined) interrupt(fiber)
+    for (const fiber of [...this.fibers.splice(0), this.forwarding]) if (fiber !== undefined) interrupt(fiber)
   }
 
   private end(): void {
@@ -170,9 +187,9 @@ export class MovedAttempts {
     job.lease = job.epoch.epoch
     job.fiber = job.attempt = undefined
     storeNotes(job)
-    attempt.remote = moved
     this.all.add(moved)
     moved.start(deadline)
+    attempt.move(moved)
   }
 
   delete(moved: MovedAttempt): void {

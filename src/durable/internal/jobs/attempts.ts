@@ -2,6 +2,9 @@
 import * as Cause from "effect/Cause"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Predicate from "effect/Predicate"
+import * as Stream from "effect/Stream"
 import { lifted } from "../../../actor/internal/generators.js"
 import type { Tagged } from "../../../actor/internal/types.js"
 import { tagOf } from "../../../edition/Schemas.js"
@@ -36,6 +39,16 @@ export interface Attempted {
   /** The time of day of its Schedule, minus the age of the partition. */
   offset?: number
   schedule?: Driver
+}
+
+/** Takes the elements of an attempt whose handler has returned a Stream. */
+export interface Outlet {
+  /** Waits while too many are uncommitted. */
+  emit(element: records.Value): Effect.Effect<void>
+  /** Waits until all have been handled. */
+  readonly flush: Effect.Effect<void>
+  /** Fails when the actor stops at an element. */
+  readonly failure: Effect.Effect<never, unknown>
 }
 
 /** This node cannot read a job. That is no attempt. Unless it `isLost`, it waits for another release. */
@@ -98,8 +111,49 @@ const originalOf = (type: ActorType, result: object): string | undefined => {
   })
 }
 
-/** Runs the handler, and returns the send of its result. */
-export const attempt = (attempted: Attempted, origin: Origin): Effect.Effect<ReadonlyArray<Send>, unknown> => {
+/** On Effect 3 each Effect is also a Stream. */
+export const isStream = (value: unknown): value is Stream.Stream<Tagged, unknown> =>
+  !Effect.isEffect(value) && Predicate.hasProperty(value, Stream.StreamTypeId)
+
+const elementOf = ({ epoch }: Attempted, type: ActorType, element: Tagged): Effect.Effect<records.Value, Hopeless> => {
+  let value: records.Value
+  try {
+    value = type.write("message", element._tag, element)
+  } catch (cause) {
+    return Effect.die(new Hopeless({ message: `an element of its Stream is no valid message of ${type.name}`, cause }))
+  }
+  const most = Math.floor(epoch.env.settings.maxStepBytes / 2)
+  if (value.bytes.length <= most) return Effect.succeed(value)
+  const limit = `${value.bytes.length} bytes, and the maximum is ${most} (maxStepBytes / 2)`
+  return Effect.fail(new Hopeless({ message: `an element of its Stream has ${limit}` }))
+}
+
+/** The actor also handles the elements that have come before a failure of the Stream. */
+const runStream = (
+  attempted: Attempted,
+  type: ActorType,
+  stream: Stream.Stream<Tagged, unknown>,
+  outlet: Outlet
+): Effect.Effect<void, unknown> => {
+  const emit = (element: Tagged) => Effect.flatMap(elementOf(attempted, type, element), (value) => outlet.emit(value))
+  const run = Effect.flatMap(
+    Effect.exit(Stream.runForEach(stream, emit)),
+    (exit) => Effect.zipRight(outlet.flush, exit)
+  )
+  // Effect 3 interrupts the loser of a race only when the racing fiber ends, and the next attempt must wait for its finalizers
+  return Effect.acquireUseRelease(
+    Effect.fork(Effect.interruptible(Effect.raceFirst(run, outlet.failure))),
+    Fiber.join,
+    Fiber.interrupt
+  )
+}
+
+/** Runs the handler, and returns the send of its result. `openOutlet` is called if the handler returns a Stream. */
+export const attempt = (
+  attempted: Attempted,
+  origin: Origin,
+  openOutlet: () => Outlet
+): Effect.Effect<ReadonlyArray<Send>, unknown> => {
   const { actorKey, epoch, row } = attempted
   const run = (trace?: records.Trace) =>
     Effect.gen(function*() {
@@ -107,11 +161,17 @@ export const attempt = (attempted: Attempted, origin: Origin): Effect.Effect<Rea
       const handler = code?.jobs[job._tag] ?? (yield* Effect.fail(`${row.type} has no job ${job._tag}`))
       const work = lifted(handler(job, { id: row.id, key: row.key }))
       refusePromise(work, `the job ${job._tag}`)
-      const result = yield* Effect.scoped(work)
+      const result = yield* Effect.scoped(isStream(work) ? runStream(attempted, type, work, openOutlet()) : work)
       // a job whose type is `void` may return anything, but a message of another actor is refused
       if (typeof result !== "object" || result === null) return []
       if (type.has("message", result._tag) || tagOf(result.constructor ?? {}) !== undefined) {
         return yield* sendsOf(attempted, type, result, trace)
+      }
+      if (isStream(result as unknown)) {
+        const text =
+          `the job ${job._tag} of ${row.type} has succeeded with a Stream, which does not run. Use \`Stream.unwrap\``
+        epoch.env.tasks.warn(`stream result ${row.type} ${job._tag}`, text)
+        return []
       }
       const tag = originalOf(type, result)
       // the match may be a coincidence, so the job has still succeeded

@@ -11,6 +11,8 @@ import type { Job } from "./Job.js"
 
 const failuresKey = (jobKey: string): string => `~failures/${jobKey}`
 
+export const positionKey = (jobKey: string): string => `~position/${jobKey}`
+
 export const blankNote: records.JobNote = {
   failures: undefined,
   lastError: undefined,
@@ -75,7 +77,17 @@ export const storeNotes = (job: Job): void => {
 }
 
 /** Returns the writes that delete a job. */
-export const removalOf = ({ key, notedAt, row }: Job): ReadonlyArray<Row> =>
-  notedAt === undefined
-    ? [removal("jobs", key)]
-    : [removal("jobs", key), noteRow(row.key, undefined), removal("counters", failuresKey(row.key))]
+export const removalOf = ({ hasPosition, key, notedAt, row }: Job): ReadonlyArray<Row> => {
+  const rows = [removal("jobs", key)]
+  if (notedAt !== undefined) rows.push(noteRow(row.key, undefined), removal("counters", failuresKey(row.key)))
+  if (hasPosition === true) rows.push(removal("counters", positionKey(row.key)))
+  return rows
+}
+
+/** Gives the jobs of a new epoch their stored positions, and deletes those whose job a host of 0.6.0 has ended. */
+export const inheritPositions = (epoch: Epoch, jobs: ReadonlyArray<Job>): void => {
+  const keys = new Set([...epoch.inheritance.notes.keys()].filter((key) => key.startsWith(positionKey(""))))
+  if (keys.size === 0) return
+  for (const job of jobs) job.hasPosition = keys.delete(positionKey(job.row.key))
+  for (const key of keys) epoch.step({ writes: [removal("counters", key)] })
+}

@@ -1,6 +1,7 @@
 /** Deletes a waiting message or a kept state for an operator, at the owner of its actor. */
 import * as Effect from "effect/Effect"
 import * as Sessions from "../../../protocols/durable-actors/Sessions.js"
+import { SendItem } from "../activation/SendItem.js"
 import { type Task, TaskItem } from "../activation/TaskItem.js"
 import type { Actor, Arrival } from "../activation/types.js"
 import type { Feature, Host, Partition, RequestHandlers } from "../Feature.js"
@@ -51,7 +52,7 @@ export class Discards implements Feature {
     const offer = (task: Task) => this.host.offer(epoch, type, id, new TaskItem(epoch, { ...task, delivery }))
     if (kind === "send") {
       const actor = actors.get(actorKey(type, id))
-      const [item] = actor?.mailbox.extract((one) => one.source === "send" && receiptOf(one.delivery!) === key) ?? []
+      const [item] = actor?.mailbox.extract((one) => one instanceof SendItem && receiptOf(one.delivery) === key) ?? []
       if (item !== undefined) actor!.decline(item, "Overloaded", "it is discarded")
       return this.mark(epoch, delivery, key)
     }

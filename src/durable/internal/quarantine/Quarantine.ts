@@ -55,6 +55,7 @@ export class Quarantine implements Feature {
   onOffer(actor: Actor, item: MailboxItem): void {
     const { epoch } = actor
     const { call, message, storedAs } = item
+    if (item.isTransient === true) return
     // the steps of a workflow's execution run no code of the application. A suspect that runs alone may be waiting for one
     if (epoch.inheritance.isUnclean && epoch.env.types.get(actor.type.name)?.pool !== undefined) return
     if (this.suspects.hasAny(epoch)) this.screen(actor, item)

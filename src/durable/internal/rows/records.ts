@@ -62,7 +62,9 @@ const AttemptReport = Union(
   TaggedStruct("Succeeded", { sends: List(Struct({ partition: Num, from: Text, to: Text, body: Bytes })) }),
   /** Without a delay the job is given up. */
   TaggedStruct("Failed", { text: Text, json: UndefinedOr(Text), delay: UndefinedOr(Num) }),
-  TaggedStruct("Interrupted", {})
+  TaggedStruct("Interrupted", {}),
+  /** The elements of a Stream that follow the first `after`. It gets `Done` after their commit, or `Crashed`. 0.6.0 refuses it. */
+  TaggedStruct("Elements", { attempt: Text, after: Num, elements: List(Value) })
 )
 
 const LaterBody = Union(
@@ -458,6 +460,9 @@ export const troublesRow = layoutOf(TroublesNote, 2)
 const Failures = Struct({ count: Num, firstAt: Num, lastAt: Num, delay: Num })
 export type Failures = typeof Failures.Type
 export const failuresRow = layoutOf(Failures, 2)
+
+/** A row `~position/key` of `counters`: how many elements of a job's Stream have been handled, if it runs at a former owner. */
+export const positionRow = layoutOf(Struct({ lease: Num, position: Num }), 2)
 
 /** A row `~backlog/hash` of `counters`: the actor and the name of a queue, its ready items, and the time of day of the oldest. */
 export const backlogRow = layoutOf(Struct({ type: Text, id: Text, name: Text, count: Num, firstAt: Num }), 2)

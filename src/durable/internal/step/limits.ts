@@ -62,7 +62,9 @@ const checkOutbox = (memory: Memory, outbox: Outbox, draft: Draft): Refused | Cr
   const { actor: { epoch, id, key, type }, charges, input, sends } = draft
   const { settings: { outboxCapacity }, tasks } = epoch.env
   const added = sends.length + charges.length
-  const relay = input.source === "send" ? { type: type.name, bytes: input.delivery!.call.body.length } : undefined
+  const relay = input.source === "send" && input.delivery !== undefined
+    ? { type: type.name, bytes: input.delivery.call.body.length }
+    : undefined
   // the result of a job and a send to the actor itself are in its outbox until their step ends, so they need room beyond it
   const capacity = input.call === undefined ? 2 * outboxCapacity : outboxCapacity
   const isFull = added + outbox.countOf(epoch, key) > capacity

@@ -14,6 +14,7 @@ import type { Code, Handlers } from "../../../../declare/internal/types.js"
 import * as ActorStore from "../../../../durable/ActorStore.js"
 import * as DurableActors from "../../../../durable/DurableActors.js"
 import type { OutgoingCall } from "../../../../durable/internal/calls/Caller.js"
+import { isStream } from "../../../../durable/internal/jobs/attempts.js"
 import { Journal, type JournalRecord } from "../../../../durable/internal/journal/Journal.js"
 import type { Node } from "../../../../durable/internal/node.js"
 import { Controls } from "../../../../durable/internal/partition/Controls.js"
@@ -168,14 +169,16 @@ export class Stage {
       handlers: typeof handlers === "function" ? (self) => inTask(handlers(self)) : inTask(handlers),
       jobs: wrapped(jobs, (run) => (job, { id }) => {
         const { task } = this
-        return this.attemptOf(Effect.suspend(() =>
-          lifted(run(job, {
+        return this.attemptOf(Effect.suspend(() => {
+          const work = lifted(run(job, {
             id,
             get key() {
               return String(task.ask({ _tag: "JobKey" }))
             }
           }))
-        ))
+          // the check has stopped at such a job, so no counterexample has a step of it
+          return isStream(work) ? Effect.never : work
+        }))
       })
     }
   }

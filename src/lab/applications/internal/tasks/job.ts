@@ -117,8 +117,13 @@ export const beginJob = (sandbox: Sandbox, input: JobInput, { epoch, limits, typ
     hasEnded = true
     interrupt(fiber!)
   }
+  const refuseStream = (): never => {
+    throw sandbox.refuse(
+      "returns a Stream, which a check cannot explore. Give the checked actor a job that returns an Effect"
+    )
+  }
   const fiber = tasks.run(
-    givenUp === undefined ? attempt(attempted, origin) : lastMessage(attempted, givenUp),
+    givenUp === undefined ? attempt(attempted, origin, refuseStream) : lastMessage(attempted, givenUp),
     (exit) => {
       if (hasEnded) return
       if (sandbox.elapsed > timeout) return expire()

@@ -10,6 +10,7 @@ import type { References } from "../../../../actor/internal/fiber.js"
 import { lifted } from "../../../../actor/internal/generators.js"
 import type { Code, Handlers } from "../../../../declare/internal/types.js"
 import { textOf } from "../../../../durable/internal/errors.js"
+import { isStream } from "../../../../durable/internal/jobs/attempts.js"
 import type { JournalRecord, StepRecord } from "../../../../durable/internal/journal/Journal.js"
 import { DurableActors } from "../../../../durable/internal/node.js"
 import { assertListed, type Environment } from "../../../../durable/internal/partition/Environment.js"
@@ -111,13 +112,15 @@ const codeOf = (sandbox: Sandbox, type: string, { handlers, jobs }: Code, provid
       }
     },
     // a job that ignores its key needs no name, so its repetitions have equal states
-    jobs: wrapped(jobs, (run) => (job, { id }) =>
-      provide(lifted(run(job, {
+    jobs: wrapped(jobs, (run) => (job, { id }) => {
+      const work = lifted(run(job, {
         id,
         get key() {
           return String(sandbox.ask({ _tag: "JobKey" }))
         }
-      }))))
+      }))
+      return isStream(work) ? work : provide(work)
+    })
   }
 }
 

@@ -1,0 +1,115 @@
+/**
+ * The elements of an attempt that runs a Stream, from their emission to their commit. They go to an `Intake` at this node. After a
+ * handover the unhandled ones go to the new owner instead, one batch at a time.
+ */
+import * as Data from "effect/Data"
+import * as Effect from "effect/Effect"
+import * as Callers from "../../../edition/Callers.js"
+import type { Host } from "../Feature.js"
+import type * as records from "../rows/records.js"
+import type { Outlet } from "./attempts.js"
+import { Intake, type Producer } from "./Intake.js"
+import type { Job } from "./Job.js"
+
+/** The Stream is not pulled while this much is uncommitted. */
+const maxElements = 256
+const maxBytes = 256 * 1_024
+
+export type Batch = Extract<records.BodyOf<"Attempt">["report"], { readonly _tag: "Elements" }>
+
+/** Sends a batch to the new owner. `onEnd` follows its commit, or gets the reason for which the actor has stopped at an element. */
+export type Forward = (batch: Batch, onEnd: (failure?: string) => void) => void
+
+class ElementFailed extends Data.TaggedError("ElementFailed")<{ readonly message: string }> {}
+
+export class Elements implements Outlet, Producer {
+  readonly name: string
+  private readonly intake: Intake
+  private readonly uncommitted = { count: 0, bytes: 0 }
+  private forward: Forward | undefined = undefined
+  private isForwarding = false
+  private onProgress: (() => void) | undefined = undefined
+  private onFailed: ((detail: string) => void) | undefined = undefined
+
+  constructor(host: Host, private readonly job: Job, readonly isCurrent: () => boolean) {
+    this.name = job.epoch.unique()
+    this.intake = new Intake(host, job, this)
+  }
+
+  // ---- For the Stream
+
+  emit(element: records.Value): Effect.Effect<void> {
+    const { uncommitted } = this
+    const fits = () => uncommitted.count === 0 || uncommitted.bytes + element.bytes.length <= maxBytes
+    if (!fits()) return Effect.flatMap(this.until(fits), () => this.emit(element))
+
+    uncommitted.count++
+    uncommitted.bytes += element.bytes.length
+    this.intake.add(element)
+    this.forwardNext()
+    return this.until(() => uncommitted.count < maxElements && uncommitted.bytes < maxBytes)
+  }
+
+  /** The steps of a partition commit in order, so the end of the job need not wait for the commit of the last element. */
+  readonly flush: Effect.Effect<void> = Effect.suspend(() => this.until(() => this.intake.waiting.length === 0))
+
+  readonly failure: Effect.Effect<never, ElementFailed> = Callers.callback((resume) => {
+    this.onFailed = (message) => resume(Effect.fail(new ElementFailed({ message })))
+    if (this.intake.failure !== undefined) this.onFailed(this.intake.failure)
+  })
+
+  private until(holds: () => boolean): Effect.Effect<void> {
+    if (holds()) return Effect.void
+    return Callers.callback((resume) => {
+      this.onProgress = () => {
+        if (!holds()) return
+        this.onProgress = undefined
+        resume(Effect.void)
+      }
+      this.onProgress()
+    })
+  }
+
+  // ---- For the intake
+
+  onIdle(): void {
+    this.onProgress?.()
+  }
+
+  onCommitted(element: records.Value): void {
+    this.uncommitted.count--
+    this.uncommitted.bytes -= element.bytes.length
+    this.onProgress?.()
+  }
+
+  onFailure(detail: string): void {
+    this.onFailed?.(detail)
+  }
+
+  // ---- After a handover
+
+  /** The lease of the attempt is stored after the steps of this node, so a new owner that has it also has all handled elements. */
+  move(forward: Forward): void {
+    this.forward = forward
+    this.forwardNext()
+  }
+
+  private forwardNext(): void {
+    const { forward, intake, name } = this
+    if (forward === undefined || this.isForwarding || intake.failure !== undefined) return
+    let room = this.job.epoch.env.settings.maxStepBytes / 2
+    const elements = intake.waiting.toArray().filter(({ bytes }, i) => (room -= bytes.length + 64) >= 0 || i === 0)
+    if (elements.length === 0) return
+
+    this.isForwarding = true
+    forward({ _tag: "Elements", attempt: name, after: intake.handled, elements }, (failure) => {
+      if (failure !== undefined) return intake.fail(failure)
+      for (const element of elements) {
+        intake.onHandled()
+        this.onCommitted(element)
+      }
+      this.isForwarding = false
+      this.forwardNext()
+    })
+  }
+}
