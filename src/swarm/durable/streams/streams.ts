@@ -49,7 +49,12 @@ export const streams = (draws: Draws, observations: Observations): Effect.Effect
     const setting = {
       ...drawn,
       hosts: ["a", "b", "c"].slice(0, own.pick([1, 2, 3, 3, 3])),
-      options: { ...drawn.options, timeout: 12 * tempo, handoverTimeout: tempo * own.pick([1, 40, 40]) }
+      options: {
+        ...drawn.options,
+        timeout: 12 * tempo,
+        handoverTimeout: tempo * own.pick([1, 40, 40]),
+        sessionLifetime: tempo * (observations.allows("short sessions") ? 4 : 24)
+      }
     }
     observations.used("streams")
     observations.tell(`streams on ${JSON.stringify(setting)}`)
