@@ -161,7 +161,8 @@ export const attempt = (
       const handler = code?.jobs[job._tag] ?? (yield* Effect.fail(`${row.type} has no job ${job._tag}`))
       const work = lifted(handler(job, { id: row.id, key: row.key }))
       refusePromise(work, `the job ${job._tag}`)
-      const result = yield* Effect.scoped(isStream(work) ? runStream(attempted, type, work, openOutlet()) : work)
+      const stream = isStream(work) ? runStream(attempted, type, work, openOutlet()) : undefined
+      const result = yield* Effect.scoped(stream ?? work)
       // a job whose type is `void` may return anything, but a message of another actor is refused
       if (typeof result !== "object" || result === null) return []
       if (type.has("message", result._tag) || tagOf(result.constructor ?? {}) !== undefined) {
