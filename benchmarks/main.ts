@@ -69,14 +69,16 @@ export const main = async (options: Options): Promise<void> => {
   }
 }
 
-const onEffect4 = ["headline", "actor", "durable"]
+const onEffect4 = ["headline", "actor", "durable", "baseline"]
 
 /** Throws `UnknownName` if these options cannot run on Effect 4. The command asks before it builds that edition. */
 export const checkForEffect4 = (options: Options): void => {
   const { against, rewrite, suites } = options
   const isPossible = suites.length > 0 && suites.every((name) => onEffect4.includes(name))
   if (!isPossible || against.length > 0 || rewrite === true) {
-    throw new UnknownName("--effect4 takes headline, or the suites actor and durable, and no --against or --rewrite")
+    throw new UnknownName(
+      "--effect4 takes headline, or the suites actor, durable and baseline, and no --against or --rewrite"
+    )
   }
   if (suites.includes("headline")) choosePublished(options)
   else choose(options)

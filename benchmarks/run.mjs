@@ -44,7 +44,7 @@ const load = async (out) => {
   }
 }
 
-/** Each command builds anew, so that it measures the present source. */
+/** Each command runs the build, so that it measures the present source. */
 const loadForEffect4 = async () => {
   process.stderr.write("synod bench: building the edition for Effect 4\n")
   const stop = showProgress("synod bench: still building the edition for Effect 4", 10_000)

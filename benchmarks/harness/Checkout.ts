@@ -30,6 +30,11 @@ export const versionOf = (name: string): string => {
   return (JSON.parse(readFileSync(file, "utf8")) as { readonly version: string }).version
 }
 
+const effectVersion = versionOf("effect")
+
+/** Whether these benchmarks were compiled for Effect 4. */
+export const isEffect4 = !effectVersion.startsWith("3.")
+
 /**
  * The version of this package, with the commit if the checkout is a git repository. Commits of only results and pages
  * do not count, so that a measurement can go on after them.

@@ -79,12 +79,15 @@ export const choose = (options: Names, isListing = false): ReadonlyArray<Selecte
   return chosen.flatMap((suite) =>
     suite.groups.filter(wanted).map((group) => {
       const implementations = group.implementations.filter((one) =>
-        options.effect4 === true ? one.role === "ours" : isListing || isChosen(one, options.against)
+        options.effect4 === true ? runsOnEffect4(one) : isListing || isChosen(one, options.against)
       )
       return { suite, group: { ...group, implementations } }
     })
   )
 }
+
+const runsOnEffect4 = ({ peer, role }: Implementation): boolean =>
+  role === "ours" || (role === "peer" && peer === "baseline")
 
 const isIn = (names: ReadonlyArray<string>, name: string | undefined): boolean =>
   name !== undefined && names.includes(name)

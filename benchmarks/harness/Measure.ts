@@ -57,6 +57,17 @@ const verify = (group: Group, implementation: Implementation, n: number, round: 
   }
 }
 
+/** The operations of one turn. Those of all turns add up to `n`. */
+const partOf = (n: number, turn: number, turns: number): number => Math.floor((n + turn) / turns)
+
+const joined = (earlier: Measured | undefined, turn: Measured): Measured =>
+  earlier === undefined ? turn : {
+    ...turn,
+    operations: earlier.operations + turn.operations,
+    wallSeconds: earlier.wallSeconds + turn.wallSeconds,
+    cpuSeconds: earlier.cpuSeconds + turn.cpuSeconds
+  }
+
 /** Starts all implementations, runs them in turns, and always stops them at the end. */
 export const measure = async (
   group: Group,
@@ -71,12 +82,16 @@ export const measure = async (
       opened.push({ implementation, session: await open(implementation), rounds: [] })
     }
     const { rounds, warmups } = roundsOf(group, plan)
+    const turns = plan.quick ? 1 : group.turns ?? 1
     for (let round = -warmups; round < rounds; round++) {
-      for (const { implementation, rounds, session } of opened) {
-        const n = operationsOf(group, implementation, plan)
-        const measured = await session.run(n)
-        verify(group, implementation, n, measured)
-        if (round >= 0) rounds.push(measured)
+      for (let turn = 0; turn < turns; turn++) {
+        for (const { implementation, rounds, session } of opened) {
+          const n = partOf(operationsOf(group, implementation, plan), turn, turns)
+          if (n === 0) continue
+          const measured = await session.run(n)
+          verify(group, implementation, n, measured)
+          if (round >= 0) rounds[round] = joined(rounds[round], measured)
+        }
       }
       onRound(round)
     }

@@ -74,6 +74,11 @@ export interface Group {
   readonly quickOperations: number
   /** Replaces both: a round has `factor` times the rate that an implementation reaches in another group of the suite. */
   readonly pace?: { readonly group: string; readonly implementation: string; readonly factor: number }
+  /**
+   * Divides each round into this many short turns, in which the implementations alternate. A drift of the machine then
+   * hits all of them alike. Only for rates. Defaults to 1.
+   */
+  readonly turns?: number
   /** Maximum number of warm-ups and rounds, if each takes long. */
   readonly atMost?: { readonly warmups: number; readonly rounds: number }
   /** The time limit of a start or a round in minutes. Defaults to 5. */

@@ -121,6 +121,13 @@ describe("rounds", () => {
     ]])
   })
 
+  it("are divided into short turns, whose operations and times add up", async () => {
+    const log: Array<string> = []
+    const outcomes = await measure({ ...group(both), turns: 3 }, both, { ...plan, rounds: 1 }, scripted(log))
+    assert.deepStrictEqual(log.slice(2, -2), Array.from({ length: 9 }, () => ["ours", "peer"]).flat())
+    assert.deepStrictEqual(outcomes.map(({ values }) => values), [[100 / 6], [10 / 6]])
+  })
+
   it("are as few as the group allows", async () => {
     const log: Array<string> = []
     await measure({ ...group(both), atMost: { warmups: 0, rounds: 1 } }, both, plan, scripted(log))

@@ -6,18 +6,30 @@ import { durable } from "../durable/index.js"
 
 const caseOf = (name: string): Group => named(durable.groups, name, "the suite durable")
 
-const { pace, ...latency } = { ...caseOf("latency at half of Restate's capacity"), isOnRequest: false }
+const inTurns = (name: string, turns: number, operationsOfTurn: number): Group => ({
+  ...caseOf(name),
+  turns,
+  operations: turns * operationsOfTurn
+})
 
-const groups: ReadonlyArray<Group> = [
+const usual: ReadonlyArray<Group> = [
+  inTurns("queue items in PostgreSQL", 3, 256),
+  inTurns("queue items with ids in PostgreSQL", 3, 256),
+  inTurns("workflows in PostgreSQL", 2, 1_280),
+  inTurns("PostgreSQL, plain asks", 4, 1_500),
+  inTurns("purchases with a fee wallet in PostgreSQL", 3, 400)
+]
+
+const { pace, ...latency } = caseOf("latency at half of Restate's capacity")
+
+const onRequest: ReadonlyArray<Group> = [
   caseOf("1,000 ids, 64 in flight"),
   caseOf("one at a time"),
   { ...latency, name: "latency at a low rate", operations: 1_000, quickOperations: 100 },
   { ...latency, name: "latency at half of the baseline's capacity", pace: { ...pace!, implementation: baselineName } },
   caseOf("PostgreSQL, spread accounts"),
   caseOf("purchases on disk"),
-  caseOf("purchases with a fee wallet in PostgreSQL"),
   caseOf("purchases in PostgreSQL on three hosts"),
-  caseOf("workflows in PostgreSQL"),
   caseOf("workflows on disk")
 ]
 
@@ -26,5 +38,6 @@ export const baseline: Suite = {
   about: "durable actors beside the version of Synod that BENCH_BASELINE names",
   usesDisk: true,
   isOnRequest: true,
-  groups: groups.map((group) => besideBaseline("baseline", group, "peer"))
+  groups: [...usual, ...onRequest.map((group) => ({ ...group, isOnRequest: true }))]
+    .map((group) => besideBaseline("baseline", group, "peer"))
 }

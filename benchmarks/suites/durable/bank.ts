@@ -28,14 +28,14 @@ export interface Traffic {
 }
 
 /** Returns distinct keys that are as long and as scattered as UUIDs. */
-const keys = (): () => string => {
+export const keys = (): () => string => {
   const random = randomBelow(2 ** 31)
   return () => `${random().toString(16).padStart(8, "0")}-7f3a-4c1e-9b5d-${random().toString(16).padStart(12, "0")}`
 }
 
 const patienceMillis = 60_000
 
-const inParallel = async (inFlight: number, count: number, task: (i: number) => Promise<unknown>) => {
+export const inParallel = async (inFlight: number, count: number, task: (i: number) => Promise<unknown>) => {
   let next = 0
   await Promise.all(Array.from({ length: inFlight }, async () => {
     while (next < count) await task(next++)

@@ -6,6 +6,7 @@ import { idle } from "./idle.js"
 import { hint, isInstalled, peerVersion, startRestate, startWorkerd } from "./peers.js"
 import { postgresGroups } from "./postgres/index.js"
 import { purchaseGroups } from "./purchases/index.js"
+import { queueGroups } from "./queues/index.js"
 import { rowGroups } from "./rows/index.js"
 import { failover as killing, type Program, start } from "./synod.js"
 import { workflowGroups } from "./workflows/index.js"
@@ -173,6 +174,7 @@ export const durable: Suite = {
     ...postgresGroups,
     ...purchaseGroups,
     ...workflowGroups,
+    ...queueGroups,
     ...rowGroups
   ]
 }

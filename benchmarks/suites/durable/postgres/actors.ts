@@ -10,8 +10,9 @@ import { freePort } from "../../../harness/Ports.js"
 import type { Started } from "../../../harness/Suite.js"
 import * as Postgres from "../../commit/postgres.js"
 import { type Traffic, transferring } from "../bank.js"
-import { Add, Counter } from "../counter.js"
+import { Add, add, Counter } from "../counter.js"
 import { Account, balance, transfer } from "../transfer.js"
+import { counting, type Shape } from "../workload.js"
 import { countingProxy } from "./proxy.js"
 
 const urlOf = (port: number): string => `postgres://synod@127.0.0.1:${port}/postgres`
@@ -39,6 +40,12 @@ export const start = async (traffic: Traffic, earlier = 0, hasSnapshot = false):
   }, traffic)
   await run(earlier)
   return { run, stop: () => dump.end().then(() => host.dispose()).finally(server.stop) }
+}
+
+export const asks = async (shape: Shape): Promise<Started> => {
+  const server = await Postgres.start({ fsync: true })
+  const host = await hostAt(server.port)
+  return { run: counting((id) => host.runPromise(add(id)), shape), stop: () => host.dispose().finally(server.stop) }
 }
 
 /** A round stores counters, and asks each at a new host. Its value is the median, which leaves out the heartbeats. */

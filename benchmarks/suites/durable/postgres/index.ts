@@ -1,4 +1,4 @@
-/** The keyed transfer on one PostgreSQL server with fsync. The client is in the process that connects to the server. */
+/** Transfers and asks on one PostgreSQL server with fsync. The client is in the process that connects to the server. */
 import { versionOf } from "../../../harness/Checkout.js"
 import type { Group, Implementation } from "../../../harness/Suite.js"
 import { requires } from "../../commit/postgres.js"
@@ -26,6 +26,8 @@ const byHand = (name: string, way: "transaction" | "routine", share: number, tra
 
 const spread: Traffic = { accounts: 1_000, inFlight: 64 }
 
+const counters = { ids: 1_000, inFlight: 64 }
+
 const transfers = (name: string, implementations: ReadonlyArray<Implementation>): Group => ({
   name: `PostgreSQL, ${name}`,
   unit: "transfers per second",
@@ -51,6 +53,16 @@ export const postgresGroups: ReadonlyArray<Group> = [
     ours("with a snapshot that is 20,000 transfers old", async () => (await actors()).start(spread, 20_000, true)),
     { ...ours("without a snapshot", async () => (await actors()).start(spread, 20_000)), role: "floor" }
   ]),
+  {
+    name: "PostgreSQL, plain asks",
+    unit: "requests per second",
+    basis: "wall",
+    operations: 16_000,
+    quickOperations: 512,
+    expected: String,
+    settings: { ids: counters.ids, "in flight": counters.inFlight },
+    implementations: [ours("DurableActor", async () => (await actors()).asks(counters))]
+  },
   {
     name: "PostgreSQL, a keyed ask of a sleeping actor",
     unit: "round trips",

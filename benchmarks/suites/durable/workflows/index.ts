@@ -1,5 +1,5 @@
 /** Workflows of small activities on several engines. `--case workflows` selects both cases. */
-import { versionOf } from "../../../harness/Checkout.js"
+import { isEffect4, versionOf } from "../../../harness/Checkout.js"
 import type { Group, Implementation } from "../../../harness/Suite.js"
 import * as Postgres from "../../commit/postgres.js"
 import { hint, isInstalled, peerVersion } from "../peers.js"
@@ -18,7 +18,7 @@ const cluster: Implementation = {
   peer: "cluster",
   share: 0.2,
   // from version 4 on, it is a part of Effect
-  version: versionOf(versionOf("effect").startsWith("3.") ? "@effect/cluster" : "effect"),
+  version: versionOf(isEffect4 ? "effect" : "@effect/cluster"),
   requires: Postgres.requires,
   start: async () => (await import("./cluster.js")).start()
 }
