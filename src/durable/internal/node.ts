@@ -347,6 +347,9 @@ class Parts implements Node, Listener {
   stop(isHost: boolean, detail = "the node has stopped"): Effect.Effect<void> {
     return Effect.gen(this, function*() {
       const { caller, env: { driver, shutdown, tasks }, hosting } = this
+      if (shutdown.unclaimed.all.size > 0 && !tasks.isStopped) {
+        yield* Fibers.exitOf(tasks.run(shutdown.unclaimed.empty)!)
+      }
       if (this.isStarted && !tasks.isStopped) {
         driver.leave()
         shutdown.finalize()

@@ -16,7 +16,7 @@ export class ActorCollections {
   private onMoved: ReadonlyArray<() => void> = []
 
   constructor(private readonly actor: Subject, cache: RowCache, private readonly onResize: (bytes: number) => void) {
-    this.rows = new ActorRows(actor, cache)
+    this.rows = new ActorRows(actor, cache, onResize)
   }
 
   get hasMoves(): boolean {
@@ -60,6 +60,7 @@ export class ActorCollections {
   }
 
   stop(): void {
+    this.rows.stop()
     this.setMoves([])
   }
 

@@ -7,11 +7,12 @@
 import * as Effect from "effect/Effect"
 import { eagerly } from "../../../edition/Waits.js"
 import type { Epoch, Row } from "../partition/Epoch.js"
-import { behind, contains, type Interval, orderOf } from "../rows/sortKeys.js"
+import { behind, beyondAll, contains, type Interval, orderOf } from "../rows/sortKeys.js"
 import type { Reader } from "../runtime/Reads.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import type { Page } from "../stores/types.js"
-import type { RowCache, Stored } from "./RowCache.js"
+import { KnownRange, KnownRanges, maxKnownKeys } from "./KnownRanges.js"
+import { type RowCache, rowOverheadBytes, type Stored } from "./RowCache.js"
 import { Stalls } from "./Stalls.js"
 
 /** The first rows of an interval. If it has further ones, they lie behind `end`. */
@@ -19,6 +20,8 @@ export interface Slice {
   readonly rows: Page["rows"]
   readonly end: string | undefined
 }
+
+const maxAheadBytes = 4 * 2 ** 20
 
 type Overlay = Iterable<readonly [key: string, value: Stored]>
 
@@ -35,30 +38,26 @@ export const overlaid = (interval: Interval, slice: Slice, writes: Overlay): Sli
   return rows === undefined ? slice : { rows: [...rows].sort(([a], [b]) => order(a, b)), end: slice.end }
 }
 
-/** No row lies behind `from` up to and including `to`. The store may still have some, whose removals are not durable. */
-interface Gap {
-  readonly from: string
-  readonly to: string
-}
-
-const maxGaps = 8
-
-const touches = ({ from, to }: Gap, key: string): boolean =>
-  from < to ? from <= key && key <= to : to <= key && key <= from
+/** Returns the part of an interval that begins at about this key. The store may still have removed rows before it. */
+const from = (interval: Interval, key: string): Interval =>
+  interval.isReversed
+    ? { ...interval, before: key + " " < interval.before ? key + " " : interval.before }
+    : { ...interval, after: key.slice(0, -1) > interval.after ? key.slice(0, -1) : interval.after }
 
 export class ActorRows {
   readonly stalls: Stalls
   private readonly pending = new Map<string, Row>()
   /** Counts the steps with writes. A read that a step has left behind may end after later ones. */
   private version = 0
-  /** They keep the steps that empty a queue from reading what those before them have removed. */
-  private gaps: ReadonlyArray<Gap> = []
+  private readonly ranges: KnownRanges
 
   constructor(
     private readonly actor: { readonly epoch: Epoch; readonly isOpen: boolean; readonly type: ActorType },
-    private readonly cache: RowCache
+    private readonly cache: RowCache,
+    onResize: (bytes: number) => void
   ) {
     const { env } = actor.epoch
+    this.ranges = new KnownRanges(onResize)
     this.stalls = new Stalls(env, actor.type.stepTimeout ?? env.settings.stepTimeout)
   }
 
@@ -69,13 +68,32 @@ export class ActorRows {
   /** Returns undefined if only the store knows. */
   peek(key: string): Stored | undefined {
     const write = this.pending.get(key)
-    return write === undefined ? this.cache.get(this.actor.epoch, key) : write.value ?? null
+    if (write !== undefined) return write.value ?? null
+    const cached = this.cache.get(this.actor.epoch, key)
+    return cached === undefined && this.ranges.lacks(key) ? null : cached
+  }
+
+  /** Returns how many rows like these one call may read ahead, so that the cache keeps them until they are used. */
+  roomFor(rows: ReadonlyArray<Stored>): number {
+    const largest = rows.reduce((most, row) => Math.max(most, row?.length ?? 0), 0)
+    const room = Math.min(this.cache.maxBytes / 8, maxAheadBytes) / (rowOverheadBytes + largest)
+    return Math.min(Math.ceil(room), maxKnownKeys)
+  }
+
+  /** Call it before the first write to a new collection. */
+  addEmpty(prefix: string): void {
+    const all = { after: prefix, before: prefix + beyondAll, isReversed: false, limit: 0 }
+    this.ranges.add(new KnownRange(all, [], undefined, this.roomFor([]) >> 4))
+  }
+
+  stop(): void {
+    this.ranges.clear()
   }
 
   /** Lets reads see these writes. Call the result when they are durable. */
   add(writes: ReadonlyArray<Row>): () => void {
     this.version++
-    this.gaps = this.gaps.filter((gap) => !writes.some(({ key, value }) => value !== undefined && touches(gap, key)))
+    this.ranges.write(writes)
     for (const write of writes) this.pending.set(write.key, write)
     return () => {
       for (const write of writes) {
@@ -144,25 +162,40 @@ export class ActorRows {
   /** The bounds of the interval are keys of the store. */
   scan(wanted: Interval): Effect.Effect<Slice> {
     return Effect.suspend(() => {
-      const { actor: { epoch: { env: { store }, partition } }, version } = this
-      const start = wanted.isReversed ? wanted.before : wanted.after
-      const gap = this.gaps.find((one) => one.to < one.from === wanted.isReversed && touches(one, start))
-      const interval = behind(wanted, gap?.to ?? start)
-      if (interval.after >= interval.before) return Effect.succeed({ rows: [], end: undefined })
-      // they may become durable after the store has read the page
-      const writes = new Map<string, Stored>()
-      for (const { key, value } of this.pending.values()) if (contains(interval, key)) writes.set(key, value ?? null)
-      return Effect.map(this.insist(store.scan([{ table: "actors", partition, ...interval }])), ([page]) => {
-        const { hasMore, rows } = page!
-        for (const [key, value] of rows) if (!writes.has(key)) this.remember(version, key, value)
-        const slice = overlaid(interval, { rows, end: hasMore ? rows.at(-1)![0] : undefined }, writes)
-        const [first, order] = [slice.rows[0]?.[0], orderOf(interval)]
-        const to = rows.findLast(([key]) => first === undefined || order(key, first) < 0)?.[0]
-        if (to !== undefined && version === this.version) {
-          this.gaps = [{ from: gap?.from ?? start, to }, ...this.gaps.filter((one) => one !== gap)].slice(0, maxGaps)
-        }
-        return slice
+      const known = this.ranges.find(wanted)
+      if (known === undefined) return this.fetch(wanted, wanted)
+      const { isWhole, keys } = known.first(wanted)
+      const rows = keys.flatMap((key) => {
+        const row = this.peek(key)
+        return row ? [[key, row] as const] : []
       })
+      if (rows.length === keys.length && (isWhole || rows.length === wanted.limit)) {
+        return Effect.succeed({ rows, end: isWhole ? undefined : keys.at(-1) })
+      }
+
+      // a range that steps empty is read further ahead each time
+      const limit = wanted.limit + Math.min(2 * known.removals, known.pageRows)
+      const unread = keys[0] === undefined ? behind(wanted, known.end!) : from(wanted, keys[0])
+      return this.fetch(wanted, { ...unread, limit })
+    })
+  }
+
+  /** No row of `wanted` lies before `unread`. */
+  private fetch(wanted: Interval, unread: Interval): Effect.Effect<Slice> {
+    const { actor: { epoch: { env: { store }, partition } }, version } = this
+    if (unread.after >= unread.before) return Effect.succeed({ rows: [], end: undefined })
+    // they may become durable after the store has read the page
+    const writes = new Map<string, Stored>()
+    for (const { key, value } of this.pending.values()) if (contains(unread, key)) writes.set(key, value ?? null)
+    return Effect.map(this.insist(store.scan([{ table: "actors", partition, ...unread }])), ([page]) => {
+      const { hasMore, rows } = page!
+      for (const [key, value] of rows) if (!writes.has(key)) this.remember(version, key, value)
+      const slice = overlaid(unread, { rows, end: hasMore ? rows.at(-1)![0] : undefined }, writes)
+      if (version === this.version && this.actor.isOpen) {
+        const pageRows = this.roomFor(rows.map(([, row]) => row))
+        this.ranges.add(new KnownRange(wanted, slice.rows.map(([key]) => key), slice.end, pageRows))
+      }
+      return slice
     })
   }
 }

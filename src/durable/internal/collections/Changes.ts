@@ -27,7 +27,7 @@ export class Changes {
 
   constructor(
     private readonly subject: Subject,
-    private readonly rows: ActorRows,
+    readonly rows: ActorRows,
     private heads: ReadonlyArray<CollectionHead>
   ) {}
 

@@ -75,6 +75,11 @@ export class CollectionDraft {
     return edit !== undefined ? edit.value : key > this.before.last ? null : this.rows.peek(this.prefix + key)
   }
 
+  /** Returns the key in the store of a row that only the store knows. */
+  unknownRow(key: string): string | undefined {
+    return this.peek(key) === undefined ? this.prefix + key : undefined
+  }
+
   /** Replaces a row by the result of `write`, which has about `bytes`. Pass the `present` row if it is known. */
   update(key: string, bytes: number, write: (row: Stored) => Stored, present = this.peek(key)): void {
     const removal = this.waiting.get(key)?.removal

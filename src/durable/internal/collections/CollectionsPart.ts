@@ -119,6 +119,9 @@ export class CollectionsPart implements StepPart {
 
   apply(): void {
     const { changes, collections, collector, draft } = this
+    for (const { before, head } of changes.drafts.values()) {
+      if (before.size === 0 && head.size > 0) collections.rows.addEmpty(generationPrefix(head.generation))
+    }
     this.onCommitted = [
       ...this.replacesState ? collections.endMoves() : [],
       collections.rows.add(this.writes),

@@ -21,7 +21,7 @@ export class RowCache {
   private old = { rows: new Map<string, Stored>(), bytes: 0 }
 
   /** `onResize` gets each change of its memory. */
-  constructor(private readonly maxBytes: number, private readonly onResize: (bytes: number) => void) {}
+  constructor(readonly maxBytes: number, private readonly onResize: (bytes: number) => void) {}
 
   private get bytes(): number {
     return this.young.bytes + this.old.bytes

@@ -8,15 +8,16 @@ import { Execution, ItemTroubled, Signal } from "../workflows/execution/declarat
 import { defectExit } from "../workflows/exits.js"
 import {
   Due,
+  type Ending,
   type Item,
   type Offer,
   type Queue,
   type Renew,
-  type Settle,
   type State,
   type Take,
   type Withdraw
 } from "./declaration.js"
+import type { ReadAhead } from "./ReadAhead.js"
 import type { Settings } from "./settings.js"
 import { cleared, isSuspect, maxLosses, renewed, Suspects, withLoss } from "./Suspects.js"
 
@@ -35,12 +36,17 @@ export class Step {
   readonly added: Array<number> = []
   readonly removed: Array<number> = []
 
-  constructor(private readonly self: Self, public state: State, private readonly settings: Settings) {}
+  constructor(
+    private readonly self: Self,
+    public state: State,
+    private readonly settings: Settings,
+    private readonly ahead: ReadAhead | undefined
+  ) {}
 
   offer({ delay, element, id, key, reopens, waiter }: Offer): Effect.Effect<boolean> {
     return Effect.gen(this, function*() {
       const { elements, failed } = this.self.collections
-      const known = yield* this.find(key)
+      const known = yield* this.load(key, true)
       if (known !== undefined && !(reopens && hasEnded(known))) return true
       if (this.state.unfinished >= this.settings.maxItems) return false
       if (known !== undefined) {
@@ -56,7 +62,7 @@ export class Step {
     })
   }
 
-  take({ maxAttempts }: Take) {
+  take({ maxAttempts }: Pick<Take, "maxAttempts">) {
     return Effect.gen(this, function*() {
       const { self: { collections: { elements, items, ready } }, state: { event } } = this
       if (draftOf(this.self).actor.epoch.pauses.holdsAll) {
@@ -66,6 +72,8 @@ export class Step {
       const [first] = (yield* ready.size) === 0 ? [] : yield* ready.range({ limit: 1 })
       if (first === undefined) return { taken: null, event }
       const [, key] = first
+      const firstKeys = (limit: number) => Effect.map(ready.range({ limit }), (rows) => rows.map(([, one]) => one))
+      if (this.ahead !== undefined) yield* this.ahead.forTake(key, firstKeys)
       const item = Option.getOrThrow(yield* items.get(key))
       const [lease, attempt] = [this.next(), item.attempts + 1]
       this.lease(key, { ...item, lease, attempts: attempt, maxAttempts, renewals: undefined })
@@ -93,7 +101,7 @@ export class Step {
     })
   }
 
-  settle({ cause, delay, key, lease, outcome }: Settle): Effect.Effect<void> {
+  settle({ cause, delay, key, lease, outcome }: Ending): Effect.Effect<void> {
     return this.change(key, (item) => {
       // a success counts also after its lease, but not for a later item with the same id
       const isValid = item !== undefined && !hasEnded(item) &&
@@ -146,7 +154,7 @@ export class Step {
 
   /** A change of a suspect may free a place on trial, and a new suspect asks for one. */
   private change<A>(key: string, apply: (item: Item | undefined) => Effect.Effect<A>): Effect.Effect<A> {
-    return Effect.flatMap(this.find(key), (before) => {
+    return Effect.flatMap(this.load(key, false), (before) => {
       if (before?.losses === undefined) return apply(before)
       return Effect.gen(this, function*() {
         const result = yield* apply(before)
@@ -216,6 +224,11 @@ export class Step {
     this.self.send(Execution, waiter.execution, new ItemTroubled({ name: waiter.deferred, text, isFailing }))
   }
 
+  /** Finds the item that a message names. */
+  private load(key: string, isOffer: boolean): Effect.Effect<Item | undefined> {
+    return Effect.zipRight(this.ahead?.forMessage(key, isOffer) ?? Effect.void, this.find(key))
+  }
+
   private find(key: string): Effect.Effect<Item | undefined> {
     return Effect.map(this.self.collections.items.get(key), Option.getOrUndefined)
   }
@@ -262,7 +275,8 @@ export class Step {
   private leaveReady({ position, status }: Item): void {
     if (status !== "ready") return
     this.self.collections.ready.remove(position)
-    this.removed.push(position)
+    if (this.added.includes(position)) this.added.splice(this.added.indexOf(position), 1)
+    else this.removed.push(position)
   }
 
   private end(key: string, item: Item, status: "done" | "failed"): void {

@@ -5,85 +5,27 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
-import * as Stream from "effect/Stream"
 import { withFiber } from "../../../actor/internal/fiber.js"
 import * as Fibers from "../../../edition/Fibers.js"
 import type { QueueStore, TakeOptions } from "../../../edition/stores.js"
 import * as Durations from "../../../time/Durations.js"
 import * as Standstill from "../../../time/Standstill.js"
 import { type Target, targetOf } from "../calls/calls.js"
-import { EventsLost, textOf } from "../errors.js"
-import { events } from "../events/subscriptions.js"
+import { textOf } from "../errors.js"
 import type { Node } from "../node.js"
 import { RunningWork } from "../runtime/Shutdown.js"
 import { cached } from "../schemas/manifests.js"
-import { listenHere } from "../workflows/neighbours.js"
-import { persistently } from "../workflows/retries.js"
-import { ask } from "./calls.js"
-import { type Lease, Queue, Settle, Take } from "./declaration.js"
+import { Claim, release } from "./Claim.js"
+import { type Lease, Queue, Take } from "./declaration.js"
+import { Loop } from "./Loop.js"
 import type { Settings } from "./settings.js"
 import { Work } from "./Work.js"
-
-/** How long a worker that stops waits for its queue. The end of its lease frees the item otherwise. */
-const releaseMillis = 5_000
 
 /** Effect's worker takes again at once after a failure. */
 const pauseMillis = 1_000
 
-/** Repeats a call for as long as the node runs. */
-const patiently = <A, E>({ node }: Target, call: Effect.Effect<A, E>) =>
-  persistently(call, { isOver: () => node.caller.problem !== undefined })
-
-const release = (queue: Target, { key, lease }: Lease, delay = 0): Effect.Effect<void> =>
-  Effect.ignore(
-    ask(queue, new Settle({ key, lease, outcome: "interruption", cause: "", delay }), { timeout: releaseMillis })
-  )
-
-/** Waits for an event after this one, and returns its number. */
-const nextEvent = (queue: Target, after: number): Effect.Effect<number, Error> =>
-  patiently(
-    queue,
-    Stream.runHead(events(queue, after, true)).pipe(
-      Effect.map((found) => Option.getOrThrow(found).number), // the stream has no end
-      Effect.catchAll((error) => error instanceof EventsLost ? Effect.succeed(error.last) : Effect.fail(error))
-    )
-  )
-
-/** One worker's wait for an item. Its calls outlast its interruption, so that it can give back what they take. */
-class Claim {
-  private last: Effect.Effect<Lease | null, Error> = Effect.succeed(null)
-  private event = 0
-
-  constructor(private readonly queue: Target, private readonly request: Take) {}
-
-  readonly once: Effect.Effect<Lease | null, Error> = Effect.suspend(() => {
-    const call = Effect.map(ask(this.queue, this.request), ({ event, taken }) => {
-      this.event = Math.max(this.event, event)
-      return taken
-    })
-    const begin = Effect.map(Effect.forkDaemon(Effect.exit(call)), (fiber) => {
-      return this.last = Effect.flatten(Effect.flatten(Fibers.exitOf(fiber)))
-    })
-    const { shutdown } = this.queue.node.env
-    return patiently(this.queue, Effect.zipRight(shutdown.awaitOpen, Effect.flatten(Effect.uninterruptible(begin))))
-  })
-
-  readonly wait: Effect.Effect<Lease, Error> = Effect.suspend(() => {
-    const here = listenHere(this.queue)
-    const poll = () => Effect.map(nextEvent(this.queue, this.event), (event) => void (this.event = event))
-    return this.once.pipe(
-      Effect.tap((taken) => taken === null ? here?.change ?? poll() : Effect.void),
-      Effect.ensuring(Effect.sync(() => here?.stop())),
-      Effect.flatMap((taken) => taken === null ? this.wait : Effect.succeed(taken))
-    )
-  })
-
-  readonly withdraw: Effect.Effect<void> = Effect.sync(() =>
-    void this.queue.node.env.tasks.run(
-      Effect.ignore(Effect.flatMap(this.last, (taken) => taken === null ? Effect.void : release(this.queue, taken)))
-    )
-  )
-}
+/** A node forgets how its workers behave once they have used this many queues. */
+const maxLoops = 10_000
 
 export class Workers {
   /** By the name of a queue. Only one of its idle workers follows it, so a new item does not make all of them call. */
@@ -100,6 +42,9 @@ export class Workers {
 
   /** By the fiber of a worker. */
   private readonly byFiber = new WeakMap<object, RunningWork>()
+
+  /** By node, because a model check has many, and by the options of the workers. */
+  private readonly loops = new WeakMap<Node, Map<string, Loop>>()
 
   constructor(private readonly settings: Settings) {}
 
@@ -125,13 +70,12 @@ export class Workers {
     const { maxAttempts, name } = options
     const queue = targetOf(node, Queue, name)
     const claim = new Claim(queue, new Take({ maxAttempts }))
-    const next = claim.once.pipe(
-      Effect.flatMap((taken) => taken === null ? this.inTurn(name, claim.wait) : Effect.succeed(taken)),
-      Effect.tapError(() => Durations.sleep(pauseMillis))
-    )
     return Effect.uninterruptibleMask((restore) =>
       Effect.gen(this, function*() {
-        const taken = yield* Effect.onInterrupt(restore(next), () => claim.withdraw)
+        const loop = this.loopOf(queue, maxAttempts)
+        const known = loop.next()
+        const taken = known ??
+          (yield* Effect.onInterrupt(restore(this.next(claim, known === null)), () => claim.withdraw))
         const work = new Work(queue, taken)
         // it ends with the worker, whose Scope Effect 3 leaves open after an interruption at this point
         const renewal = yield* Effect.fork(Effect.interruptible(work.renewEvery(this.settings.lease / 3)))
@@ -142,13 +86,26 @@ export class Workers {
           Fibers.interrupt(renewal)
           const report = work.isPostponed
             ? release(queue, taken, this.settings.lease)
-            : this.settle(queue, taken, exit, options)
+            : this.settle(loop, queue, taken, exit, options)
           return Effect.map(Standstill.finalizer(report), () => remove?.())
         })
         const { value }: { readonly value?: unknown } = JSON.parse(taken.element)
         return { id: taken.id, attempt: taken.attempt, element: value }
       })
     )
+  }
+
+  private loopOf(queue: Target, maxAttempts: number): Loop {
+    const loops = this.loops.get(queue.node) ?? new Map<string, Loop>()
+    this.loops.set(queue.node, loops)
+    if (loops.size > maxLoops) loops.clear()
+    return cached(loops, `${maxAttempts} ${queue.id}`, () => new Loop(queue, maxAttempts))
+  }
+
+  private next(claim: Claim, wasEmpty: boolean): Effect.Effect<Lease, Error> {
+    const wait = this.inTurn(claim.queue.id, claim.wait)
+    const next = wasEmpty ? wait : Effect.flatMap(claim.once, (taken) => taken === null ? wait : Effect.succeed(taken))
+    return Effect.tapError(next, () => Durations.sleep(pauseMillis))
   }
 
   private inTurn<A, E>(name: string, wait: Effect.Effect<A, E>): Effect.Effect<A, E> {
@@ -168,7 +125,13 @@ export class Workers {
     return withFiber((fiber) => this.works.get(fiber)?.watch(effect) ?? effect)
   }
 
-  private settle(queue: Target, taken: Lease, exit: Exit.Exit<unknown, unknown>, { fatalIn, retryDelay }: TakeOptions) {
+  private settle(
+    loop: Loop,
+    queue: Target,
+    taken: Lease,
+    exit: Exit.Exit<unknown, unknown>,
+    { fatalIn, retryDelay }: TakeOptions
+  ) {
     if (Exit.isFailure(exit) && Cause.isInterruptedOnly(exit.cause)) return release(queue, taken)
     const { attempt, id, key, lease } = taken
     return Effect.gen(this, function*() {
@@ -180,7 +143,7 @@ export class Workers {
           delay: fatal === undefined ? yield* retryDelay(attempt) : Infinity
         }
         : { outcome: "success" as const, cause: "", delay: 0 }
-      yield* ask(queue, new Settle({ key, lease, ...message }), { timeout: this.settings.lease })
+      yield* loop.settle({ key, lease, ...message }, this.settings.lease)
     }).pipe(Effect.catchAll((error) => {
       const text = `the queue ${queue.id} may not know the outcome of its item ${id}, and then repeats it`
       return Effect.sync(() => queue.node.env.tasks.warn(`queue ${queue.id}`, text, Cause.fail(error)))

@@ -6,12 +6,14 @@ import { reply } from "../../../declare/Actor.js"
 import { servicesOf } from "../../../edition/Queues.js"
 import type { Attachment, Ground } from "../attachments.js"
 import { inboxOf } from "../calls/Inbox.js"
+import type { Node } from "../node.js"
 import { draftOf } from "../step/self.js"
 import { queuePrefix } from "../workflows/execution/data.js"
 import { notifyNeighbours } from "../workflows/neighbours.js"
 import { Queue, type State } from "./declaration.js"
 import { listItems } from "./listing.js"
 import { offer } from "./offers.js"
+import { ReadAhead } from "./ReadAhead.js"
 import type { Settings } from "./settings.js"
 import { type Self, Step } from "./Step.js"
 import { Workers } from "./Workers.js"
@@ -28,15 +30,22 @@ const started = (self: Self, state: State): State => {
   return { ...state, counter: createHash("sha256").update(env.unique()).digest().readUIntBE(0, 6) }
 }
 
+const readAheadOf = ({ hosting }: Node, self: Self): ReadAhead | undefined => {
+  const draft = draftOf(self)
+  const actor = hosting.partitions.get(draft.actor.epoch.partition)?.actors.get(draft.actor.key)
+  return actor && new ReadAhead(actor, draft.part(hosting.named.collections).changes)
+}
+
 export const behaviorOf = (settings: Settings) => {
   const run = <A>(self: Self, state: State, handle: (step: Step) => Effect.Effect<A>) =>
     Effect.gen(function*() {
-      const step = new Step(self, state.counter === 0 ? started(self, state) : state, settings)
+      const ground = yield* CurrentGround
+      const node = yield* ground.node
+      const ahead = ground.isCheck ? undefined : readAheadOf(node, self)
+      const step = new Step(self, state.counter === 0 ? started(self, state) : state, settings, ahead)
       const found = yield* self.collections.ready.size
       const value = yield* handle(step)
 
-      const ground = yield* CurrentGround
-      const node = yield* ground.node
       if (step.state.event !== state.event) notifyNeighbours(node.env, self.id)
       if (!ground.isCheck) {
         const name = self.id.startsWith(queuePrefix) ? self.id.slice(queuePrefix.length) : self.id
@@ -52,6 +61,8 @@ export const behaviorOf = (settings: Settings) => {
       Take: (state, message) => answer(state, (step) => step.take(message)),
       Renew: (state, message) => answer(state, (step) => step.renew(message)),
       Settle: (state, message) => answer(state, (step) => step.settle(message)),
+      SettleAndTake: (state, message) =>
+        answer(state, (step) => Effect.zipRight(step.settle(message), step.take(message))),
       Withdraw: (state, message) => answer(state, (step) => step.withdraw(message)),
       Due: (state, message) => Effect.map(run(self, state, (step) => step.due(message)), ({ next }) => next)
     }

@@ -45,10 +45,9 @@ export class Offer extends Request("Offer", {
   success: Flag
 }) {}
 /** If no item is ready, the next one comes with an event after `event`. */
-export class Take extends Request("Take", {
-  payload: { maxAttempts: Num },
-  success: Schema.Struct({ taken: Schema.NullOr(Lease), event: Num })
-}) {}
+const Taken = Schema.Struct({ taken: Schema.NullOr(Lease), event: Num })
+
+export class Take extends Request("Take", { payload: { maxAttempts: Num }, success: Taken }) {}
 /** An item is `lost` if it has ended, or has gone to another worker. The execution is told of a `trouble`. */
 export class Renew extends Request("Renew", {
   payload: { key: Text, lease: Int, trouble: Schema.optional(Text), isFailing: Flag },
@@ -57,16 +56,19 @@ export class Renew extends Request("Renew", {
 /** No further attempt begins, also if the offer has still to arrive. Answers with true while a worker has the item. */
 export class Withdraw extends Request("Withdraw", { payload: { key: Text, id: Text }, success: Flag }) {}
 /** A failure has a `cause`, and the `delay` of the next attempt. `Infinity` gives the item up. An interruption may have a `delay`. */
-export class Settle extends Request("Settle", {
-  payload: {
-    key: Text,
-    lease: Int,
-    outcome: Schema.Literal("success", "failure", "interruption"),
-    cause: Text,
-    delay: Num
-  },
-  success: Schema.Void
-}) {}
+const ending = {
+  key: Text,
+  lease: Int,
+  outcome: Schema.Literal("success", "failure", "interruption"),
+  cause: Text,
+  delay: Num
+}
+export class Settle extends Request("Settle", { payload: ending, success: Schema.Void }) {}
+export type Ending = Pick<Settle, keyof typeof ending>
+/** A host of 0.6.0 does not know it. */
+export class SettleAndTake
+  extends Request("SettleAndTake", { payload: { ...ending, maxAttempts: Num }, success: Taken })
+{}
 export class Due extends Message("Due", { key: Text }) {}
 
 /** `unfinished` counts the items that are delayed, ready or leased. `event` is the number of the last event. */
@@ -74,7 +76,7 @@ const State = Schema.Struct({ unfinished: Int, counter: Int, event: Num })
 export type State = typeof State.Type
 
 export const Queue = make("WorkflowQueue", {
-  messages: [Offer, Take, Renew, Settle, Withdraw],
+  messages: [Offer, Take, Renew, Settle, Withdraw, SettleAndTake],
   private: [Due],
   state: State,
   initial: () => ({ unfinished: 0, counter: 0, event: 0 }),

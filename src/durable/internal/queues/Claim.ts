@@ -1,0 +1,70 @@
+/** How a worker waits for an item, and gives one back. */
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Stream from "effect/Stream"
+import * as Fibers from "../../../edition/Fibers.js"
+import type { Target } from "../calls/calls.js"
+import { EventsLost } from "../errors.js"
+import { events } from "../events/subscriptions.js"
+import { listenHere } from "../workflows/neighbours.js"
+import { persistently } from "../workflows/retries.js"
+import { ask } from "./calls.js"
+import { type Lease, Settle, type Take } from "./declaration.js"
+
+/** How long a worker that stops waits for its queue. The end of its lease frees the item otherwise. */
+const releaseMillis = 5_000
+
+/** Repeats a call for as long as the node runs. */
+const patiently = <A, E>({ node }: Target, call: Effect.Effect<A, E>) =>
+  persistently(call, { isOver: () => node.caller.problem !== undefined })
+
+export const release = (queue: Target, { key, lease }: Lease, delay = 0): Effect.Effect<void> =>
+  Effect.ignore(
+    ask(queue, new Settle({ key, lease, outcome: "interruption", cause: "", delay }), { timeout: releaseMillis })
+  )
+
+/** Waits for an event after this one, and returns its number. */
+const nextEvent = (queue: Target, after: number): Effect.Effect<number, Error> =>
+  patiently(
+    queue,
+    Stream.runHead(events(queue, after, true)).pipe(
+      Effect.map((found) => Option.getOrThrow(found).number), // the stream has no end
+      Effect.catchAll((error) => error instanceof EventsLost ? Effect.succeed(error.last) : Effect.fail(error))
+    )
+  )
+
+/** One worker's wait for an item. Its calls outlast its interruption, so that it can give back what they take. */
+export class Claim {
+  private last: Effect.Effect<Lease | null, Error> = Effect.succeed(null)
+  private event = 0
+
+  constructor(readonly queue: Target, private readonly request: Take) {}
+
+  readonly once: Effect.Effect<Lease | null, Error> = Effect.suspend(() => {
+    const call = Effect.map(ask(this.queue, this.request), ({ event, taken }) => {
+      this.event = Math.max(this.event, event)
+      return taken
+    })
+    const begin = Effect.map(Effect.forkDaemon(Effect.exit(call)), (fiber) => {
+      return this.last = Effect.flatten(Effect.flatten(Fibers.exitOf(fiber)))
+    })
+    const { shutdown } = this.queue.node.env
+    return patiently(this.queue, Effect.zipRight(shutdown.awaitOpen, Effect.flatten(Effect.uninterruptible(begin))))
+  })
+
+  readonly wait: Effect.Effect<Lease, Error> = Effect.suspend(() => {
+    const here = listenHere(this.queue)
+    const poll = () => Effect.map(nextEvent(this.queue, this.event), (event) => void (this.event = event))
+    return this.once.pipe(
+      Effect.tap((taken) => taken === null ? here?.change ?? poll() : Effect.void),
+      Effect.ensuring(Effect.sync(() => here?.stop())),
+      Effect.flatMap((taken) => taken === null ? this.wait : Effect.succeed(taken))
+    )
+  })
+
+  readonly withdraw: Effect.Effect<void> = Effect.sync(() =>
+    void this.queue.node.env.tasks.run(
+      Effect.ignore(Effect.flatMap(this.last, (taken) => taken === null ? Effect.void : release(this.queue, taken)))
+    )
+  )
+}

@@ -1,0 +1,62 @@
+/**
+ * The workers of one queue at one node. If they keep asking for the next item as soon as they have settled one, the call that
+ * settles also takes the next. An item that no worker asks for in the same turn of the event loop goes back to the queue.
+ */
+import * as Effect from "effect/Effect"
+import type { Target } from "../calls/calls.js"
+import { ask } from "./calls.js"
+import { release } from "./Claim.js"
+import { type Ending, type Lease, Settle, SettleAndTake } from "./declaration.js"
+
+/** So many takes in a row must have followed the end of an item at once. */
+const minStreak = 8
+
+/** What the call that has settled an item has taken: an item, null if none was ready, or undefined if it has not tried. */
+type Next = Lease | null | undefined
+
+export class Loop {
+  private streak = 0
+  /** One entry for each item that was settled in this turn, until a worker asks again. */
+  private open: Array<{ readonly next: Next; readonly onEnd: (() => void) | undefined }> | undefined = undefined
+
+  constructor(private readonly queue: Target, private readonly maxAttempts: number) {}
+
+  /** Call it when a worker asks for an item. */
+  next(): Next {
+    const first = this.queue.node.env.shutdown.holdsWork ? undefined : this.open?.shift()
+    if (first === undefined) return undefined
+    this.streak++
+    first.onEnd?.()
+    return first.next
+  }
+
+  /** After a failure it sends the outcome alone, which every owner understands, and which is safe to repeat. */
+  settle(ending: Ending, timeout: number): Effect.Effect<void, Error> {
+    const { maxAttempts, queue, queue: { node: { env: { releases, settings, shutdown } }, type } } = this
+    const alone = () => Effect.as(ask(queue, new Settle(ending), { timeout }), undefined)
+    // a process that exits would use up the only attempt of an item that nobody has asked for
+    const takesNext = this.streak >= minStreak && maxAttempts > 1 && !shutdown.hasBegun && !releases.hasOther(type)
+    if (!takesNext) return Effect.map(alone(), () => this.keep(undefined))
+
+    const options = { timeout: Math.min(settings.timeout, timeout / 3) }
+    return ask(queue, new SettleAndTake({ ...ending, maxAttempts }), options).pipe(
+      Effect.map(({ taken }) => taken),
+      Effect.catchAll(alone),
+      Effect.map((next) => this.keep(next))
+    )
+  }
+
+  private keep(next: Next): void {
+    const { shutdown, tasks } = this.queue.node.env
+    if (this.open === undefined) tasks.soon(() => this.endTurn())
+    this.open ??= []
+    this.open.push({ next, onEnd: next ? shutdown.unclaimed.add({ cutOff: () => {} }) : undefined })
+  }
+
+  private endTurn(): void {
+    const { open = [], queue } = this
+    this.open = undefined
+    if (open.length > 0) this.streak = 0
+    for (const { next, onEnd } of open) if (next) queue.node.env.tasks.run(release(queue, next), onEnd)
+  }
+}
