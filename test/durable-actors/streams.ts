@@ -6,10 +6,10 @@ import { ask, tell } from "./bank.js"
 import { range } from "./stage.js"
 
 export class Start extends Actor.Message("Start") {}
-export class Stop extends Actor.Message("Stop") {}
-export class Read extends Actor.Request("Read", { success: Schema.Array(Schema.String) }) {}
-export class Word extends Actor.Message("Word", { text: Schema.String }) {}
-export class Speak extends Actor.Message("Speak") {}
+class Stop extends Actor.Message("Stop") {}
+class Read extends Actor.Request("Read", { success: Schema.Array(Schema.String) }) {}
+class Word extends Actor.Message("Word", { text: Schema.String }) {}
+class Speak extends Actor.Message("Speak") {}
 
 export const word = (text) => new Word({ text })
 

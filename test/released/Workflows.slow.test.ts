@@ -1,9 +1,11 @@
 /** Workflows beside hosts of 0.4.0, which know neither their type nor their pool, and beside later ones. */
+import * as PersistedQueue from "@effect/experimental/PersistedQueue"
 import { Workflow } from "@effect/workflow"
-import { Cause, Effect, Layer, Schema } from "effect"
+import { Cause, Effect, Fiber, Layer, Schema } from "effect"
 import { mkdirSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 import * as present from "synod/durable"
+import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { makeScrape } from "synod/durable/internal/admin/scrape"
 import { expect } from "vitest"
@@ -119,3 +121,29 @@ story("the metric of troubled executions includes those at a host of 0.6.0", fun
   const { samples } = (yield* a.run(Effect.scoped(scrape))).find(({ name }) => name.endsWith("troubled_executions"))
   expect(samples.find(({ labels }) => labels.trouble === "defect").value).toBe(20)
 }, { crashes: true })
+
+story("a busy queue goes from 0.6.0 to the present release and back, node by node", function*(office) {
+  const [offered, done] = [[], []]
+  const queue = PersistedQueue.make({ name: "items", schema: Schema.Number })
+  const take = Effect.flatMap(queue, (items) => items.take((n) => Effect.sync(() => void done.push(n))))
+  const workers = Layer.scopedDiscard(Effect.forEach(range(2), () => Effect.forkScoped(Effect.forever(take))))
+  const layerOf = (synod, queues) => Layer.provideMerge(workers, synod.DurableActors.layer([queues.store()]))
+  const [oldLayer, newLayer] = [() => layerOf(latest, latest.ActorQueues), () => layerOf(present, ActorQueues)]
+  const offer = (node) =>
+    Effect.suspend(() => {
+      const n = offered.push(offered.length) - 1
+      return node.run(Effect.flatMap(queue, (items) => items.offer(n, { id: String(n) })))
+    })
+  const bursts = (node) => Effect.forEach(range(8), () => Effect.delay(together(range(16), () => offer(node)), 500))
+
+  const nodes = [yield* office.start("a", oldLayer()), yield* office.start("b", oldLayer())]
+  for (const [index, layer] of [[0, newLayer], [1, newLayer], [0, oldLayer], [1, oldLayer]]) {
+    const load = yield* Effect.fork(bursts(nodes[1 - index]))
+    yield* Effect.delay(nodes[index].stop, 1_010)
+    nodes[index] = yield* office.start(nodes[index], layer())
+    yield* Fiber.join(load)
+    yield* bursts(nodes[index])
+  }
+  yield* Effect.sleep(60_000)
+  expect(done.toSorted((a, b) => a - b)).toEqual(offered)
+})
