@@ -105,6 +105,7 @@ const features = {
     ...Object.fromEntries(durableCore.map((folder, index) => [folder, durableCore.slice(0, index)])),
     keys: onCore(),
     fences: onCore(),
+    presence: onCore(),
     quarantine: onCore(),
     "kept-states": onCore(),
     collections: onCore("kept-states"),

@@ -260,7 +260,9 @@ export const expose = <
   Event,
   const Messages extends ReadonlyArray<ClassOf<M>> = [],
   const Views extends ReadonlyArray<ClassOf<M & AnyRequest>> = [],
-  const HasEvents extends boolean = false
+  const HasEvents extends boolean = false,
+  Presence = never,
+  PresenceI = unknown
 >(type: Type<M, unknown, Event>, options: {
   /** The messages and requests that clients may send. */
   readonly messages?: Messages
@@ -268,10 +270,20 @@ export const expose = <
   readonly views?: Views
   /** Whether clients may read the events. Defaults to false. */
   readonly events?: HasEvents
+  /**
+   * Lets clients see who else is at an actor, each with a value of this Schema. Nothing is stored.
+   *
+   * @since 0.7.0
+   */
+  readonly presence?: Schema.Schema<Presence, PresenceI>
   /** Returns the next view after an event, so that a watcher gets events instead of whole views. It needs `events`. */
   readonly apply?: NoInfer<
     {
       readonly [View in Of<Views> as View["_tag"]]?: (view: Success<View>, event: Event, request: View) => Success<View>
     }
   >
-}): Exposed<Of<Messages>, Of<Views>, HasEvents extends true ? Event : never> => exposedOf(type, options as Exposure) // a client passes `apply` the values of its Schemas
+}):
+  & Exposed<Of<Messages>, Of<Views>, HasEvents extends true ? Event : never>
+  & ([Presence] extends [never] ? unknown : { readonly _Presence: Presence }) =>
+  // a client passes `apply` the values of its Schemas, and `_Presence` exists in the type only
+  exposedOf(type, options as Exposure) as never

@@ -25,6 +25,8 @@ export type {
   Status,
   Store
 } from "./internal/client/types.js"
+/** @since 0.7.0 */
+export type { Presence, PresenceEntry, PresenceStore } from "./internal/client/types.js"
 
 /**
  * Creates a client that lives as long as the Scope. It connects when it is first used.

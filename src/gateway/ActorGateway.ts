@@ -40,6 +40,7 @@ export interface User {
 
 /**
  * What a user wants to do with the actor `id` of the type with the name `type`. A single read of a view is a `watch`.
+ * Only a type that exposes presence has the action `presence`.
  *
  * @since 0.4.0
  * @category models
@@ -50,6 +51,8 @@ export type Attempt<T extends Exposed, U = User> =
     | { readonly action: "call"; readonly message: NonNullable<T["_M"]> }
     | { readonly action: "watch"; readonly message: NonNullable<T["_View"]> }
     | { readonly action: "events"; readonly message: undefined }
+    | ([Extract<T, { readonly _Presence: unknown }>] extends [never] ? never
+      : { readonly action: "presence"; readonly message: undefined })
   )
 
 /**

@@ -19,6 +19,8 @@ export interface Exposed<out M = Tagged, out View = Tagged, out Event = unknown>
   readonly messages: ReadonlyMap<string, ExposedMessage>
   /** @internal */
   readonly event: Json | undefined
+  /** @internal */
+  readonly presence: Json | undefined
   /** These fields exist in the type only. */
   readonly _M?: M
   readonly _View?: View
@@ -43,18 +45,20 @@ export interface Exposure {
   readonly messages?: ReadonlyArray<AnyClass>
   readonly views?: ReadonlyArray<AnyClass>
   readonly events?: boolean
+  readonly presence?: Schema.Schema.All | undefined
   readonly apply?: Readonly<Record<string, Apply | undefined>>
 }
 
 export const exposedOf = (type: Type<never>, options: Exposure): Exposed<never, never, never> => {
   const { declared, name } = type
-  const { apply = {}, events = false, messages = [], views = [], ...unknown } = options
+  const { apply = {}, events = false, messages = [], presence, views = [], ...unknown } = options
   const subject = `cannot expose ${JSON.stringify(name)}:`
   const refuse = (reason: string): never => {
     throw new RangeError(`${subject} ${reason}`)
   }
   for (const option of Object.keys(unknown)) refuse(`there is no option ${JSON.stringify(option)}`)
   if (typeof events !== "boolean") refuse("`events` must be a boolean")
+  if (presence !== undefined && !Schema.isSchema(presence)) refuse("`presence` must be a Schema")
   const appliers = new Map(Object.entries(apply))
   const byTag = new Map<string, ExposedMessage>()
   for (const Class of [...messages, ...views]) {
@@ -84,5 +88,5 @@ export const exposedOf = (type: Type<never>, options: Exposure): Exposed<never, 
     if (!events) refuse("`apply` needs `events: true`")
   }
   const event = events ? jsonOf(declared.events ?? refuse("it declares no events"), `${subject} an event`) : undefined
-  return { name, type, messages: byTag, event }
+  return { name, type, messages: byTag, event, presence: presence && jsonOf(presence, `${subject} its presence`) }
 }

@@ -20,6 +20,7 @@ import { TroubleNotes } from "./operations/TroubleNotes.js"
 import { WaitingItems } from "./operations/WaitingItems.js"
 import { WaitingSends } from "./operations/WaitingSends.js"
 import { Order } from "./order/Order.js"
+import { Presence } from "./presence/Presence.js"
 import { Quarantine } from "./quarantine/Quarantine.js"
 import { Reminders } from "./reminders/Reminders.js"
 import { Results } from "./results/Results.js"
@@ -60,6 +61,7 @@ export const featuresOf = (host: Host, caller: Caller, figures: () => NodeFigure
     conversions: new Conversions(host, { collections, jobs, transactions }),
     deadLetters: new DeadLetters(host, jobs, order),
     history,
+    presence: new Presence(host),
     finalizers: new Finalizers(host),
     failures,
     troubleNotes,

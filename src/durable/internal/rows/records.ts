@@ -67,6 +67,10 @@ const AttemptReport = Union(
   TaggedStruct("Elements", { attempt: Text, after: Num, elements: List(Value) })
 )
 
+/** What a client shows at an actor. Of two entries with the same user and connection, the higher `version` is the newer. */
+const PresenceEntry = Struct({ user: Text, connection: Text, version: Num, json: Text })
+export type PresenceEntry = typeof PresenceEntry.Type
+
 const LaterBody = Union(
   /** The step of a view changes nothing, and answers with `View`. */
   TaggedStruct("Message", {
@@ -93,7 +97,15 @@ const LaterBody = Union(
   /** A former owner reports on the attempt that it still runs. `key` is that of the job's row, and `lease` that owner's epoch. */
   TaggedStruct("Attempt", { key: Text, lease: Num, report: AttemptReport }),
   /** Waits for the call that has this row of `keys`, if one runs. It gets `Done` if the row exists, and otherwise `Absent`. */
-  TaggedStruct("FindKey", { row: Text })
+  TaggedStruct("FindKey", { row: Text }),
+  /** A gateway's entries at an actor. It waits while it has `known` the serials of all other groups. Without those it gets `Done`. */
+  TaggedStruct("Presence", {
+    ...actor,
+    group: Text,
+    serial: Num,
+    entries: List(PresenceEntry),
+    known: UndefinedOr(List(Schema.Tuple(Text, Num)))
+  })
 )
 export type Body =
   | Exclude<typeof Body.Type, { readonly _tag: "Message" }>
@@ -154,14 +166,24 @@ const LaterOutcome = Union(
   TaggedStruct("Conflict", { detail: Text }),
   TaggedStruct("Changes", { after: Num, values: List(Value), revision: Revision }),
   /** The answer of a view, and the number of the last event before it. */
-  TaggedStruct("View", { value: Value, number: Num })
+  TaggedStruct("View", { value: Value, number: Num }),
+  /**
+   * The other groups of an actor, with the entries of those that have changed, and the keys of the caller's entries that have no
+   * place. Unless the owner `isSettled`, further groups may not have reached it yet.
+   */
+  TaggedStruct("Groups", {
+    groups: List(Struct({ name: Text, serial: Num, entries: UndefinedOr(List(PresenceEntry)) })),
+    refused: List(Text),
+    isSettled: Flag
+  })
 )
 export type Outcome = (typeof Outcome.Type | typeof LaterOutcome.Type | Transacted) & { readonly isKeyUnused?: boolean }
 export type Refusal = Extract<Outcome, { readonly _tag: "Refused" }>["reason"]
 const isLaterOutcome = (one: Outcome): boolean =>
   one._tag === "Refused"
     ? !refusals.some((reason) => reason === one.reason)
-    : one._tag === "Report" || one._tag === "Conflict" || one._tag === "Changes" || one._tag === "View"
+    : one._tag === "Report" || one._tag === "Conflict" || one._tag === "Changes" || one._tag === "View" ||
+      one._tag === "Groups"
 const plainOutcome = layoutsOf<Outcome>(
   // as for `body`
   { 1: lazy(Outcome) as never, 2: lazy(LaterOutcome) as never, 4: lazy(Transacted) as never },

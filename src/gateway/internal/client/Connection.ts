@@ -5,9 +5,9 @@ import type { Scope } from "effect/Scope"
 import type * as Stream from "effect/Stream"
 import * as RpcSockets from "../../../edition/RpcSockets.js"
 import * as Durations from "../../../time/Durations.js"
-import { marks, type Payload, protocolVersion, windowLength } from "../rpc/group.js"
-import { inTime, type Place, type Session, tickMillis } from "./Dialer.js"
-import { Inbox, isReply, type Reply, type Subscription, type Update } from "./Inbox.js"
+import { marks, type Payload, protocolVersion, type Reply, windowLength } from "../rpc/group.js"
+import { type Attending, inTime, type Place, type Session, tickMillis } from "./Dialer.js"
+import { Inbox, isReply, type PresenceUpdate, type Subscription, type Update } from "./Inbox.js"
 import { isLimit, lost, type Setback } from "./setbacks.js"
 import { bytesOf } from "./values.js"
 
@@ -26,7 +26,7 @@ export interface Sockets {
 }
 
 /** A stream, or the function that takes the result of a call. */
-type Open = Inbox | ((result: Reply | Setback) => void)
+type Open = Inbox<Update | PresenceUpdate> | ((result: Reply | Setback) => void)
 
 const pingMillis = 15_000
 export const idleMillis = 30_000
@@ -104,7 +104,23 @@ export class Connection implements Session {
   }
 
   follow(request: Subscription): Stream.Stream<Update, Setback> {
-    const [inbox, requestId] = [new Inbox(request), String(this.#count++)]
+    return this.#subscribe(String(this.#count++), "tag" in request ? "Watch" : "Events", request)
+  }
+
+  attend(request: Payload<"Presence">): Attending {
+    const requestId = String(this.#count++)
+    return {
+      updates: this.#subscribe(requestId, "Presence", request),
+      send: (version, json) => this.#send({ _tag: "Set", requestId, version, json })
+    }
+  }
+
+  #subscribe<U extends Update | PresenceUpdate>(
+    requestId: string,
+    tag: string,
+    request: Subscription
+  ): Stream.Stream<U, Setback> {
+    const inbox = new Inbox<U>(request)
     let length = 0
     const acknowledge = (taken: number) => {
       length += taken
@@ -112,7 +128,7 @@ export class Connection implements Session {
       this.#send({ _tag: "Ack", requestId, length })
       length = 0
     }
-    const start = () => this.#request(requestId, inbox, "tag" in request ? "Watch" : "Events", request)
+    const start = () => this.#request(requestId, inbox, tag, request)
     return inbox.stream(start, acknowledge, () => this.#abandon(requestId))
   }
 

@@ -7,7 +7,7 @@ import type { Stream } from "effect/Stream"
 import * as Requests from "../../../edition/Requests.js"
 import * as Durations from "../../../time/Durations.js"
 import type { Payload } from "../rpc/group.js"
-import type { Subscription, Update } from "./Inbox.js"
+import type { PresenceUpdate, Subscription, Update } from "./Inbox.js"
 import { closed, isFull, isOtherRelease, isUnauthenticated, late, lost, type Setback } from "./setbacks.js"
 import { bytesOf } from "./values.js"
 
@@ -20,6 +20,12 @@ export interface Place {
   readonly onSent: (id: unknown) => void
 }
 
+/** A stream of presence, and the way to change its value. */
+export interface Attending {
+  readonly updates: Stream<PresenceUpdate, Setback>
+  readonly send: (version: number, json: string) => void
+}
+
 /** A gateway that has accepted the credentials. */
 export interface Session {
   readonly user: string
@@ -27,6 +33,8 @@ export interface Session {
   /** Returns the JSON of the answer. */
   call(call: Payload<"Call">, place: Place): Effect.Effect<string, Setback>
   follow(request: Subscription): Stream<Update, Setback>
+  /** Only a socket has presence. */
+  attend?(request: Payload<"Presence">): Attending
   /** Takes no more requests. Those that are open continue. */
   retire(): void
 }

@@ -2,23 +2,23 @@
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import { type Payload, reply } from "../rpc/group.js"
+import { type Payload, type Reply, reply } from "../rpc/group.js"
 import type { Setback } from "./setbacks.js"
 
-export type Reply = typeof reply.Type
-
 export type Update = Extract<Reply, { readonly _tag: "View" | "Events" }>
+
+export type PresenceUpdate = Extract<Reply, { readonly _tag: "Entries" | "Own" }>
 
 export type Subscription = Payload<"Events"> | Payload<"Watch">
 
 export const isReply = Schema.is(reply)
 
-export class Inbox {
+export class Inbox<U extends Update | PresenceUpdate = Update> {
   /** The length of the frames that have arrived since the reader's last turn. */
   length = 0
   /** The reader gets it after all updates. */
   setback: Setback | undefined
-  #updates: Array<Update> = []
+  #updates: Array<Update | PresenceUpdate> = []
   readonly #hasNews = Effect.unsafeMakeLatch()
 
   /** `request` follows the events that arrive, so that it can continue the subscription on another connection. */
@@ -30,6 +30,7 @@ export class Inbox {
     for (const value of values) {
       if (!isReply(value) || value._tag === "Welcome" || value._tag === "Answer") throw new TypeError("no update")
       if (value._tag === "View") this.#updates = [value]
+      else if (value._tag === "Entries" || value._tag === "Own") this.#updates.push(value)
       else if (value._tag !== "Events") this.fail(value)
       else {
         this.#updates.push(value)
@@ -45,7 +46,7 @@ export class Inbox {
   }
 
   /** `onTaken` gets the length of what the reader has taken. */
-  stream(onStart: () => void, onTaken: (length: number) => void, onEnd: () => void): Stream.Stream<Update, Setback> {
+  stream(onStart: () => void, onTaken: (length: number) => void, onEnd: () => void): Stream.Stream<U, Setback> {
     const take = this.#hasNews.whenOpen(Effect.suspend(() => {
       const { length, setback } = this
       if (setback === undefined) {
@@ -53,7 +54,7 @@ export class Inbox {
         this.length = 0
         onTaken(length)
       } else if (this.#updates.length === 0) return Effect.fail(setback)
-      return Effect.succeed(this.#updates.splice(0))
+      return Effect.succeed(this.#updates.splice(0) as Array<U>) // each kind of request has its own updates
     }))
     return Stream.unwrapScoped(Effect.as(
       Effect.acquireRelease(Effect.sync(onStart), () => Effect.sync(onEnd)),

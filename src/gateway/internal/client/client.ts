@@ -12,6 +12,7 @@ import * as Callers from "../../../edition/Callers.js"
 import * as Requests from "../../../edition/Requests.js"
 import { sliding } from "../../../edition/Streams.js"
 import * as Durations from "../../../time/Durations.js"
+import { Attendance } from "./Attendance.js"
 import { Bundles } from "./Bundles.js"
 import { call } from "./calls.js"
 import { Cell } from "./Cell.js"
@@ -22,6 +23,7 @@ import { exchangeOf, type Http, overFetch } from "./http.js"
 import { HttpSession } from "./HttpSession.js"
 import { Lanes } from "./Lanes.js"
 import { NewReaders } from "./NewReaders.js"
+import { presenceOf } from "./presence.js"
 import { closed, lost } from "./setbacks.js"
 import { events, type Retries, type Snapshot, snapshots, watch } from "./streams.js"
 import type { ActorClient, CallOptions, Options, Status } from "./types.js"
@@ -47,6 +49,7 @@ export type Client = ActorClient & {
     readonly stream: Stream.Stream<{ readonly number: number; readonly event: Event }>
     readonly release: () => void
   }
+  readonly attendance: (type: Exposed, id: string) => Attendance
   readonly snapshots: (type: Exposed, id: string, view: Tagged) => Stream.Stream<Snapshot, unknown>
 }
 
@@ -87,13 +90,15 @@ const makeDialers = (options: Options, world: World, status: Cell<Status>) =>
       : openSocket
     const streams = new Dialer(gateways, open, report)
     const calls = options.fetch === undefined && socket !== undefined ? streams : new Dialer(gateways, openHttp)
+    const ofPresence: Sockets = { ...shared, report: () => {}, retired: new Set() }
+    const sockets = socket && new Dialer(gateways, (url, token) => new Connection(ofPresence, url).open(token))
     yield* Requests.outside(Effect.forkIn(Effect.interruptible(bundles.run), scope))
     yield* Effect.addFinalizer(() => {
       isClosed = true
       bundles.close(closed)
-      return Effect.map(Effect.zip(streams.close, calls.close), () => report())
+      return Effect.map(Effect.all([streams.close, calls.close, sockets?.close ?? Effect.void]), () => report())
     })
-    return { calls, streams, isClosed: gateways.isClosed }
+    return { calls, sockets, streams, isClosed: gateways.isClosed }
   })
 
 export const makeClient = (options: Options, world: World = {}): Effect.Effect<Client, never, Scope> =>
@@ -101,7 +106,8 @@ export const makeClient = (options: Options, world: World = {}): Effect.Effect<C
     checkOptions("a client", options, ["url", "token", "timeout", "WebSocket", "fetch"])
     const { newKey = randomKey, newName = randomKey } = world
     const [status, newReaders, lanes] = [new Cell<Status>("Idle"), new NewReaders(), new Lanes(newName)]
-    const { calls, isClosed, streams } = yield* makeDialers(options, world, status)
+    const dialers = yield* makeDialers(options, world, status)
+    const { calls, isClosed, streams } = dialers
 
     const send = (isTell: boolean) => (type: Exposed, id: string, message: Tagged, own: CallOptions = {}) =>
       Effect.suspend(() => {
@@ -139,6 +145,11 @@ export const makeClient = (options: Options, world: World = {}): Effect.Effect<C
       return { release, stream: Stream.ensuring(stream, Effect.sync(release)) as Stream.Stream<never> }
     }
 
+    const attendance: Client["attendance"] = (type, id) => {
+      if (type.messages === undefined) throw new TypeError("a client takes the result of DurableActor.expose")
+      return new Attendance(dialers, type, id, newKey())
+    }
+
     // the values have been decoded with the Schemas that the types of these functions name
     return {
       ask: send(false) as ActorClient["ask"],
@@ -147,6 +158,8 @@ export const makeClient = (options: Options, world: World = {}): Effect.Effect<C
       read,
       watch: (type, id, view) => views(type, id, view) as Stream.Stream<never>,
       snapshots: (type, id, view) => snapshots(streams, views(type, id, view, { failures: 0, maxWaits: 3 }), isClosed),
+      attendance,
+      presence: (type, id) => Effect.suspend(() => presenceOf(attendance(type, id))) as Effect.Effect<never>,
       status: sliding(16, (push) => {
         push(status.getSnapshot())
         return status.subscribe(push)

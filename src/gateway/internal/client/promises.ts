@@ -3,6 +3,7 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
+import { constVoid } from "effect/Function"
 import { isPromiseLike } from "effect/Predicate"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
@@ -10,6 +11,7 @@ import type { Exposed } from "../../../declare/internal/exposed.js"
 import type { Tagged } from "../../../declare/internal/messages.js"
 import { Cell, throwLater } from "./Cell.js"
 import type { Client } from "./client.js"
+import { presenceStoreOf } from "./presence.js"
 import type { Snapshot } from "./streams.js"
 import type { PromiseClient, Store } from "./types.js"
 import { encode } from "./values.js"
@@ -48,7 +50,12 @@ export const promisesOf = (make: Effect.Effect<Client, never, Scope.Scope>): Pro
       }
     })
 
-  const stores = new WeakMap<Exposed, ReturnType<typeof weakCache<Store<Snapshot>>>>()
+  const stores = new WeakMap<Exposed, ReturnType<typeof weakCache<Store<unknown>>>>()
+  const cached = (type: Exposed, key: string, makeStore: () => Store<unknown>) => {
+    if (!stores.has(type)) stores.set(type, weakCache())
+    return stores.get(type)!(key, makeStore) as never // the key decides the type of its store
+  }
+
   return {
     ask: (...call) => run(client.ask(...call)),
     tell: (...call) => run(client.tell(...call)),
@@ -62,9 +69,18 @@ export const promisesOf = (make: Effect.Effect<Client, never, Scope.Scope>): Pro
     },
     watch: (type, id, view) => {
       const key = Either.getOrElse(Either.map(encode(type, id, view), ({ request }) => JSON.stringify(request)), String)
-      if (!stores.has(type)) stores.set(type, weakCache())
-      return stores.get(type)!(key, () => storeOf(type, id, view)) as Store<never> // its key has the tag of the view
+      return cached(type, key, () => storeOf(type, id, view))
     },
+    presence: (type, id) =>
+      cached(
+        type,
+        JSON.stringify(["presence", id]),
+        () =>
+          presenceStoreOf(
+            client.attendance(type, id),
+            (task, onError) => listen(Stream.fromEffect(task), constVoid, onError)
+          )
+      ),
     status: client.statusCell,
     close: () => {
       for (const end of subscriptions) end()

@@ -1,6 +1,7 @@
 /** The public types of a client. `ActorClient` exports them. */
 import type * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"
+import type { Scope } from "effect/Scope"
 import type * as Stream from "effect/Stream"
 import type {
   EventsLost,
@@ -75,6 +76,35 @@ interface Numbered<Event> {
 export type Status = "Idle" | "Connecting" | "Connected" | "Disconnected"
 
 /**
+ * A client that is present at an actor.
+ *
+ * @since 0.7.0
+ * @category models
+ */
+export interface PresenceEntry<out A> {
+  /** The id that `authenticate` has given. */
+  readonly user: string
+  /** Tells the tabs of one user apart. It stays the same through reconnections. */
+  readonly connection: string
+  readonly value: A
+  /** True for the entry that this `set` writes. */
+  readonly isOwn: boolean
+}
+
+/**
+ * The presence at an actor, for as long as a Scope.
+ *
+ * @since 0.7.0
+ * @category models
+ */
+export interface Presence<A> {
+  /** Gives the present list, and then later ones. It may leave out some, but never the latest. It waits through outages. */
+  readonly entries: Stream.Stream<ReadonlyArray<PresenceEntry<A>>, GatewayRefused>
+  /** Creates or changes the client's entry, without waiting. It fails for a value outside of the Schema, or above 1 KiB. */
+  readonly set: (value: A) => Effect.Effect<void, GatewayRefused>
+}
+
+/**
  * A client with Effects and Streams.
  *
  * @since 0.4.0
@@ -107,6 +137,15 @@ export interface ActorClient {
     id: string,
     view: Q
   ) => Stream.Stream<Success<Q>, Failure<Q> | WatchError>
+  /**
+   * Shows who is at an actor. The client itself is listed from its first `set` until the Scope ends.
+   *
+   * @since 0.7.0
+   */
+  readonly presence: <A>(
+    type: Exposed & { readonly _Presence: A },
+    id: string
+  ) => Effect.Effect<Presence<A>, never, Scope>
   /** Gives the present status, and then its changes. */
   readonly status: Stream.Stream<Status>
 }
@@ -121,6 +160,20 @@ export interface Store<out A> {
   /** Calls the listener after each change. Returns the function that removes it. */
   readonly subscribe: (listener: (value: A) => void) => () => void
   readonly getSnapshot: () => A
+}
+
+/**
+ * The presence at an actor. The store watches while it has listeners, and tries again after an `error`.
+ *
+ * @since 0.7.0
+ * @category models
+ */
+export interface PresenceStore<A>
+  extends
+    Store<{ readonly entries: ReadonlyArray<PresenceEntry<A>>; readonly error?: Refused | GatewayRefused | Error }>
+{
+  /** Creates or changes the client's entry, which lasts until the last listener leaves. A wrong value becomes the `error`. */
+  readonly set: (value: A) => void
 }
 
 /**
@@ -155,6 +208,12 @@ export interface PromiseClient {
     id: string,
     view: Q
   ) => Store<{ readonly view?: Success<Q>; readonly error?: Failure<Q> | WatchError | Error }>
+  /**
+   * Shows who is at an actor. Equal arguments give the same store.
+   *
+   * @since 0.7.0
+   */
+  readonly presence: <A>(type: Exposed & { readonly _Presence: A }, id: string) => PresenceStore<A>
   readonly status: Store<Status>
   /** Ends the subscriptions and the connections. Calls that still wait fail. */
   readonly close: () => Promise<void>

@@ -2,6 +2,7 @@
 import type { Tagged } from "../../../actor/internal/types.js"
 import { Refused } from "../../../durable/internal/errors.js"
 import type { Type } from "../../../durable/internal/types.js"
+import type { Reply } from "../rpc/group.js"
 
 export interface Source {
   readonly type: Type<never>
@@ -33,7 +34,12 @@ export interface Events {
   readonly events: ReadonlyArray<string>
 }
 
-export type Update = View | Events
+/** How the presence at an actor differs from what its reader was sent before. `rpc/group.ts` describes this and `Own`. */
+export type Entries = Extract<Reply, { readonly _tag: "Entries" }>
+
+export type Own = Extract<Reply, { readonly _tag: "Own" }>
+
+export type Update = View | Events | Entries | Own
 
 /** A failure that the request of a view has declared. */
 export interface Declared {

@@ -5,7 +5,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import { fork } from "../../../actor/internal/fiber.js"
-import type { Update } from "../feeds/types.js"
+import type { Events, Update } from "../feeds/types.js"
 import { encodedOnce } from "../links/Link.js"
 import { Pump } from "../links/Pump.js"
 import type { Follower } from "../server/Follower.js"
@@ -49,7 +49,7 @@ export const tryLater = (failure: Failure): Response.HttpServerResponse =>
 /** JSON has no line break. A position has data, because some readers ignore the id of an event without any. */
 const textOf = encodedOnce((update: Update): string => {
   if (update._tag === "View") return `event: view\nid: ${update.number}\ndata: ${update.json}\n\n`
-  const { after, events } = update
+  const { after, events } = update as Events // presence needs a socket
   return events.length === 0
     ? `event: position\nid: ${after}\ndata: ${after}\n\n`
     : events.map((json, i) => `id: ${after + i + 1}\ndata: ${json}\n\n`).join("")

@@ -23,8 +23,11 @@ const strangerMillis = 10_000
 /** A browser runs the timers of a hidden page once a minute. */
 const silentMillis = 150_000
 
-/** The time in which a client must answer a ping while its user is short of places. */
+/** The time in which a client must answer a ping. */
 const probeMillis = 6_000
+
+/** A socket with presence is pinged after this silence, so that a client that has vanished leaves its rooms. */
+const presentMillis = 15_000
 
 /** While a frame arrives, its client hears of the progress at this interval. */
 const receiptMillis = 1_000
@@ -119,6 +122,9 @@ export class Connection implements Peer, Outlet {
         return requests.open.get(frame.requestId)?.pump?.acknowledge(frame.length)
       case "Interrupt":
         return requests.cancel(frame.requestId)
+      case "Set":
+        if (requests.open.get(frame.requestId)?.seat?.offer(frame.version, frame.json) !== false) return
+        return link.close(1008, "the client sends too many updates of presence")
       case "Ping":
         return this.send(frames.pong)
       case "Eof":
@@ -137,12 +143,14 @@ export class Connection implements Peer, Outlet {
       return link.close(1008, "the client is silent")
     }
     if (now - this.heardAt > probeMillis) requests.forgetSettled()
-    if (this.probedAt === undefined && session !== undefined && quotas.short.has(session.user.id)) this.probe(now)
+    if (this.probedAt !== undefined) return
+    // after a change of network the old socket of a user looks open, and holds the places that the new one needs
+    const isSuspect = session !== undefined && quotas.short.has(session.user.id)
+    if (isSuspect && (this.transport.ping !== undefined || this.version > 1)) this.probe(now)
+    else if (now - this.heardAt >= presentMillis && requests.seats > 0) this.probe(now)
   }
 
-  /** After a change of network the old socket of a user looks open, and holds the places that the new one needs. */
   private probe(now: number): void {
-    if (this.transport.ping === undefined && this.version === 1) return
     this.probedAt = now
     if (this.transport.ping === undefined) this.send(frames.ping)
     else this.transport.ping()

@@ -7,7 +7,9 @@ import * as Fibers from "../../../edition/Fibers.js"
 import type { Update } from "../feeds/types.js"
 import type { Frame, Link } from "../links/Link.js"
 import { Pump, type Sink } from "../links/Pump.js"
+import type { Seat } from "../presence/Seat.js"
 import { overLimit } from "../server/failures.js"
+import type { Follower } from "../server/Follower.js"
 import { excessOf } from "../server/Place.js"
 import type { Gateway } from "../server/Server.js"
 import type { Session } from "../server/types.js"
@@ -33,6 +35,7 @@ const maxSettled = 128
 class Request implements Sink {
   fiber: AnyFiber | undefined = undefined
   pump: Pump | undefined = undefined
+  seat: Seat | undefined = undefined
   scope: Scope.CloseableScope | undefined = undefined
   /** Starts or refuses the call that follows this one. */
   onOutcome: ((isSettled: boolean) => void) | undefined = undefined
@@ -63,6 +66,8 @@ class Request implements Sink {
 
 export class Requests {
   readonly open = new Map<frames.Id, Request>()
+  /** The number of open streams of presence. */
+  seats = 0
   /** The latest calls whose outcome is stored, so that no further attempt can execute them. */
   private settled: Array<frames.Id> | undefined = undefined
   private waiting = 0
@@ -120,6 +125,7 @@ export class Requests {
     if (!this.isOpen(request)) return
     this.open.delete(id)
     if (isSettled && (this.settled ??= []).push(id) > maxSettled) this.settled.shift()
+    if (request.seat !== undefined) this.seats--
     pump?.stop()
     if (scope !== undefined) fork(this.peer.references, Scope.close(scope, Exit.void))
     for (const frame of last) this.peer.send(frame)
@@ -167,7 +173,9 @@ export class Requests {
 
   private follow(request: Request, session: Session, tag: string, payload: unknown): void {
     const { server } = this
-    const subscribe = tag === "Watch"
+    const subscribe: Effect.Effect<Follower, Failure, Scope.Scope> = tag === "Presence"
+      ? this.attend(request, session, payload as Payload<"Presence">)
+      : tag === "Watch"
       ? server.watch(session, payload as Payload<"Watch">)
       : server.events(session, payload as Payload<"Events">)
     this.run(
@@ -179,6 +187,16 @@ export class Requests {
         onFailure: (failure) => request.onEnd(failure)
       })
     )
+  }
+
+  private attend(request: Request, session: Session, payload: Payload<"Presence">) {
+    return Effect.map(this.server.presence(session, payload), (follower) => {
+      if (this.isOpen(request)) {
+        request.seat = follower.feed
+        this.seats++
+      }
+      return follower
+    })
   }
 
   private run(request: Request, task: Effect.Effect<void>): void {

@@ -23,6 +23,7 @@ type FromClient =
   | Request
   | { readonly _tag: "Ack"; readonly requestId: Id; readonly length: number }
   | { readonly _tag: "Interrupt"; readonly requestId: Id }
+  | { readonly _tag: "Set"; readonly requestId: Id; readonly version: number; readonly json: string }
   | { readonly _tag: "Ping" | "Eof" }
 
 /** Quoting at most doubles a text of JSON. The rest is room for the id, the key and the user. */
@@ -30,14 +31,21 @@ export const maxFrameBytes = (maxMessageBytes: number): number => 2 * maxMessage
 
 const isId = (id: unknown): id is Id => typeof id === "string" ? id.length <= 64 : Number.isSafeInteger(id)
 
+export const isVersion = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) >= 0
+
 const decoder = new TextDecoder()
 
 export const frameOf = (data: string | Uint8Array): FromClient | undefined => {
   const value = Either.getOrUndefined(parseJson(typeof data === "string" ? data : decoder.decode(data)))
-  const { _tag, follows, id, length = Infinity, payload, requestId, tag, version = 1 }: Record<string, unknown> =
+  const { _tag, follows, id, json, length = Infinity, payload, requestId, tag, version = 1 }: Record<string, unknown> =
     Object(value)
   if (_tag === "Ack") return isId(requestId) && typeof length === "number" ? { _tag, requestId, length } : undefined
   if (_tag === "Interrupt") return isId(requestId) ? { _tag, requestId } : undefined
+  if (_tag === "Set") {
+    return isId(requestId) && isVersion(version) && typeof json === "string"
+      ? { _tag, requestId, version, json }
+      : undefined
+  }
   if (_tag === "Request") {
     return isId(id) && typeof tag === "string" && typeof version === "number" &&
         (follows === undefined || isId(follows))
@@ -90,4 +98,6 @@ export const exit = (requestId: Id, value: unknown): Frame => [
 
 /** Returns the frames that end a request with a failure. */
 export const refusal = (id: Id, tag: string, failure: Failure): ReadonlyArray<Frame> =>
-  tag === "Events" || tag === "Watch" ? [chunk(headOfChunk(id), [failure]), exit(id, null)] : [exit(id, failure)]
+  tag === "Events" || tag === "Watch" || tag === "Presence"
+    ? [chunk(headOfChunk(id), [failure]), exit(id, null)]
+    : [exit(id, failure)]

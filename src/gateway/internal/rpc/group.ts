@@ -12,6 +12,9 @@
  * - A stream sends up to `windowLength` characters ahead, and an `Ack` gives a `length` back.
  * - A large frame comes as several messages, each after one of the `marks`, so that a browser sees its progress.
  * - The gateway can send `Ping`, which any frame answers.
+ *
+ * A gateway of 0.7.0 also has the stream `Presence`, and an earlier one refuses it as `Invalid`. Once that stream has given a
+ * value, its client may send `{ _tag: "Set", requestId, version, json }`.
  */
 import * as Schema from "effect/Schema"
 
@@ -20,6 +23,12 @@ export const protocolVersion = 2
 export const windowLength = 65_536
 
 export const marks = { more: "+", last: "=" } as const
+
+/** The size of the JSON of a value of presence. */
+export const maxValueBytes = 1_024
+
+/** A client and a gateway each pass presence on at most once in this time. */
+export const turnMillis = 50
 
 const [text, number] = [Schema.String, Schema.Number]
 
@@ -58,6 +67,14 @@ const answer = Schema.TaggedStruct("Answer", { json: text })
 const update = Schema.Union(
   Schema.TaggedStruct("View", { number, json: text }),
   Schema.TaggedStruct("Events", { after: number, events: Schema.Array(text) }),
+  // `removed` has the JSON of `[user, connection]`. Until the list `isComplete`, it may lack the clients of other gateways
+  Schema.TaggedStruct("Entries", {
+    changed: Schema.Array(Schema.Struct({ user: text, connection: text, json: text })),
+    removed: Schema.Array(text),
+    isComplete: Schema.Boolean
+  }),
+  // the last version that the gateway has taken, and why the list lacks entries
+  Schema.TaggedStruct("Own", { version: number, problem: Schema.optional(Schema.Union(...failures)) }),
   ...failures
 )
 
@@ -81,7 +98,9 @@ export const payloads = {
   }),
   Events: Schema.Struct({ ...actor, after: Schema.optional(number) }),
   /** With `isIncremental` the client can apply events. The gateway may still send views. */
-  Watch: Schema.Struct({ ...message, isIncremental: Schema.optional(Schema.Boolean) })
+  Watch: Schema.Struct({ ...message, isIncremental: Schema.optional(Schema.Boolean) }),
+  /** Without `json` the client has no entry yet. Its `version` grows with each request and each `Set` of this `connection`. */
+  Presence: Schema.Struct({ ...actor, connection: text, version: number, json: Schema.optional(text) })
 }
 
 export type Payload<Name extends keyof typeof payloads> = (typeof payloads)[Name]["Type"]
@@ -97,3 +116,5 @@ export const outOfTurn = {
 
 /** Any value that a gateway sends. */
 export const reply = Schema.Union(welcome, answer, update)
+
+export type Reply = typeof reply.Type

@@ -21,7 +21,7 @@ interface User {
 export interface Attempt {
   readonly type: string
   readonly id: string
-  readonly action: "call" | "watch" | "events"
+  readonly action: "call" | "watch" | "events" | "presence"
   readonly message: unknown
 }
 

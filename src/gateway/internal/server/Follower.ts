@@ -1,19 +1,29 @@
 /** An open stream of a client: its position in a feed, and its right to read it. */
 import * as Effect from "effect/Effect"
-import type { Feed } from "../feeds/Feed.js"
 import type { Reader } from "../feeds/readers.js"
 import type { Update } from "../feeds/types.js"
 import type { Access, Attempt } from "./Access.js"
 import type { Failure, Session } from "./types.js"
 
-export class Follower {
+/** A feed, or the seat of a client in a room. */
+export interface Followed {
+  /** Undefined until it knows its actor. */
+  readonly revision: unknown
+  /** Why it has ended. */
+  readonly problem: unknown
+  /** Calls a function once, when it moves or ends. */
+  listen(listener: () => void): void
+  unlisten(listener: () => void): void
+}
+
+export class Follower<F extends Followed = Followed> {
   /** When its access must be checked again. */
   dueAt: number
   private reader: Reader<unknown>
 
   constructor(
-    readonly feed: Feed,
-    private readonly readerOf: (feed: Feed, after?: number) => Reader<unknown>,
+    readonly feed: F,
+    private readonly readerOf: (after?: number) => Reader<unknown>,
     /** Turns the errors of a read into failures that a client may see. */
     private readonly hide: <A>(read: Effect.Effect<A, unknown>) => Effect.Effect<A, Failure>,
     private readonly access: Access,
@@ -21,7 +31,7 @@ export class Follower {
     private readonly attempts: ReadonlyArray<Attempt>
   ) {
     this.dueAt = session.dueAt()
-    this.reader = readerOf(feed)
+    this.reader = readerOf()
   }
 
   /** See `Reader.poll`. Only `next` can tell why a feed has ended. */
@@ -36,7 +46,7 @@ export class Follower {
 
   /** Goes back before an update that was not sent. A watcher gets a fresh view. */
   rewind(update: Update): void {
-    this.reader = this.readerOf(this.feed, update._tag === "Events" ? update.after : undefined)
+    this.reader = this.readerOf(update._tag === "Events" ? update.after : undefined)
   }
 
   /** Waits until `dueAt`, and fails if access has ended. */

@@ -17,6 +17,8 @@ import { eventReader, incrementalReader, type Reader, viewReader } from "../feed
 import type { Declared, Source } from "../feeds/types.js"
 import { Holdings } from "../links/Holdings.js"
 import { Pumps, sweepMillis } from "../links/Pump.js"
+import { Rooms } from "../presence/Rooms.js"
+import { isVersion } from "../rpc/frames.js"
 import type { Payload } from "../rpc/group.js"
 import { Access, type Attempt, type Rules } from "./Access.js"
 import { Failures, refusal } from "./failures.js"
@@ -30,6 +32,8 @@ import type { Failure, Session } from "./types.js"
 
 /** A client that waits longer repeats its call. */
 const maxCallMillis = 60_000
+
+const maxConnectionLength = 64
 
 const lateView: Failure = { _tag: "Refused", reason: "Unreachable", detail: "the view was not read in time" }
 
@@ -60,6 +64,7 @@ export class Gateway {
   /** The open sockets, event streams, uploads and downloads. They have no timers of their own. */
   readonly connections = new Set<{ sweep(now: number): void }>()
   readonly access: Access
+  readonly rooms: Rooms
 
   constructor(
     private readonly node: Node,
@@ -73,6 +78,7 @@ export class Gateway {
     this.failures = new Failures(this.now)
     this.holdings = new Holdings(limits.maxTransitBytes)
     this.pumps = new Pumps(this.now)
+    this.rooms = new Rooms(node)
     this.access = new Access(rules, limits, node.env.tasks, this.failures, this.counts)
   }
 
@@ -89,6 +95,7 @@ export class Gateway {
     for (const connection of this.connections) connection.sweep(now)
     this.quotas.short.clear()
     this.pumps.sweep()
+    this.rooms.sweep()
   }
 
   /** Returns the JSON of the answer. A view is only read. `body` replaces `json`, and runs once the call has a place. */
@@ -136,6 +143,34 @@ export class Gateway {
         const readerOf = (feed: Feed) => isIncremental ? incrementalReader(feed, watched) : viewReader(feed, watched)
         return this.follow(session, attempts, sourceOf(exposed, id), readerOf, codecs)
       })
+    })
+
+  readonly presence = (session: Session, request: Payload<"Presence">) =>
+    this.subscribe(session, request, (exposed) => {
+      const { connection, id, json, type, version } = request
+      if (exposed?.presence === undefined) return notExposed("presence")
+      if (connection.length > maxConnectionLength || !isVersion(version)) {
+        const detail = `a connection has at most ${maxConnectionLength} characters, and a version is a natural number`
+        return Effect.fail(refusal("Invalid", detail))
+      }
+      const attempts = [{ type, id, action: "presence", message: undefined }] as const
+      return this.access.authorizeAll(session, attempts).pipe(
+        Effect.zipRight(
+          this.rooms.join(sourceOf(exposed, id), { user: session.user.id, connection }, exposed.presence)
+        ),
+        Effect.map((seat) => {
+          seat.offer(version, json)
+          // a seat is never rewound, because it is only polled, and fails only with what a client may see
+          return new Follower(
+            seat,
+            () => seat,
+            (read) => read as Effect.Effect<never, Failure>,
+            this.access,
+            session,
+            attempts
+          )
+        })
+      )
     })
 
   private answer(
@@ -261,11 +296,11 @@ export class Gateway {
     )
   }
 
-  private subscribe(
+  private subscribe<A>(
     session: Session,
     request: Fields,
-    open: (exposed: Exposed | undefined) => Effect.Effect<Follower, Failure, Scope>
-  ): Effect.Effect<Follower, Failure, Scope> {
+    open: (exposed: Exposed | undefined) => Effect.Effect<A, Failure, Scope>
+  ): Effect.Effect<A, Failure, Scope> {
     const enter = Effect.suspend(() => {
       const place = new Place(this.quotas, "Subscriptions", session)
       const refused = this.refuse(session, place.take(request) ?? place.weigh(request, request.json))
@@ -294,7 +329,7 @@ export class Gateway {
       )
     return this.access.authorizeAll(session, attempts).pipe(
       Effect.zipRight(hide(this.feeds.open(source))),
-      Effect.map((feed) => new Follower(feed, readerOf, hide, this.access, session, attempts))
+      Effect.map((feed) => new Follower(feed, (after) => readerOf(feed, after), hide, this.access, session, attempts))
     )
   }
 
@@ -326,6 +361,7 @@ export const makeServer = (
       report(gateway.quotas.totals)
     })
     yield* Effect.addFinalizer(() => Effect.sync(() => report({})))
+    yield* Effect.addFinalizer(() => Effect.sync(() => gateway.rooms.close()))
     const sweep = Effect.map(Durations.sleep(sweepMillis), () => gateway.sweep())
     for (const task of [tick, sweep]) yield* Effect.forkScoped(Effect.interruptible(Effect.forever(task)))
     return gateway

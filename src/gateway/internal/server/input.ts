@@ -25,7 +25,9 @@ export const byName = (all: ReadonlyArray<Exposed>): ReadonlyMap<string, Exposed
   return types
 }
 
-export type Fields = Payload<"Events"> & Partial<Payload<"Call">>
+export type Fields =
+  & Payload<"Events">
+  & { readonly [Name in keyof Payload<"Call">]?: Payload<"Call">[Name] | undefined }
 
 export const faultOf = ({ after = 0, age = 0, id, key, order, timeout = 0 }: Fields): Failure | undefined => {
   if (Math.max(id.length, key?.length ?? 0) > maxNameLength) {
