@@ -97,7 +97,7 @@ story("the latest value wins, and none queues during an outage", function*(stage
 })
 
 story("an entry ends at once with its socket, in 10 s with its gateway, and in 30 s with its client", function*(stage) {
-  const { g1, net, visit } = yield* lobby(stage)
+  const { g1, host, net, visit } = yield* lobby(stage)
   const bob = yield* visit("bob", "g2")
   for (const user of ["ann", "cat", "dan"]) yield* visit(user, "g1", "here")
   net.isDown = "g1"
@@ -112,7 +112,8 @@ story("an entry ends at once with its socket, in 10 s with its gateway, and in 3
   yield* Effect.sleep(60_000)
   expect(bob.sees()).toEqual(["dan here"])
 
-  yield* g1.node.kill
+  // to the others, a gateway that is cut off has died
+  yield* stage.cluster.cut(g1.node, host)
   yield* Effect.sleep(10_000)
   expect(bob.sees()).toEqual([])
 })

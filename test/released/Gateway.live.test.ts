@@ -27,7 +27,9 @@ const versions = {
   }
 }
 
-const declare = ({ Request, expose, make, reply }) => {
+const declare = (version) => {
+  const { Request, expose, make, reply } = version
+  const presence = version === versions.present && { presence: Schema.String }
   const { Int, String: Text } = Schema
   class Write extends Request("Write", { payload: { text: Text }, success: Int, failure: Text }) {}
   class Read extends Request("Read", { success: Text }) {}
@@ -35,7 +37,7 @@ const declare = ({ Request, expose, make, reply }) => {
     Write: (all, { text }) => text === "" ? Effect.fail("empty") : reply(self.publish(text.length), all + text),
     Read: (all) => reply(all, all)
   }))
-  return { Read, Write, live, Pads: expose(live, { messages: [Write], views: [Read], events: true }) }
+  return { Read, Write, live, Pads: expose(live, { messages: [Write], views: [Read], events: true, ...presence }) }
 }
 
 const serve = async (version) => {
@@ -64,6 +66,10 @@ it.each(pairs)("a %s client uses a %s gateway", async (own, other) => {
     const write = (text, options?) => client.ask(Pads, id, new Write({ text }), options)
     const [store, numbers] = [client.watch(Pads, id, new Read()), []]
     store.subscribe(() => {})
+    // a released gateway refuses presence, and serves all else on the same socket
+    const here = client.presence?.(Pads, id)
+    here?.subscribe(() => {})
+    here?.set("typing")
     client.events(Pads, id, { after: 0, onEvent: (_, number) => numbers.push(number) })
     // the streams need acknowledgements, carry a large frame, and lose their socket
     const texts = ["a", "b", "c", "李".repeat(20_000), "d", "e"]
@@ -77,5 +83,10 @@ it.each(pairs)("a %s client uses a %s gateway", async (own, other) => {
     await expect(write("")).rejects.toBe("empty")
     const burst = await Promise.all(["x", "y", "z"].map((text) => write(text)))
     expect(own === "0.4.0" ? burst.toSorted() : burst).toEqual([7, 8, 9])
+    if (here === undefined) continue
+    await expect.poll(here.getSnapshot, { timeout: 120_000 }).toMatchObject({
+      entries: [],
+      error: { reason: "NotExposed", detail: "presence needs a gateway of Synod 0.7.0 or later" }
+    })
   }
 })

@@ -30,3 +30,11 @@ test("what is not exposed does not compile", () => {
   expect(client.watch).type.not.toBeCallableWith(Tills, "x", new Add())
   expect(page.tell).type.not.toBeCallableWith(Tills, "x", new Reset())
 })
+
+test("presence has the type of its Schema, and must be exposed", () => {
+  const Rooms = DurableActor.expose(Till, { presence: Schema.Struct({ typing: Schema.Boolean }) })
+  expect(page.presence(Rooms, "x").getSnapshot().entries[0]!.value).type.toBe<{ readonly typing: boolean }>()
+  expect(page.presence(Rooms, "x").set).type.not.toBeCallableWith({ typing: "yes" })
+  expect(page.presence).type.not.toBeCallableWith(Tills, "x")
+  expect(client.presence).type.not.toBeCallableWith(Tills, "x")
+})
