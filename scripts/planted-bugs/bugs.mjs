@@ -889,6 +889,30 @@ export const bugs = [
     bug: "true",
     scenario: "streams",
     law: "no element follows a cancellation"
+  },
+  {
+    name: "dead-gateway-keeps-its-entries",
+    file: "src/durable/internal/presence/Roster.ts",
+    at: "if («now - group.polledAt < groupMillis») continue",
+    bug: "true",
+    scenario: "presence",
+    law: "presence shows exactly who is there"
+  },
+  {
+    name: "new-owner-empties-the-room",
+    file: "src/durable/internal/presence/Roster.ts",
+    at: "return «this.epoch.env.tasks.now() >= this.epoch.openedAt + settleMillis»",
+    bug: "true",
+    scenario: "presence",
+    law: "a failover does not empty the room"
+  },
+  {
+    name: "reconnected-client-keeps-a-ghost",
+    file: "src/gateway/internal/client/Attendance.ts",
+    at: "if («update.isComplete») {",
+    bug: "false",
+    scenario: "presence",
+    law: "presence shows exactly who is there"
   }
 ]
 

@@ -24,6 +24,7 @@ import { Clients, rareEvents as ofClients } from "./Clients.js"
 import { Cluster } from "./Cluster.js"
 import { Faults, rareEvents as ofFaults } from "./Faults.js"
 import type { Finding } from "./Finding.js"
+import { presence, rareEvents as ofPresence } from "./gateway/presence.js"
 import { rareEvents as ofSite, Site } from "./gateway/Site.js"
 import { Guest } from "./Guests.js"
 import { incidents, type Scene } from "./incidents.js"
@@ -45,7 +46,7 @@ import { stagesOf } from "./stages.js"
 import { rareEvents as ofStreams, streams } from "./streams/streams.js"
 import { rareEvents as ofWork, work } from "./work/work.js"
 
-export const scenarios = ["joints", "load", "releases", "restores", "streams", "work"] as const
+export const scenarios = ["joints", "load", "presence", "releases", "restores", "streams", "work"] as const
 
 type Scenario = (typeof scenarios)[number]
 
@@ -64,6 +65,7 @@ export const durable = {
     ...ofJobs,
     ...ofJoints,
     ...ofOperator,
+    ...ofPresence,
     ...ofStore,
     ...ofShelves,
     ...ofSite,
@@ -79,6 +81,7 @@ export const durable = {
       const scenario = choice.scenario ??
         (choice.feature === undefined ? drawScenario(draws.fork("scenario")) : "joints")
       if (scenario === "joints") return yield* joints(draws, observations, choice)
+      if (scenario === "presence") return yield* presence(draws, observations)
       if (scenario === "restores") return yield* restores(draws, observations)
       if (scenario === "streams") return yield* streams(draws, observations)
       if (scenario === "work") return yield* work(draws, observations)
@@ -99,6 +102,7 @@ const drawScenario = (draws: Draws): Scenario => {
   const percent = draws.between(1, 100)
   if (percent > 90) return "work"
   if (percent > 80) return "streams"
+  if (percent > 70) return "presence"
   return percent <= 4 ? "load" : percent <= 6 ? "releases" : percent <= 7 ? "restores" : "joints"
 }
 

@@ -25,7 +25,12 @@ export class Gateways {
   private readonly risk: number
   private wires = 0
 
-  constructor(private readonly stage: Stage, private readonly cluster: Cluster, private readonly boards: Boards) {
+  constructor(
+    private readonly stage: Stage,
+    private readonly cluster: Cluster,
+    private readonly boards: Boards,
+    private readonly otherStreams: number
+  ) {
     const { draws, setting: { callers, hosts } } = stage
     this.names = [...new Set([draws.pick(hosts), callers[0] ?? draws.pick(hosts)])]
     this.risk = draws.pick([0.005, 0.02, 0.04])
@@ -91,7 +96,7 @@ export class Gateways {
       maxCalls: draws.size(1, 4),
       maxTotalCalls: draws.size(2, 8),
       maxSockets: draws.between(2, 3),
-      maxTotalSubscriptions: draws.between(4, 6),
+      maxTotalSubscriptions: draws.between(4, 6) + this.otherStreams,
       maxUnauthenticated: draws.between(1, 2),
       maxBufferedBytes: draws.size(1, 1_000),
       accessTimeout: 2 * tempo,

@@ -17,8 +17,9 @@ const passing = /^(Unreachable|Overloaded|OutboxFull|Full|Paused|Unsupported|Lim
 export class Page {
   client!: ActorClient
   keys = 0
+  hasSocket = false
   /** All who have signed in. The last is the present user. */
-  private readonly users: Array<string>
+  readonly users: Array<string>
   private expiresAt = 0
 
   constructor(
@@ -33,6 +34,7 @@ export class Page {
   open(gateways: Gateways): Effect.Effect<void, never, Scope> {
     return Effect.gen(this, function*() {
       const [scope, uplink] = [yield* Effect.scope, new Uplink(this.stage)]
+      this.hasSocket = uplink.obstacle === undefined
       const dial = (kind: "socket" | "request") => (url: string) => gateways.dial(kind, this.name, uplink, url, scope)
       this.client = yield* makeClient(
         { url: this.stage.draws.shuffled(gateways.names), token: ({ refresh }) => this.token(refresh) },

@@ -42,11 +42,11 @@ const kinds = ["plain", "plain", "plain", "plain", "pinned", "quiet", "slow", "f
 
 export class Site {
   private readonly boards: Boards
-  private readonly gateways: Gateways
-  private readonly ids: ReadonlyArray<string>
+  readonly gateways: Gateways
+  readonly ids: ReadonlyArray<string>
   private readonly ofHosts: Release
   private readonly ofCallers: Release
-  private readonly pages: ReadonlyArray<Page>
+  readonly pages: ReadonlyArray<Page>
   private readonly watchers: ReadonlyArray<Reader>
   private readonly readers: ReadonlyArray<Reader>
   private isCleared = false
@@ -58,17 +58,19 @@ export class Site {
     return !isLong && allows("gateways") && draws.chance(0.35) ? new Site(stage, cluster, onStep) : undefined
   }
 
-  private constructor(
+  /** The gateways have room for `otherStreams` beside those of the readers. */
+  constructor(
     private readonly stage: Stage,
     private readonly cluster: Cluster,
-    onStep: (node: string) => void
+    onStep: (node: string) => void,
+    otherStreams = 0
   ) {
     const { draws, setting: { keptEvents }, used } = stage
     const boards = this.boards = new Boards(stage, onStep)
     const ids = this.ids = ["m", "n"].slice(0, draws.pick([1, 1, 2]))
     const release = () => draws.chance(0.3) ? declare(keptEvents, true) : this.ofHosts
     used("gateways")
-    this.gateways = new Gateways(stage, cluster, boards)
+    this.gateways = new Gateways(stage, cluster, boards, otherStreams)
     this.ofHosts = declare(keptEvents, false)
     this.ofCallers = release()
     this.pages = ["ann", "bob"].map((name) => new Page(stage, boards, name, release()))

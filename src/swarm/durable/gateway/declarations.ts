@@ -25,6 +25,11 @@ const OldEvent = Schema.Union(
 
 export type Event = typeof Event.Type
 
+const Mark = Schema.Struct({ visitor: Int, count: Int })
+
+/** What a visitor shows to the others. */
+export type Mark = typeof Mark.Type
+
 export const declare = (keptEvents: number, isOld: boolean) => {
   const type = DurableActor.make("Board", {
     messages: [Post, Clear, Whole, Loud],
@@ -37,6 +42,7 @@ export const declare = (keptEvents: number, isOld: boolean) => {
     messages: [Post],
     views: [Whole, Loud],
     events: true,
+    presence: Mark,
     apply: { Loud: (log, { _tag, entry }) => _tag === "Echoed" ? log : [...log, entry] }
   })
   return { exposed, isOld, type }
