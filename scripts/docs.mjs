@@ -19,6 +19,9 @@ const read = (file) => fs.readFileSync(join(root, file), "utf8")
 const typeScriptIn = (folder) => filesIn(folder).filter((file) => file.endsWith(".ts"))
 const failures = []
 
+/** These files need a package that only their project installs. test/agent checks their types there. */
+const needProvider = ["examples/agent/provider.ts", "examples/agent/server.ts"]
+
 /** In the checkout, a project on Effect 4 would also find the packages of Effect 3. */
 const temporary = fs.mkdtempSync(join(tmpdir(), "synod-docs-"))
 process.on("exit", () => fs.rmSync(temporary, { recursive: true, force: true }))
@@ -111,7 +114,7 @@ check({
   synod: staged,
   samples: samplesOf(root, [...pages().filter((page) => !pagesOnEffect3.includes(page)), "benchmarks/README.md"]),
   docstrings: docstringsOf(typeScriptIn("src"), "effect4/build/dist").filter(({ code }) => !needsEffect3(code)),
-  examples: typeScriptIn("examples").filter((file) => !needsEffect3(read(file)))
+  examples: typeScriptIn("examples").filter((file) => !needsEffect3(read(file)) && !needProvider.includes(file))
 })
 check({
   version: 3,

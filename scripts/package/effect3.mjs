@@ -116,9 +116,12 @@ const fileForEffect3 = (file, files) => {
   return file.endsWith("/package.json") ? projectForEffect3(String(content)) : content
 }
 
+/** The agent uses the AI modules of Effect 4, whose API differs too much from that of Effect 3. */
+const isTranslated = (file) => file !== "examples/tsconfig.json" && !file.startsWith("examples/agent/")
+
 /** Writes the folder `translated`. It touches only files that differ, because other processes may be reading it. */
 export const writeTranslation = () => {
-  const files = [...pages(), ...filesIn("examples").filter((file) => file !== "examples/tsconfig.json")]
+  const files = [...pages(), ...filesIn("examples").filter(isTranslated)]
   for (const file of files) {
     const content = fileForEffect3(file, files)
     const path = join(root, translated, file)

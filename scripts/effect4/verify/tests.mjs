@@ -9,7 +9,7 @@ import { staged } from "../stage.mjs"
  */
 const exceptions = {
   "they check the repository, and not an edition": "Architecture Imports Tiers Variables benchmarks docs " +
-    "lab/testing/Manual",
+    "agent/Project lab/testing/Manual",
   "their source imports no Effect, so it is the same in both editions": "catalogue core inspector protocols",
   "the command and its server are one bundle with Effect 3": "cli fuzz operations/Looks runbook server " +
     "operations/Services transactions/Operators workflows/Commands",

@@ -1,0 +1,295 @@
+/** Two people use examples/agent in Chromium, while its model breaks and its processes are killed. */
+import { rmSync } from "node:fs"
+import { join } from "node:path"
+import process from "node:process"
+import { type Browser, chromium as driver } from "playwright-core"
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest"
+import { freePort } from "../../benchmarks/harness/Ports.js"
+import { chromium, skipped } from "../lab/explorer/chromium.js"
+import { balance, install, run, served, soon, start, startCluster } from "./project.js"
+import { type Attempt, startProvider } from "./provider.js"
+
+let folder: string
+let browser: Browser
+
+/** An answer as a page shows it. The status is `writing`, or how the answer has ended. */
+interface Shown {
+  readonly line: string
+  readonly status: string
+  readonly text: string
+}
+
+/** Runs in the page. It reports each answer whenever that changes. */
+const observe = () => {
+  const reported = new Map<string, string>()
+  new MutationObserver(() => {
+    for (const { children, classList, id } of document.querySelectorAll("article.agent")) {
+      const text = children[1]!.querySelector(".text")!.textContent
+      const shown = JSON.stringify({ line: id, status: classList[1], text })
+      if (reported.get(id) !== shown) Reflect.get(window, "report")(shown)
+      reported.set(id, shown)
+    }
+  }).observe(document, { subtree: true, childList: true, characterData: true, attributes: true })
+}
+
+const enter = async (url: string, name: string) => {
+  const page = await browser.newPage()
+  page.setDefaultTimeout(120_000)
+  const errors: Array<Error> = []
+  page.on("pageerror", (error) => errors.push(error))
+  onTestFinished(async () => {
+    await page.close()
+    expect(errors).toEqual([])
+  })
+
+  const record: Array<Shown> = []
+  await page.exposeFunction("report", (shown: string) => record.push(JSON.parse(shown)))
+  await page.addInitScript(observe)
+  await page.goto(url)
+  await page.fill("#name", name)
+  await page.keyboard.press("Enter")
+  await page.waitForSelector("#people .avatar")
+
+  const click = (label: string) => page.getByRole("button", { name: label, exact: true }).click()
+  return {
+    page,
+    record,
+    click,
+    say: (text: string) => page.fill("#input", text).then(() => click("Send")),
+    texts: (selector: string) => page.locator(selector).allTextContents(),
+    people: () => page.locator("#people .avatar").evaluateAll((all) => all.map(({ title }) => title).sort())
+  }
+}
+type Person = Awaited<ReturnType<typeof enter>>
+
+/** Waits until all pages show further words of one attempt that is later than `after`, and returns that attempt. */
+const midway = async (people: Array<Person>, attempts: Array<Attempt>, after?: Attempt) => {
+  const isShown = async (attempt: Attempt) => {
+    const drafts = await Promise.all(people.map(({ texts }) => texts(".writing .text")))
+    return drafts.every(([draft]) => draft?.includes(`${attempt.number}.5 `))
+  }
+  let found: Attempt | undefined
+  await soon(async () => {
+    found = attempts.at(-1)
+    return found !== undefined && found !== after && found.isOpen && await isShown(found)
+  }).toBe(true)
+  return found!
+}
+
+const startAlone = async (command: Array<string>, settings = {}) => {
+  const port = await freePort()
+  const server = start(folder, command, { ...settings, PORT: String(port), SYNOD_DATA: join(folder, `data-${port}`) })
+  const url = `http://127.0.0.1:${port}`
+  await served(url)
+  return { ...server, url }
+}
+
+describe.skipIf(chromium === undefined)(`examples/agent${skipped}`, { timeout: 400_000 }, () => {
+  beforeAll(async () => {
+    folder = await install()
+    await run(folder, "npm", "run", "build")
+    browser = await driver.launch({ executablePath: chromium!, args: ["--disable-gpu"] })
+  }, 400_000)
+
+  afterAll(async () => {
+    await browser?.close()
+    if (folder !== undefined) rmSync(folder, { recursive: true })
+  })
+
+  it("has correct types", () => run(folder, "npm", "run", "check"))
+
+  it("runs with one command on a model that it labels as scripted", async () => {
+    rmSync(join(folder, "dist"), { recursive: true })
+    const { url } = await startAlone(["npm", "start"])
+    const ann = await enter(url, "Ann")
+    await soon(() => ann.texts("#model")).toEqual(["Scripted model, no AI"])
+    await ann.click("Email the team about lunch")
+    await ann.click("Approve")
+    await soon(() => ann.texts(".complete .text")).toEqual([
+      expect.stringMatching(/draft/),
+      expect.stringMatching(/Done/)
+    ])
+
+    const post = async (path: string, name: string, fields: object) => {
+      const headers = { authorization: `Bearer ${name}` }
+      return (await fetch(`${url}/api/Room/${path}`, { method: "POST", headers, body: JSON.stringify(fields) })).status
+    }
+    expect(await post("lobby/Token", "Bob", { text: "forged" })).toBe(404)
+    expect(await post("lobby/Say", "Bob", { text: "x".repeat(2_001) })).toBe(400)
+    expect(await post("other/Say", "Bob", { text: "hello" })).toBe(403)
+    for (const name of ["%", "x".repeat(25)]) expect(await post("lobby/Say", name, { text: "hello" })).toBe(401)
+  })
+
+  it("shows a prefix of one attempt through a reload, a broken model, a SIGKILL and Stop", async () => {
+    const { attempts, settings } = await startProvider()
+    const { nodes, owner } = await startCluster(folder, settings)
+    let gateway = nodes[0]!
+    const bob = await enter(await balance(() => gateway.port), "Bob")
+    await bob.say("Count for us")
+    await midway([bob], attempts)
+    await soon(owner).toBeDefined()
+    const doomed = (await owner())!
+    const [first, second] = nodes.filter((node) => node !== doomed)
+    const ann = await enter(first!.url, "Ann")
+    const people = [ann, bob]
+
+    // after his reload, Bob uses the owner's gateway, so the SIGKILL takes both from him
+    const reloaded = await midway(people, attempts)
+    gateway = doomed
+    await bob.page.reload()
+    await midway(people, attempts)
+    for (const person of people) await soon(person.people).toEqual(["Ann", "Bob"])
+
+    const broken = await midway(people, attempts)
+    expect(broken).toBe(reloaded)
+    broken.breakOff()
+
+    const killed = await midway(people, attempts, broken)
+    expect(await owner()).toBe(doomed)
+    gateway = second!
+    await doomed.kill()
+
+    const whole = await midway(people, attempts, killed)
+    whole.write("The end.")
+    whole.finish()
+    for (const { texts } of people) await soon(() => texts(".complete .text")).toEqual([whole.text])
+    for (const person of people) await soon(person.people).toEqual(["Ann", "Bob"])
+
+    await bob.say("Once more")
+    const stopped = await midway(people, attempts, whole)
+    await ann.click("Stop")
+    for (const { texts } of people) await soon(() => texts(".stopped small")).toEqual(["Stopped"])
+    await soon(() => stopped.isOpen).toBe(false)
+
+    // a late token of the stopped attempt would arrive before this answer ends
+    await ann.say("And a last time")
+    const last = await midway(people, attempts, stopped)
+    last.finish()
+    for (const { texts } of people) await soon(() => texts(".complete .text")).toEqual([whole.text, last.text])
+    expect(last.number).toBe(stopped.number + 1)
+
+    const answers = await ann.texts("article.agent .text")
+    await bob.page.reload()
+    await soon(() => bob.texts("article.agent .text")).toEqual(answers)
+    for (const { record } of people) {
+      const sources = record.filter(({ text }) => text !== "")
+        .map((shown) => attempts.find(({ text }) => text.startsWith(shown.text)) ?? shown)
+      expect(sources.filter((source) => "line" in source)).toEqual([])
+      expect([broken, killed, whole, stopped, last].filter((attempt) => !sources.includes(attempt))).toEqual([])
+
+      const afterStop = record.slice(record.findIndex(({ status }) => status === "stopped"))
+      const final = { line: "line-3", status: "stopped", text: answers[1] }
+      for (const shown of afterStop.filter(({ line }) => line === final.line)) expect(shown).toEqual(final)
+    }
+
+    await ann.page.fill("#input", "Hm")
+    await soon(() => bob.texts("#typing")).toEqual(["Ann is typing…"])
+    expect(await ann.texts("#typing")).toEqual([""])
+    await ann.page.close()
+    await soon(bob.people).toEqual(["Bob"])
+    expect(await bob.texts("#typing")).toEqual([""])
+  })
+
+  it("runs a tool once and only after an approval, and shows markup as text", async () => {
+    const { attempts, settings } = await startProvider()
+    const { output, url } = await startAlone([process.execPath, "server.ts"], settings)
+    const markup = "<img src=x onerror=throw(1)><script>throw 2</script>"
+    const ann = await enter(url, "<i>Änn 🙂</i>")
+    const bob = await enter(url, "Bob")
+    const people = [ann, bob]
+    const emails = () => output().split("pretending to send").length - 1
+    const email = { to: markup, subject: markup, body: markup }
+    await soon(() => bob.texts("#model")).toEqual(["local"])
+
+    await ann.page.fill("#input", markup)
+    await soon(() => bob.texts("#typing")).toEqual(["<i>Änn 🙂</i> is typing…"])
+    await ann.click("Send")
+    const first = await midway(people, attempts)
+    expect(first.request).toMatchObject({ model: "local", tools: [{ function: { name: "send_email" } }] })
+    first.write(markup)
+    await soon(() => bob.texts(".writing .text")).toEqual([expect.stringContaining(markup)])
+    first.call("send_email", email)
+    await bob.click("Deny")
+
+    const second = await midway(people, attempts, first)
+    expect(second.request.messages.at(-1)).toMatchObject({ role: "tool", content: expect.stringContaining("denied") })
+    second.call("send_email", email)
+    await bob.page.waitForSelector(".asking")
+
+    // a late approval of the first email does not count for the second
+    const late = { method: "POST", headers: { authorization: "Bearer Cyd" }, body: `{"line":2,"isApproved":true}` }
+    expect((await fetch(`${url}/api/Room/lobby/Decide`, late)).status).toBe(200)
+    await bob.page.reload()
+    await soon(() => bob.texts(".asking dd, .asking p")).toEqual([markup, markup, markup])
+    expect(emails()).toBe(0)
+    await ann.click("Approve")
+
+    const third = await midway(people, attempts, second)
+    third.breakOff()
+    const fourth = await midway(people, attempts, third)
+    expect(fourth.request.messages.slice(-2)).toMatchObject([
+      { role: "assistant", tool_calls: [{ function: { name: "send_email", arguments: JSON.stringify(email) } }] },
+      { role: "tool", content: expect.stringContaining("sent") }
+    ])
+    fourth.finish()
+    for (const { page, texts } of people) {
+      await soon(() => texts(".complete .text")).toEqual([first.text, second.text, fourth.text])
+      expect(await texts(".email footer")).toEqual(["Not sent. Denied by Bob", "Sent. Approved by <i>Änn 🙂</i>"])
+      expect(await texts(".post h3, .post .text")).toEqual(["<i>Änn 🙂</i>", markup])
+      expect(await page.locator("body img, body script, body i").count()).toBe(0)
+    }
+    expect(emails()).toBe(1)
+  })
+
+  it("takes no unfinished answer for a whole one, cuts a long one, and says when the model keeps failing", async () => {
+    const provider = await startProvider()
+    const { attempts, settings } = provider
+    const { url } = await startAlone([process.execPath, "server.ts"], settings)
+    const ann = await enter(url, "Ann")
+
+    await ann.say("Count for us")
+    const closed = await midway([ann], attempts)
+    closed.end()
+    const failed = await midway([ann], attempts, closed)
+    failed.end(`data: {"error":{"message":"overloaded"}}\n\ndata: [DONE]\n\n`)
+    const invalid = await midway([ann], attempts, failed)
+    invalid.call("send_email", { to: 5 })
+    const long = await midway([ann], attempts, invalid)
+    for (let i = 0; i < 90; i++) long.write("word ".repeat(20))
+    await soon(() => ann.texts("article small")).toEqual(["The answer was cut short."])
+    await soon(() => long.isOpen).toBe(false)
+    const [text] = await ann.texts(".cut .text")
+    expect(text).toBe(long.text.slice(0, Math.min(text!.length, 8_000)))
+
+    provider.isDown = true
+    await ann.say("Are you there?")
+    await soon(() => ann.texts(".failed small")).toEqual(["The model keeps failing. Please try again later."])
+    expect(provider.refusals).toBe(4)
+    expect(await ann.page.content()).not.toContain("a secret detail")
+
+    provider.isDown = false
+    await ann.say("And now?")
+    await midway([ann], attempts, long)
+  })
+
+  it("keeps the last 50 lines, in an open page as in a new one", async () => {
+    const { settings } = await startProvider()
+    const { url } = await startAlone([process.execPath, "server.ts"], settings)
+    const ann = await enter(url, "Ann")
+    const post = (tag: string, fields: object) =>
+      fetch(`${url}/api/Room/lobby/${tag}`, {
+        method: "POST",
+        headers: { authorization: "Bearer Bob" },
+        body: JSON.stringify(fields)
+      })
+    const posts = Array.from({ length: 30 }, (_, at) => `post ${at}`)
+    for (const text of posts) {
+      expect((await post("Say", { text })).status).toBe(200)
+      expect((await post("Say", { text: "too early" })).status).toBe(422)
+      await post("Stop", {})
+    }
+    for (const { texts } of [ann, await enter(url, "Cyd")]) {
+      await soon(() => texts(".post .text")).toEqual(posts.slice(5))
+    }
+  })
+})
