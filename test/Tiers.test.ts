@@ -33,8 +33,8 @@ describe("the tiers", () => {
     const run = tiers.flatMap(projectsOf).flatMap((project) =>
       listed.filter(({ projectName }) => projectName === project).map(({ file }) => path.relative(root, file))
     )
-    // the check of the edition runs the tests of this folder
-    const onlyOnEffect4 = /^test[\\/]edition[\\/]\w+\.e4\.(live\.)?test\.ts$/
+    // the check of the edition runs these tests
+    const onlyOnEffect4 = /^test[\\/](agent|edition)[\\/]\w+\.e4\.(live\.)?test\.ts$/
     expect(run.toSorted()).toEqual(testFiles.filter((name) => !onlyOnEffect4.test(name)).toSorted())
   })
 

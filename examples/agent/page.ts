@@ -103,6 +103,7 @@ const drawChat = (chat: Chat) => {
   shown = wanted
 
   document.querySelector(".writing .text")?.replaceChildren(draftOf(chat))
+  input.placeholder = turn._tag === "Asking" ? "Approve or deny first" : "Write to the room"
   $("welcome").hidden = next > 0
   $("stop").hidden = turn._tag !== "Writing"
   $("send").hidden = turn._tag === "Writing"
@@ -116,7 +117,8 @@ client.watch(Rooms, "lobby", new Read()).subscribe(({ error, view }) => {
 
 // who is here
 
-here.subscribe(({ entries }) => {
+here.subscribe(({ entries, error }) => {
+  $("unseen").textContent = error ? `We cannot see who is here: ${error.message}` : ""
   const users = new Set(entries.map(({ user }) => user))
   const typists = new Set(entries.filter(({ user, value }) => value.isTyping && user !== me).map(({ user }) => user))
   $("people").replaceChildren(...Array.from(users, avatarOf).slice(0, 4), h("span", "count", `${users.size} here`))

@@ -31,7 +31,7 @@ const replyTo = ({ content }: Prompt.Prompt) => {
       last.result === "sent" ? "Done. This example only writes the email to its log." : "Then I will leave it."
     )
   }
-  const post = last.type === "text" ? last.text : ""
+  const post = last.type === "text" ? last.text.slice(last.text.indexOf(": ")) : "" // without its author
   if (/mail/i.test(post)) {
     return say("Here is a draft. May I send it?", { type: "tool-call", id: "call", name: "send_email", params: email })
   }

@@ -62,6 +62,14 @@ const enter = async (url: string, name: string) => {
 }
 type Person = Awaited<ReturnType<typeof enter>>
 
+/** Returns the attempts that a page has shown. Each text that it has ever shown must be a prefix of one of them. */
+const attemptsShown = ({ record }: Person, attempts: Array<Attempt>) =>
+  record.filter(({ text }) => text !== "").map((shown) => {
+    const source = attempts.find(({ text }) => text.startsWith(shown.text))
+    expect(source, `no attempt begins with "${shown.text}"`).toBeDefined()
+    return source!
+  })
+
 /** Waits until all pages show further words of one attempt that is later than `after`, and returns that attempt. */
 const midway = async (people: Array<Person>, attempts: Array<Attempt>, after?: Attempt) => {
   const isShown = async (attempt: Attempt) => {
@@ -73,6 +81,7 @@ const midway = async (people: Array<Person>, attempts: Array<Attempt>, after?: A
     found = attempts.at(-1)
     return found !== undefined && found !== after && found.isOpen && await isShown(found)
   }).toBe(true)
+  for (const person of people) attemptsShown(person, attempts)
   return found!
 }
 
@@ -171,10 +180,9 @@ describe.skipIf(chromium === undefined)(`examples/agent${skipped}`, { timeout: 4
     const answers = await ann.texts("article.agent .text")
     await bob.page.reload()
     await soon(() => bob.texts("article.agent .text")).toEqual(answers)
-    for (const { record } of people) {
-      const sources = record.filter(({ text }) => text !== "")
-        .map((shown) => attempts.find(({ text }) => text.startsWith(shown.text)) ?? shown)
-      expect(sources.filter((source) => "line" in source)).toEqual([])
+    for (const person of people) {
+      const { record } = person
+      const sources = attemptsShown(person, attempts)
       expect([broken, killed, whole, stopped, last].filter((attempt) => !sources.includes(attempt))).toEqual([])
 
       const afterStop = record.slice(record.findIndex(({ status }) => status === "stopped"))
