@@ -130,7 +130,7 @@ const features = {
       "reminders",
       "transactions"
     ),
-    queues: onCore("events", "jobs", "workflows"),
+    queues: onCore("collections", "events", "jobs", "operations", "workflows"),
     inbox: onCore("jobs", "operations", "queues", "workflows"),
     "rate-limits": onCore("workflows"),
     workflows: onCore("deploys", "events", "indexes", "jobs", "keys", "operations", "reminders"),

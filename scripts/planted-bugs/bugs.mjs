@@ -785,9 +785,23 @@ export const bugs = [
   {
     name: "replay-offers-a-second-item",
     file: "src/durable/internal/queues/Step.ts",
-    at: "const known = «yield* this.find(key)»",
+    at: "const known = «yield* this.load(key, true)»",
     bug: "undefined",
     feature: "workflows"
+  },
+  {
+    name: "known-range-misses-a-new-row",
+    file: "src/durable/internal/collections/KnownRanges.ts",
+    at: "range.write(key, «value !== undefined»)",
+    bug: "value !== undefined && range.removals < 5",
+    scenario: "queues"
+  },
+  {
+    name: "item-taken-ahead-goes-to-two-workers",
+    file: "src/durable/internal/queues/Loop.ts",
+    at: "«this.open?.shift()»",
+    bug: "this.open?.[0]?.next ? this.open[0] : this.open?.shift()",
+    scenario: "queues"
   },
   {
     name: "restart-reuses-its-item",

@@ -8,7 +8,7 @@ const run = (scenario, from: number, to: number, trace = false) =>
   Effect.runPromise(runRange({ from, to }, { profile: "durable", scenario, trace }))
 
 describe("the durable profile of the swarm", () => {
-  it.each(["load", "presence", "releases", "restores", "streams"])(
+  it.each(["load", "presence", "queues", "releases", "restores", "streams"])(
     "finds no violation in the scenario %s",
     { timeout: scaled(120_000) },
     async (scenario) => {

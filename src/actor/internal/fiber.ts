@@ -328,3 +328,10 @@ Object.setPrototypeOf(Run.prototype, Effect.sync(() => {}))
 /** Returns the Effect that runs a generator, once. */
 export const running = (generator: Iterator<unknown>) =>
   new Run(generator) as unknown as Effect.Effect<unknown, unknown, unknown>
+
+/** Like `Effect.raceFirst`, and waits for the finalizers of the loser. Effect 3 interrupts that only when the racing fiber ends. */
+export const raceToEnd = <A, E, R>(
+  one: Effect.Effect<A, E, R>,
+  other: Effect.Effect<A, E, R>
+): Effect.Effect<A, E, R> =>
+  Effect.acquireUseRelease(Effect.fork(Effect.interruptible(Effect.raceFirst(one, other))), Fiber.join, Fiber.interrupt)

@@ -35,6 +35,7 @@ import { misreport } from "./judges/listings.js"
 import { type Allowance, excess, leftovers } from "./judges/size.js"
 import { Operator, rareEvents as ofOperator } from "./Operator.js"
 import { Probes } from "./Probes.js"
+import { queues } from "./queues.js"
 import { rareEvents as ofRollouts, Rollouts, settingOfRollouts } from "./releases/Rollouts.js"
 import { rareEvents as ofRestores, restores } from "./restores/restores.js"
 import { Rogues } from "./Rogues.js"
@@ -46,7 +47,7 @@ import { stagesOf } from "./stages.js"
 import { rareEvents as ofStreams, streams } from "./streams/streams.js"
 import { rareEvents as ofWork, work } from "./work/work.js"
 
-export const scenarios = ["joints", "load", "presence", "releases", "restores", "streams", "work"] as const
+export const scenarios = ["joints", "load", "presence", "queues", "releases", "restores", "streams", "work"] as const
 
 type Scenario = (typeof scenarios)[number]
 
@@ -82,6 +83,7 @@ export const durable = {
         (choice.feature === undefined ? drawScenario(draws.fork("scenario")) : "joints")
       if (scenario === "joints") return yield* joints(draws, observations, choice)
       if (scenario === "presence") return yield* presence(draws, observations)
+      if (scenario === "queues") return yield* queues(draws, observations)
       if (scenario === "restores") return yield* restores(draws, observations)
       if (scenario === "streams") return yield* streams(draws, observations)
       if (scenario === "work") return yield* work(draws, observations)
@@ -103,6 +105,7 @@ const drawScenario = (draws: Draws): Scenario => {
   if (percent > 90) return "work"
   if (percent > 80) return "streams"
   if (percent > 70) return "presence"
+  if (percent > 62) return "queues"
   return percent <= 4 ? "load" : percent <= 6 ? "releases" : percent <= 7 ? "restores" : "joints"
 }
 

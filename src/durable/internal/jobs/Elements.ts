@@ -5,6 +5,7 @@
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import * as Callers from "../../../edition/Callers.js"
+import * as Durations from "../../../time/Durations.js"
 import type { Host } from "../Feature.js"
 import type * as records from "../rows/records.js"
 import type { Outlet } from "./attempts.js"
@@ -14,6 +15,12 @@ import type { Job } from "./Job.js"
 /** The Stream is not pulled while this much is uncommitted. */
 const maxElements = 256
 const maxBytes = 256 * 1_024
+
+/**
+ * Elements that follow each other more closely wait for the next multiple of this time. Those of all Streams of a node then share a
+ * commit, and a watcher gets several at once.
+ */
+const beatMillis = 50
 
 export type Batch = Extract<records.BodyOf<"Attempt">["report"], { readonly _tag: "Elements" }>
 
@@ -28,6 +35,9 @@ export class Elements implements Outlet, Producer {
   private readonly uncommitted = { count: 0, bytes: 0 }
   private forward: Forward | undefined = undefined
   private isForwarding = false
+  /** The monotonic time before which no element is handed on by itself. */
+  private quietUntil = -Infinity
+  private hasTimer = false
   private onProgress: (() => void) | undefined = undefined
   private onFailed: ((detail: string) => void) | undefined = undefined
 
@@ -45,6 +55,7 @@ export class Elements implements Outlet, Producer {
 
     uncommitted.count++
     uncommitted.bytes += element.bytes.length
+    if (this.intake.waiting.length === 0) this.pace()
     this.intake.add(element)
     this.forwardNext()
     return this.until(() => uncommitted.count < maxElements && uncommitted.bytes < maxBytes)
@@ -58,8 +69,27 @@ export class Elements implements Outlet, Producer {
     if (this.intake.failure !== undefined) this.onFailed(this.intake.failure)
   })
 
+  private pace(): void {
+    const { epoch, epoch: { env: { tasks } } } = this.job
+    const now = tasks.now()
+    // a test need not move its clock
+    if (tasks.isOnTestClock) return
+    if (now >= this.quietUntil && !this.hasTimer) return void (this.quietUntil = now + beatMillis)
+
+    this.intake.hold()
+    if (this.hasTimer) return
+    this.hasTimer = true
+    epoch.run(Durations.sleep(beatMillis - now % beatMillis), () => {
+      this.hasTimer = false
+      this.quietUntil = tasks.now() + beatMillis
+      this.intake.release()
+    })
+  }
+
+  /** A Stream that waits for its elements does not also wait for the beat. */
   private until(holds: () => boolean): Effect.Effect<void> {
     if (holds()) return Effect.void
+    this.intake.release()
     return Callers.callback((resume) => {
       this.onProgress = () => {
         if (!holds()) return

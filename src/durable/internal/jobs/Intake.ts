@@ -40,6 +40,7 @@ export class Intake {
   readonly waiting = new Ring<records.Value>()
   /** Why no further element is handled. */
   failure: string | undefined = undefined
+  private isHeld = false
 
   /** `handled` counts the elements whose steps have been submitted. */
   constructor(private readonly host: Host, readonly job: Job, readonly producer: Producer, public handled = 0) {}
@@ -51,7 +52,18 @@ export class Intake {
 
   add(element: records.Value): void {
     this.waiting.push(element)
-    if (this.waiting.length === 1) this.offer()
+    if (this.waiting.length === 1 && !this.isHeld) this.offer()
+  }
+
+  /** Keeps the next elements back until `release`. None may be waiting. */
+  hold(): void {
+    this.isHeld = true
+  }
+
+  release(): void {
+    const wasHeld = this.isHeld
+    this.isHeld = false
+    if (wasHeld && this.waiting.length > 0) this.offer()
   }
 
   private offer(): void {

@@ -2,9 +2,10 @@
 import * as Cause from "effect/Cause"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
-import * as Fiber from "effect/Fiber"
 import * as Predicate from "effect/Predicate"
+import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
+import { raceToEnd } from "../../../actor/internal/fiber.js"
 import { lifted } from "../../../actor/internal/generators.js"
 import type { Tagged } from "../../../actor/internal/types.js"
 import { tagOf } from "../../../edition/Schemas.js"
@@ -140,12 +141,7 @@ const runStream = (
     Effect.exit(Stream.runForEach(stream, emit)),
     (exit) => Effect.zipRight(outlet.flush, exit)
   )
-  // Effect 3 interrupts the loser of a race only when the racing fiber ends, and the next attempt must wait for its finalizers
-  return Effect.acquireUseRelease(
-    Effect.fork(Effect.interruptible(Effect.raceFirst(run, outlet.failure))),
-    Fiber.join,
-    Fiber.interrupt
-  )
+  return raceToEnd(run, outlet.failure)
 }
 
 /** Runs the handler, and returns the send of its result. `openOutlet` is called if the handler returns a Stream. */
@@ -161,8 +157,10 @@ export const attempt = (
       const handler = code?.jobs[job._tag] ?? (yield* Effect.fail(`${row.type} has no job ${job._tag}`))
       const work = lifted(handler(job, { id: row.id, key: row.key }))
       refusePromise(work, `the job ${job._tag}`)
-      const stream = isStream(work) ? runStream(attempted, type, work, openOutlet()) : undefined
-      const result = yield* Effect.scoped(stream ?? work)
+      const whole: Effect.Effect<Tagged | void, unknown, Scope.Scope> = isStream(work)
+        ? runStream(attempted, type, work, openOutlet())
+        : work
+      const result: Tagged | void = yield* Effect.scoped(whole)
       // a job whose type is `void` may return anything, but a message of another actor is refused
       if (typeof result !== "object" || result === null) return []
       if (type.has("message", result._tag) || tagOf(result.constructor ?? {}) !== undefined) {

@@ -11,8 +11,8 @@ import {
   type Ending,
   type Item,
   type Offer,
-  type Queue,
   type Renew,
+  type Self,
   type State,
   type Take,
   type Withdraw
@@ -20,8 +20,6 @@ import {
 import type { ReadAhead } from "./ReadAhead.js"
 import type { Settings } from "./settings.js"
 import { cleared, isSuspect, maxLosses, renewed, Suspects, withLoss } from "./Suspects.js"
-
-export type Self = Parameters<Extract<Parameters<typeof Queue.on>[0], (self: never) => unknown>>[0]
 
 const hasEnded = ({ status }: Item): boolean => status === "done" || status === "failed"
 

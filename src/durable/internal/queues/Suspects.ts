@@ -6,8 +6,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import type { Item } from "./declaration.js"
-import type { Self } from "./Step.js"
+import type { Item, Self } from "./declaration.js"
 
 /** An item is given up at this loss. It was the only one on trial at the last two. */
 export const maxLosses = 6

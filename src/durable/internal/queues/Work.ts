@@ -2,8 +2,7 @@
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Fiber from "effect/Fiber"
-import { withFiber } from "../../../actor/internal/fiber.js"
+import { raceToEnd, withFiber } from "../../../actor/internal/fiber.js"
 import * as Requests from "../../../edition/Requests.js"
 import { observed } from "../../../edition/Workflows.js"
 import * as Durations from "../../../time/Durations.js"
@@ -94,13 +93,7 @@ export class Work {
       ),
       (goesOn) => goesOn ? follow : drop("is interrupted")
     )
-    // Effect 3 interrupts the branches of a race only when its fiber ends. The worker would give the item back before that
-    const race = Effect.acquireUseRelease(
-      Effect.fork(Effect.interruptible(Effect.raceFirst(work, follow))),
-      Fiber.join,
-      Fiber.interrupt
-    )
-    return Effect.flatMap(look, (begins) => begins ? race : drop("is dropped"))
+    return Effect.flatMap(look, (begins) => begins ? raceToEnd(work, follow) : drop("is dropped"))
   }
 
   renewEvery(millis: number): Effect.Effect<void> {

@@ -92,3 +92,5 @@ export const Queue = make("WorkflowQueue", {
   events: Schema.Literal("ready"),
   keptEvents: 1
 })
+
+export type Self = Parameters<Extract<Parameters<typeof Queue.on>[0], (self: never) => unknown>>[0]

@@ -14,17 +14,14 @@ import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as DurableActor from "../../../durable/DurableActor.js"
 import * as DurableActors from "../../../durable/DurableActors.js"
-import * as Fibers from "../../../edition/Fibers.js"
 import type { Process } from "../../../lab/testing/internal/Process.js"
 import type { Draws } from "../../Draws.js"
 import type { Observations } from "../../Observations.js"
-import { together } from "../../workloads/callers.js"
-import { Cluster } from "../Cluster.js"
-import { Faults } from "../Faults.js"
-import { caller, designOf, drawSetting } from "../joints/setting.js"
+import type { Cluster } from "../Cluster.js"
+import type { Faults } from "../Faults.js"
+import { caller } from "../joints/setting.js"
 import type { Stage } from "../Setting.js"
-import { SharedStore } from "../SharedStore.js"
-import { stagesOf } from "../stages.js"
+import { type Load, underFaults } from "../underFaults.js"
 import { behaviorOf, type Design, type Entry, isSettled, judge, Read, roomOf, Start, Word } from "./Room.js"
 
 const fates = ["ends", "fails", "hangs", "crashes its handler", "cancels its job"] as const
@@ -37,48 +34,9 @@ const endings: Partial<Record<Fate, Word["ending"]>> = { "crashes its handler": 
 export const rareEvents = fates.map((fate) => `streams: an attempt ${fate}`)
 
 export const streams = (draws: Draws, observations: Observations): Effect.Effect<void, never, Scope.Scope> =>
-  Effect.gen(function*() {
-    const own = draws.fork("streams")
-    const tempo = own.pick([250, 500])
-    const drawn = drawSetting(
-      own,
-      { ...designOf(own), tempo, isReplicated: false, hasBusyHandover: false },
-      true,
-      false
-    )
-    const setting = {
-      ...drawn,
-      hosts: ["a", "b", "c"].slice(0, own.pick([1, 2, 3, 3, 3])),
-      options: {
-        ...drawn.options,
-        timeout: 12 * tempo,
-        handoverTimeout: tempo * own.pick([1, 40, 40]),
-        sessionLifetime: tempo * (observations.allows("short sessions") ? 4 : 24)
-      }
-    }
-    observations.used("streams")
-    observations.tell(`streams on ${JSON.stringify(setting)}`)
+  underFaults("streams", draws, observations, (stage, cluster, faults) => new Trial(stage, cluster, faults))
 
-    const healing = { at: Infinity }
-    const stageOf = stagesOf(draws, observations, setting, healing)
-    const cluster = yield* Cluster.make(stageOf("cluster"))
-    const store = new SharedStore(stageOf("store"))
-    const faults = new Faults(stageOf("faults"), cluster, store)
-    const trial = new Trial(stageOf("trial"), cluster, faults)
-    yield* cluster.start(store, (process) => trial.layerOf(process))
-
-    const duration = tempo * own.between(20, 50)
-    const load = yield* Effect.forkScoped(trial.load(duration))
-    yield* faults.inject(duration)
-    healing.at = observations.now()
-    faults.heal()
-    observations.tell("the faults have ended")
-    yield* Effect.sleep(faults.lateMillis)
-    yield* stageOf("end").eventually("calls end", Effect.as(Fibers.exitOf(load), undefined))
-    yield* trial.finish
-  })
-
-class Trial {
+class Trial implements Load {
   private readonly design: Design
   private readonly rooms: ReadonlyArray<string>
   /** The longest list that a reader has seen, by room. */
@@ -126,25 +84,13 @@ class Trial {
     )
   }
 
-  load(duration: number): Effect.Effect<unknown> {
-    const { stage: { draws, isHealed, setting: { tempo } } } = this
-    const untilHealed = (step: () => Effect.Effect<unknown>): Effect.Effect<void> =>
-      Effect.suspend(() => isHealed() ? Effect.void : Effect.zipRight(step(), untilHealed(step)))
-    const clients = this.rooms.flatMap((room) => [
-      untilHealed(() => Effect.zipRight(this.start(room), Effect.sleep(draws.between(tempo, duration >> 1)))),
-      untilHealed(() => Effect.delay(this.read(room), draws.between(tempo, 4 * tempo)))
+  clients(duration: number) {
+    const { draws, setting: { tempo } } = this.stage
+    return this.rooms.flatMap((room) => [
+      () => Effect.zipRight(this.start(room), Effect.sleep(draws.between(tempo, duration >> 1))),
+      () => Effect.delay(this.read(room), draws.between(tempo, 4 * tempo))
     ])
-    return together([...clients, untilHealed(() => Effect.delay(this.restart, draws.between(tempo, 8 * tempo)))])
   }
-
-  /** Stops may overlap, so that an attempt sees several owners. */
-  private readonly restart: Effect.Effect<void> = Effect.sync(() => {
-    const { cluster, stage: { after, draws, isHealed, setting: { hosts, tempo } } } = this
-    const host = draws.pick(hosts)
-    const machine = cluster.machine(host)
-    if (isHealed() || machine.status !== "running") return
-    Effect.runFork(Effect.map(machine.stop(), () => after(draws.size(1, tempo), () => cluster.revive(host))))
-  })
 
   private start(room: string): Effect.Effect<unknown> {
     const job = this.stage.draws.chance(0.2) ? 0 : ++this.jobs
