@@ -69,7 +69,7 @@ export const main = async (options: Options): Promise<void> => {
   }
 }
 
-const onEffect4 = ["headline", "actor", "durable", "baseline"]
+const onEffect4 = ["headline", "actor", "durable", "gateway", "baseline"]
 
 /** Throws `UnknownName` if these options cannot run on Effect 4. The command asks before it builds that edition. */
 export const checkForEffect4 = (options: Options): void => {
@@ -77,7 +77,7 @@ export const checkForEffect4 = (options: Options): void => {
   const isPossible = suites.length > 0 && suites.every((name) => onEffect4.includes(name))
   if (!isPossible || against.length > 0 || rewrite === true) {
     throw new UnknownName(
-      "--effect4 takes headline, or the suites actor, durable and baseline, and no --against or --rewrite"
+      "--effect4 takes headline, or the suites actor, durable, gateway and baseline, and no --against or --rewrite"
     )
   }
   if (suites.includes("headline")) choosePublished(options)
@@ -125,14 +125,15 @@ const runSuites = async (options: Options, interruption: AbortSignal): Promise<v
   }
   const { operations, quick, rounds = 5 } = options
   const measureOne = measuring({ warmups: quick ? 1 : 2, rounds, quick, operations }, options, interruption)
-  // without its peers, a run on Effect 4 cannot replace a published one
-  const part = partOf(options) || (options.effect4 === true ? ".part" : "")
   const runs: Array<Run> = []
   for (const selected of chosen) {
     const { suite } = selected
     const run = await measureOne(selected)
     if (run === undefined) continue
     runs.push(run)
+    // without its peers, a run on Effect 4 cannot replace a published one
+    const lacksPeers = options.effect4 === true && !covers([run], named(suite.groups, run.group, suite.name))
+    const part = partOf(options) || (lacksPeers ? ".part" : "")
     if (part === "") await publish(suite, run, options)
     else await store(suite.name + part, runs.filter((one) => one.suite === suite.name), options)
   }

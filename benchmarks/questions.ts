@@ -83,6 +83,11 @@ export const questions: { readonly [name: string]: Question } = {
     only: ["a socket each"],
     figures: ["MB before the watchers", "MB of live heap", "reads of the store"]
   },
+  "tokens": {
+    suite: "gateway",
+    cases: { "tokens of 10 answers": {}, "tokens of 100 answers": {} },
+    figures: ["% of a core", "tokens a second", "ms of delay at the median", "at the 99th percentile"]
+  },
   "plain-handlers": {
     suite: "actor",
     cases: {

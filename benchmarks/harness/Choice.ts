@@ -87,7 +87,7 @@ export const choose = (options: Names, isListing = false): ReadonlyArray<Selecte
 }
 
 const runsOnEffect4 = ({ peer, role }: Implementation): boolean =>
-  role === "ours" || (role === "peer" && peer === "baseline")
+  role === "ours" || role === "floor" || (role === "peer" && peer === "baseline")
 
 const isIn = (names: ReadonlyArray<string>, name: string | undefined): boolean =>
   name !== undefined && names.includes(name)

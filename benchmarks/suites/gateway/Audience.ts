@@ -9,6 +9,11 @@ import { WebSocket } from "ws"
 const request = (id: number, tag: string, payload: object): string =>
   JSON.stringify({ _tag: "Request", id: String(id), tag, payload, headers: [], ...tag === "Hello" && { version: 2 } })
 
+/** `ActorClient` acknowledges a quarter of its window at once. */
+export const ackLengthOfClient = 16_384
+
+type OnEvent = (count: number) => void
+
 export class Audience {
   /** The events that all watchers together have got. */
   events = 0
@@ -25,14 +30,20 @@ export class Audience {
 
   /** Opens a socket to a gateway, and waits for the view of each actor. */
   async watch(token: string, ids: ReadonlyArray<string>): Promise<void> {
-    const socket = await this.connect()
-    socket.send(request(ids.length, "Hello", { token }))
-    await once(socket, "message")
+    const socket = await this.greet(token, ids.length)
     for (const [i, id] of ids.entries()) {
       socket.send(request(i, "Watch", { type: "Counter", id, tag: "Count", json: "{}", isIncremental: true }))
     }
     let missing = ids.length
     await new Promise<void>((resolve) => this.follow(socket, [], () => --missing === 0 && resolve()))
+  }
+
+  /** Opens a socket to a gateway, and subscribes to the events of an actor that has not published yet. */
+  async subscribe(token: string, type: string, id: string, onEvent: OnEvent): Promise<void> {
+    const socket = await this.greet(token, 1)
+    socket.send(request(0, "Events", { type, id }))
+    this.follow(socket, [0], () => {}, onEvent)
+    await once(socket, "message")
   }
 
   async until(events: number): Promise<void> {
@@ -50,7 +61,14 @@ export class Audience {
     return socket
   }
 
-  private follow(socket: WebSocket, counts: Array<number>, onView: () => void): void {
+  private async greet(token: string, requestId: number): Promise<WebSocket> {
+    const socket = await this.connect()
+    socket.send(request(requestId, "Hello", { token }))
+    await once(socket, "message")
+    return socket
+  }
+
+  private follow(socket: WebSocket, counts: Array<number>, onView: () => void, onEvent?: OnEvent): void {
     const lengths: Array<number> = []
     socket.on("message", (frame: Buffer) => {
       const { requestId, values } = JSON.parse(frame.toString())
@@ -60,6 +78,7 @@ export class Audience {
           onView()
         } else if (_tag === "Events" && events.every((event: string) => Number(event) === ++counts[requestId]!)) {
           this.events += events.length
+          for (const event of events) onEvent?.(Number(event))
         } else throw new Error(`a watcher did not expect ${frame}`)
       }
       const length = (lengths[requestId] ?? 0) + frame.length

@@ -2,6 +2,7 @@
 import { versionOf } from "../../harness/Checkout.js"
 import type { Group, Implementation, Role, Started, Suite } from "../../harness/Suite.js"
 import { hint, isInstalled, peerVersion } from "../durable/peers.js"
+import { tokenGroups } from "./tokens/index.js"
 import type * as Workloads from "./workloads.js"
 
 const one = (
@@ -72,5 +73,5 @@ export const gateway: Suite = {
   name: "gateway",
   about: "calls and watchers of durable actors through a gateway",
   usesDisk: true,
-  groups: [keyedAsks, oneEvent, idleWatchers]
+  groups: [keyedAsks, oneEvent, idleWatchers, ...tokenGroups]
 }

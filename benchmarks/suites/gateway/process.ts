@@ -13,8 +13,17 @@ interface Costs {
   readonly reads: number
 }
 
-/** `idle` is a gateway whose actors sleep soon. `app` is one in Effect's server, and `direct` is the node without any. */
-export type Kind = "gateway" | "idle" | "app" | "direct" | "ws"
+/**
+ * `idle` is a gateway whose actors sleep soon. `app` is one in Effect's server, and `direct` is the node without any.
+ * `stream` and `calls` are the ways in which a job can pass on tokens.
+ */
+export type Kind = "gateway" | "idle" | "app" | "direct" | "ws" | "stream" | "calls"
+
+const modules: { readonly [kind in Kind]?: string } = {
+  ws: "bare.js",
+  stream: "tokens/server.js",
+  calls: "tokens/server.js"
+}
 
 export const report = (reads: () => number): void => {
   process.on("disconnect", () => process.exit()).on("message", (collects) => {
@@ -26,7 +35,7 @@ export const report = (reads: () => number): void => {
 
 export const startServer = async (kind: Kind) => {
   const [folder, port] = [temporaryFolder("gateway"), await freePort()]
-  const module = new URL(kind === "ws" ? "bare.js" : "server.js", import.meta.url)
+  const module = new URL(modules[kind] ?? "server.js", import.meta.url)
   const child = fork(module, [String(port), kind, folder], { stdio: ["ignore", 2, 2, "ipc"] })
   const ended = once(child, "exit")
   const failure = ended.then(([code]) => Promise.reject(new Error(`the server has ended with ${code}`)))

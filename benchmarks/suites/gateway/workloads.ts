@@ -3,7 +3,7 @@ import type { Started } from "../../harness/Suite.js"
 import { startRestate } from "../durable/peers.js"
 import { pause, type Shape } from "../durable/workload.js"
 import { caller, keyed } from "./asks.js"
-import { Audience } from "./Audience.js"
+import { ackLengthOfClient, Audience } from "./Audience.js"
 import { type Server, startServer } from "./process.js"
 
 const atOnce = 50
@@ -30,9 +30,6 @@ export const asks = async (kind: "gateway" | "app" | "direct" | "restate", shape
   const pathOf = (id: string, key: string) => kind === "direct" ? `/${key}/${id}` : `/actors/Counter/${id}/Add`
   return withCpu(server, await keyed(server, shape, pathOf))
 }
-
-/** `ActorClient` acknowledges a quarter of its window at once. */
-const ackLengthOfClient = 16_384
 
 const clientsOf = (server: Server, ackLength: number) => {
   const { add, close } = caller(server.port, atOnce, (id) => `/actors/Counter/${id}/Announce`)
