@@ -7,6 +7,7 @@ import type { Row } from "./harness/page/speed.js"
 const erlang = "Erlang/OTP"
 const restate = "Restate, one node"
 const workerd = "Durable Objects in workerd"
+const graphile = ["graphile-worker", "graphile-worker with batching"]
 const durable = (group: string) => ({ suite: "durable", cases: [{ group }], ours: "DurableActor over Raft" })
 
 export const headline: ReadonlyArray<Row> = [
@@ -64,11 +65,32 @@ export const headline: ReadonlyArray<Row> = [
     others: ["Effect Cluster", "DBOS"]
   },
   {
+    text: "the same with the database 2 ms away",
+    brief: "workflows, database 2 ms away",
+    ...durable("workflows in PostgreSQL 2 ms away"),
+    ours: "ActorWorkflows",
+    others: ["DBOS"]
+  },
+  {
     text: "the same on disk, over HTTP",
     brief: "workflows on disk",
     ...durable("workflows on disk"),
     ours: "ActorWorkflows",
     others: [restate]
+  },
+  {
+    text: "one `PersistedQueue` on PostgreSQL, with 64 producers and 64 workers: items a second",
+    brief: "a queue on PostgreSQL",
+    ...durable("queue items in PostgreSQL"),
+    ours: "PersistedQueue",
+    others: graphile
+  },
+  {
+    text: "the same with the database 2 ms away",
+    brief: "a queue, database 2 ms away",
+    ...durable("queue items in PostgreSQL 2 ms away"),
+    ours: "PersistedQueue",
+    others: graphile
   },
   {
     text: "actors in memory with plain handlers, `unsafeTell` and unbounded mailboxes: operations a CPU second",

@@ -1,6 +1,6 @@
 /**
  * The tables of benchmarks/README.md, by the names in their marks. `synod bench pages`
- * measures exactly these cases. A round of a durable headline lasts five seconds or more, because shorter ones vary by a third.
+ * measures exactly these cases. A round of a durable headline lasts several seconds, because shorter ones vary by a third.
  */
 import type { Question } from "./harness/page/tables.js"
 
@@ -50,7 +50,15 @@ export const questions: { readonly [name: string]: Question } = {
     },
     layout: "list"
   },
-  "workflows": { suite: "durable", cases: { "workflows in PostgreSQL": {}, "workflows on disk": {} }, layout: "list" },
+  "workflows": {
+    suite: "durable",
+    cases: { "workflows in PostgreSQL": {}, "workflows in PostgreSQL 2 ms away": {}, "workflows on disk": {} },
+    layout: "list"
+  },
+  "queues": {
+    suite: "durable",
+    cases: { "queue items in PostgreSQL": {}, "queue items in PostgreSQL 2 ms away": { operations: 2_000 } }
+  },
   "durable-idle": {
     suite: "durable",
     cases: { "an idle node of three": {} },

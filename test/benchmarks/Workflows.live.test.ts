@@ -41,7 +41,7 @@ it("our engine begins each activity of a round once", async () => {
   }
 })
 
-it("one command selects both cases", () => {
+it("one command selects all cases", () => {
   const chosen = choose({ suites: ["durable"], against: [], cases: ["workflows"] }, true)
   expect(chosen.map(({ group }) => group.name)).toEqual(workflowGroups.map(({ name }) => name))
 })

@@ -1,8 +1,10 @@
 /** The items of one durable queue. `--case "queue items"` selects all of these cases. */
+import process from "node:process"
 import { versionOf } from "../../../harness/Checkout.js"
 import type { Group, Implementation } from "../../../harness/Suite.js"
 import { requires } from "../../commit/postgres.js"
-import type { Store } from "../rows/stores.js"
+import { peerVersion } from "../peers.js"
+import { distant, type Store } from "../rows/stores.js"
 import { shape } from "./workload.js"
 
 const ours = (store: Store, hasIds: boolean): Implementation => ({
@@ -11,6 +13,22 @@ const ours = (store: Store, hasIds: boolean): Implementation => ({
   version: versionOf("effect"),
   requires,
   start: async () => (await import("./synod.js")).start(store, hasIds)
+})
+
+const graphileVersion = () => peerVersion("graphile-worker")
+
+const graphile = (store: Store, isBatching: boolean): Implementation => ({
+  name: isBatching ? "graphile-worker with batching" : "graphile-worker",
+  role: "external",
+  peer: "graphile",
+  get version() {
+    return graphileVersion()
+  },
+  requires: {
+    installed: () => requires.installed() && graphileVersion() !== "" && Number.parseInt(process.versions.node) >= 22,
+    hint: "it needs PostgreSQL and Node.js 22; npm install graphile-worker in a folder, and name it in BENCH_PEERS"
+  },
+  start: async () => (await import("./graphile.js")).start(store, isBatching)
 })
 
 const items = (name: string, implementations: ReadonlyArray<Implementation>): Group => ({
@@ -24,7 +42,11 @@ const items = (name: string, implementations: ReadonlyArray<Implementation>): Gr
   implementations
 })
 
+const besideGraphile = (store: Store): Group =>
+  items(store, [ours(store, false), graphile(store, false), graphile(store, true)])
+
 export const queueGroups: ReadonlyArray<Group> = [
-  items("in PostgreSQL", [ours("in PostgreSQL", false)]),
+  besideGraphile("in PostgreSQL"),
+  besideGraphile(distant),
   items("with ids in PostgreSQL", [ours("in PostgreSQL", true)])
 ]

@@ -1,7 +1,7 @@
 /** DBOS in the process of the client, on one PostgreSQL server with fsync. */
 import type { Started } from "../../../harness/Suite.js"
-import * as Postgres from "../../commit/postgres.js"
 import { loadPeer } from "../peers.js"
+import { prepare, type Store, urlOf } from "../rows/stores.js"
 import { executing, next, type Order, peerConnections, probe } from "./workload.js"
 
 type Body = (order: Order) => Promise<number>
@@ -16,9 +16,9 @@ interface Dbos {
   shutdown(): Promise<void>
 }
 
-export const start = async (): Promise<Started> => {
+export const start = async (store: Store): Promise<Started> => {
   const { DBOS } = loadPeer("@dbos-inc/dbos-sdk") as { readonly DBOS: Dbos }
-  const { host, port, stop, username } = await Postgres.start({ fsync: true })
+  const { place, remove } = await prepare(store)
   let starts = 0
   const link = (value: number, position: number) =>
     DBOS.runStep(async () => {
@@ -32,7 +32,7 @@ export const start = async (): Promise<Started> => {
   }, { name: "chain" })
   DBOS.setConfig({
     name: "bench",
-    systemDatabaseUrl: `postgres://${username}@${host}:${port}/postgres`,
+    systemDatabaseUrl: urlOf(place),
     systemDatabasePoolSize: peerConnections,
     runAdminServer: false,
     logLevel: "warn"
@@ -42,6 +42,6 @@ export const start = async (): Promise<Started> => {
   await execute(probe)
   return {
     run: executing({ execute, repeat: execute, starts: async () => starts }),
-    stop: () => DBOS.shutdown().finally(stop)
+    stop: () => DBOS.shutdown().finally(remove)
   }
 }

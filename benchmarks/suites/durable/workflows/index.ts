@@ -1,8 +1,9 @@
-/** Workflows of small activities on several engines. `--case workflows` selects both cases. */
+/** Workflows of small activities on several engines. `--case workflows` selects all of these cases. */
 import { isEffect4, versionOf } from "../../../harness/Checkout.js"
 import type { Group, Implementation } from "../../../harness/Suite.js"
 import * as Postgres from "../../commit/postgres.js"
 import { hint, isInstalled, peerVersion } from "../peers.js"
+import { distant, type Store } from "../rows/stores.js"
 import { shape } from "./workload.js"
 
 const ours = (start: Implementation["start"]): Implementation => ({
@@ -10,6 +11,11 @@ const ours = (start: Implementation["start"]): Implementation => ({
   role: "ours",
   version: versionOf("effect"),
   start
+})
+
+const embedded = (store: Store): Implementation => ({
+  ...ours(async () => (await import("./synod.js")).start(store)),
+  requires: Postgres.requires
 })
 
 const cluster: Implementation = {
@@ -23,19 +29,21 @@ const cluster: Implementation = {
   start: async () => (await import("./cluster.js")).start()
 }
 
-const dbos: Implementation = {
+const dbosVersion = () => peerVersion("@dbos-inc/dbos-sdk")
+
+const dbos = (store: Store): Implementation => ({
   name: "DBOS",
   role: "external",
   peer: "dbos",
   get version() {
-    return peerVersion("@dbos-inc/dbos-sdk")
+    return dbosVersion()
   },
   requires: {
-    installed: () => Postgres.requires.installed() && dbos.version !== "",
+    installed: () => Postgres.requires.installed() && dbosVersion() !== "",
     hint: "it needs PostgreSQL; npm install @dbos-inc/dbos-sdk in a folder, and name it in BENCH_PEERS"
   },
-  start: async () => (await import("./dbos.js")).start()
-}
+  start: async () => (await import("./dbos.js")).start(store)
+})
 
 const restate: Implementation = {
   name: "Restate, one node",
@@ -61,10 +69,7 @@ const workflows = (name: string, implementations: ReadonlyArray<Implementation>)
 })
 
 export const workflowGroups: ReadonlyArray<Group> = [
-  workflows("in PostgreSQL", [
-    { ...ours(async () => (await import("./synod.js")).start("in PostgreSQL")), requires: Postgres.requires },
-    cluster,
-    dbos
-  ]),
+  workflows("in PostgreSQL", [embedded("in PostgreSQL"), cluster, dbos("in PostgreSQL")]),
+  workflows(distant, [embedded(distant), dbos(distant)]),
   workflows("on disk", [ours(async () => (await import("./http.js")).synod()), restate])
 ]
