@@ -14,6 +14,8 @@ export const headline: ReadonlyArray<Row> = [
   {
     text: "durable counters on one node behind `node:http`, 64 in flight: requests a second",
     brief: "durable counters, 64 in flight",
+    sentence: (rate) =>
+      `One node serves about ${rate} requests a second to durable counters, behind plain \`node:http\` with 64 requests in flight.`,
     ...durable("1,000 ids, 64 in flight"),
     others: [restate, workerd]
   },
@@ -34,6 +36,14 @@ export const headline: ReadonlyArray<Row> = [
     text: "the same on one node, at half of Restate's capacity: ms at the 99th percentile",
     brief: "their 99th percentile on one node",
     ...durable("latency at half of Restate's capacity"),
+    others: [restate]
+  },
+  {
+    text: "durable counters with idempotency keys through the gateway's listener, 64 in flight: requests a second",
+    sentence: (rate) => `Calls with idempotency keys through the gateway's listener reach about ${rate} a second.`,
+    suite: "gateway",
+    cases: [{ group: "keyed asks over HTTP" }],
+    ours: "ActorGateway",
     others: [restate]
   },
   {
@@ -60,6 +70,7 @@ export const headline: ReadonlyArray<Row> = [
   {
     text: "workflows of ten activities on PostgreSQL, 64 in flight: activities a second",
     brief: "workflows on PostgreSQL",
+    sentence: (rate) => `With PostgreSQL on the same cores, workflows run about ${rate} activities a second.`,
     ...durable("workflows in PostgreSQL"),
     ours: "ActorWorkflows",
     others: ["Effect Cluster", "DBOS"]
@@ -81,6 +92,7 @@ export const headline: ReadonlyArray<Row> = [
   {
     text: "one `PersistedQueue` on PostgreSQL, with 64 producers and 64 workers: items a second",
     brief: "a queue on PostgreSQL",
+    sentence: (rate) => `One queue on PostgreSQL moves about ${rate} items a second.`,
     ...durable("queue items in PostgreSQL"),
     ours: "PersistedQueue",
     others: graphile

@@ -2,6 +2,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { chart } from "../../benchmarks/harness/page/chart.js"
 import { type Row, speedTable } from "../../benchmarks/harness/page/speed.js"
+import { summaryOf } from "../../benchmarks/harness/page/summary.js"
 import { select } from "../../benchmarks/harness/Published.js"
 import type { Run } from "../../benchmarks/harness/Results.js"
 import type { Group, Implementation, Suite } from "../../benchmarks/harness/Suite.js"
@@ -84,6 +85,16 @@ describe("the table", () => {
     const runs = [put, run("get", [alone(1)]), run("list", [alone(1)], { version: "3.0" })]
     expect(speedTable([row], runs).match(/Synod \d\.0/g)).toEqual(["Synod 1.0"])
   })
+})
+
+it("the summary tells the measured rows that have a sentence, and names only their conditions", () => {
+  const of = (group: string): Row => ({ ...row, cases: [{ group }] })
+  const told = (group: string): Row => ({ ...of(group), sentence: (rate) => `It does ${rate} of ${group}.` })
+  const onEffect4 = { machine: { effect: "4.2.1", cores: 2, cpu: "one" } }
+  const runs = [run("put", [alone(3_449)], onEffect4), run("get", [alone(1)])]
+  expect(summaryOf([told("put"), of("get"), told("list")], runs))
+    .toBe("These speeds were measured on Effect 4, on 2 cores of one. It does 3,400 of put.")
+  expect(summaryOf([told("put"), told("get")], runs)).toContain("on Effect 3 and 4,")
 })
 
 it("the chart draws a loss to the left, as long as the same win to the right, and says what is missing", () => {

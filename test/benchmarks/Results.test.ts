@@ -21,7 +21,7 @@ describe("the pages", () => {
 
   it("have each question once", () => {
     const marks = pages.flatMap((page) => [...read(page).matchAll(/<!-- figures of (.*) -->/g)].map(([, name]) => name))
-    expect(marks.toSorted()).toEqual(["hardware", "overview", ...Object.keys(questions)].toSorted())
+    expect(marks.toSorted()).toEqual(["hardware", "overview", "summary", ...Object.keys(questions)].toSorted())
   })
 
   it("show all that is stored, which has one run a line", () => {

@@ -1,6 +1,7 @@
 /** The chart of the README: a bar for each brief row and other system, on a logarithmic axis. */
 import type { Run } from "../Results.js"
-import { advantageOf, distinct, foundIn, isLoss, span, twoDigits } from "./cells.js"
+import { advantageOf, foundIn, isLoss, span, twoDigits } from "./cells.js"
+import { editionsOf } from "./origins.js"
 import { absent, eachCase, type Row } from "./speed.js"
 
 const width = 840
@@ -20,7 +21,7 @@ rect.win { fill: #0969da } .loss { fill: #bc4c00; font-weight: 700 }
 }`
 
 const titleOf = (runs: ReadonlyArray<Run>): string => {
-  const editions = distinct(runs.flatMap(({ machine }) => machine.effect?.split(".")[0] ?? [])).toSorted()
+  const editions = editionsOf(runs)
   return `How many times as fast Synod is${editions.length === 0 ? "" : ` on Effect ${editions.join(" and ")}`}`
 }
 

@@ -2,7 +2,11 @@
 import type { Run } from "../Results.js"
 import { distinct, span } from "./cells.js"
 
-const hardwareOf = ({ cores, cpu }: Run["machine"]): string => `${cores} cores of ${cpu}`
+export const hardwareOf = ({ cores, cpu }: Run["machine"]): string => `${cores} cores of ${cpu}`
+
+/** Returns the major versions of Effect on which these runs were measured. */
+export const editionsOf = (runs: ReadonlyArray<Run>): ReadonlyArray<string> =>
+  distinct(runs.flatMap(({ machine }) => machine.effect?.split(".")[0] ?? [])).toSorted()
 
 /** Returns the hardware of most of these runs. */
 export const usualHardware = (runs: ReadonlyArray<Run>): string | undefined => {

@@ -6,10 +6,11 @@ import { distinct } from "./cells.js"
 import { chart } from "./chart.js"
 import { usualHardware } from "./origins.js"
 import { speedTable } from "./speed.js"
+import { summaryOf } from "./summary.js"
 import { shows, tableOf } from "./tables.js"
 
 /** The pages that have marks, relative to the checkout. */
-export const pages = ["benchmarks/README.md"]
+export const pages = ["README.md", "benchmarks/README.md"]
 
 export const chartFile = "docs/speed.svg"
 
@@ -40,9 +41,10 @@ const marked = /(<!-- figures of ([a-z-]+) -->)[^]*?(<!-- end of figures -->)/g
 /** Replaces each table of a page. The mark `hardware` names the usual machine, and the tables name only others. */
 export const fill = (page: string, runsOf: RunsOf): string => {
   const usual = usualHardware(headlineRuns(runsOf))
-  const textOf = (name: string): string =>
-    name === "hardware"
-      ? `Unless a table names another machine, it was measured on ${usual}.`
-      : figuresOf(name, runsOf).replaceAll(`, ${usual},`, ",")
+  const textOf = (name: string): string => {
+    if (name === "summary") return summaryOf(headline, headlineRuns(runsOf))
+    if (name === "hardware") return `Unless a table names another machine, it was measured on ${usual}.`
+    return figuresOf(name, runsOf).replaceAll(`, ${usual},`, ",")
+  }
   return page.replaceAll(marked, (_, begin, name, end) => `${begin}\n\n${textOf(name)}\n\n${end}`)
 }

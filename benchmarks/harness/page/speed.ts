@@ -10,6 +10,8 @@ export interface Row {
   readonly text: string
   /** The text in the README's chart, which has only the rows with one. */
   readonly brief?: string
+  /** Tells our rate in the README, which has only the rows with one. */
+  readonly sentence?: (rate: string) => string
   readonly suite: string
   /** `label` is the name in the list of losses, and defaults to that of the group. */
   readonly cases: ReadonlyArray<{ readonly group: string; readonly label?: string }>

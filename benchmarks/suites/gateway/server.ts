@@ -1,7 +1,4 @@
 /** One node with a gateway, as an application mounts it. The arguments are its port, its kind and its folder. */
-import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
-import * as HttpRouter from "@effect/platform/HttpRouter"
-import * as HttpServer from "@effect/platform/HttpServer"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
@@ -10,6 +7,7 @@ import { createServer } from "node:http"
 import { Actor, ActorNode, ActorStore, DurableActor } from "synod/durable"
 import * as ActorGateway from "synod/gateway/ActorGateway"
 import { serve } from "../durable/serve.js"
+import { mount } from "./mount.js"
 import { report } from "./process.js"
 
 const [port, kind, data] = process.argv.slice(2)
@@ -57,10 +55,7 @@ const asListener = Effect.gen(function*() {
 
 const asApp = Effect.gen(function*() {
   const app = yield* ActorGateway.make([Counters], rules)
-  yield* HttpServer.serve(HttpRouter.mountApp(HttpRouter.empty, "/actors", app)).pipe(
-    Layer.provide(NodeHttpServer.layer(newServer, { host: "127.0.0.1", port: Number(port) })),
-    Layer.build
-  )
+  yield* Layer.build(mount(app, newServer, Number(port)))
 })
 
 const direct = serve(
