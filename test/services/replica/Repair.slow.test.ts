@@ -17,6 +17,7 @@ import * as Deterministic from "synod/lab/testing/Deterministic"
 import * as Codec from "synod/network/Codec"
 import * as FaultInjection from "synod/network/FaultInjection"
 import * as Network from "synod/network/Network"
+import { KeyListing } from "synod/services/internal/key-value/listing"
 import * as MultiPaxos from "synod/services/MultiPaxos"
 import * as Pbft from "synod/services/Pbft"
 import * as Raft from "synod/services/Raft"
@@ -287,6 +288,20 @@ describe.each(logs.filter(([name]) => isSoak || name === "Multi-Paxos"))(
         yield* cluster.erase("a")
         for (const node of ["a", "b"]) yield* cluster.start(node)
         for (const node of ["b", "a"]) yield* cluster.check(node)
+      })))
+
+    it.live("answers a listing that meets the damage after its read", () =>
+      simulated(Effect.gen(function*() {
+        const cluster = yield* clusterOf(algorithm, nodes)
+        yield* cluster.stop("a")
+        cluster.flip("a", cluster.shared()[0]!)
+        yield* cluster.start("a")
+        const { read, status } = cluster.at("a")
+        yield* read(() => {})
+        assert.isUndefined((yield* status).repair)
+        const count = Effect.map(new KeyListing(read).list(""), (page) => page.count)
+        assert.strictEqual(yield* Effect.catchAllDefect(count, (defect) => Effect.succeed(String(defect))), keys.length)
+        assert.isTrue(isRepaired(yield* status))
       })))
 
     it.live("follows a change of the members during its repair", () =>

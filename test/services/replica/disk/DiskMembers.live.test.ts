@@ -87,8 +87,10 @@ describe("law: no start deletes a state, or uses it with another journal than it
       fs.rmSync(`${other}/journal-texts/state`, { recursive: true })
       fs.cpSync(`${own}/journal-texts/state`, `${other}/journal-texts/state`, { recursive: true })
       for (let attempt = 0; attempt < 3; attempt++) {
-        const refusal = yield* Effect.flip(write(other, "third", kind.endsWith("cluster") ? { cluster: "x" } : {}))
-        assert.match(refusal.message, /is missing, but state|older than the state|to another/)
+        const refusal = yield* write(other, "third", kind.endsWith("cluster") ? { cluster: "x" } : {}).pipe(
+          Effect.match({ onFailure: ({ message }) => message, onSuccess: () => "the start was not refused" })
+        )
+        assert.match(refusal, /is missing, but state|older than the state|to another/)
         assert.isTrue(has(other, "text of second"))
       }
     })))

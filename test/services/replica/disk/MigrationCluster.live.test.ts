@@ -111,5 +111,5 @@ it.scopedLive("a blank member without the migration joins a leader that has just
     assert.equal(yield* a.read((map) => map.get("the sum")), "700")
     const d = yield* start("d", cents)
     yield* a.changeMembership([{ _tag: "AddLearner", id: id("d") }])
-    assert.equal(yield* d.read((map) => map.get("the sum")), "700")
+    assert.equal(yield* Effect.merge(d.read((map) => map.get("the sum"))), "700")
   })))
