@@ -1,5 +1,6 @@
 // Shows that the swarm finds faults. It takes fixes out of a bundle of the source, and looks for a seed that fails
-// without one fix and passes with it. The exit status is 1 if a bug is not found.
+// without one fix and passes with it. A bug that names a test is left to that test.
+// The exit status is 1 if a bug is not found.
 // usage: node scripts/planted-bugs.mjs [--seeds 1..1000] [--cpu SECONDS] [--gate | --renew] [NAME...]
 // --seeds  the range of seeds. Seeds that do not draw what a bug needs are skipped.
 // --cpu    the seconds of processor time after which the search ends
@@ -13,6 +14,7 @@ import { pathToFileURL } from "node:url"
 import { parseArgs } from "node:util"
 import { root } from "./package/manifest.mjs"
 import { bugs, planted } from "./planted-bugs/bugs.mjs"
+import { tryTest } from "./planted-bugs/byTest.mjs"
 
 const { positionals, values } = parseArgs({
   options: {
@@ -33,6 +35,10 @@ if (!/^\d+\.\.\d+$/.test(values.seeds)) throw new RangeError("--seeds takes a ra
 const savedFile = join(root, "scripts", "planted-bugs", "seeds.json")
 const saved = JSON.parse(readFileSync(savedFile, "utf8"))
 
+const names = positionals.length > 0 ? positionals : values.gate || values.renew ? Object.keys(saved) : undefined
+const chosen = bugs.filter(({ name }) => names?.includes(name) ?? true)
+const sought = chosen.filter(({ test }) => test === undefined)
+
 /** Other files do not pass through this process, which makes the build much faster. */
 const withBugs = new RegExp(`(${bugs.map(({ file }) => basename(file, ".ts")).join("|")})\\.ts$`)
 
@@ -40,7 +46,7 @@ const plant = {
   name: "plant",
   setup: (bundler) =>
     bundler.onLoad({ filter: withBugs }, ({ path }) => {
-      const own = bugs.filter(({ file }) => file === relative(root, path).replaceAll("\\", "/"))
+      const own = sought.filter(({ file }) => file === relative(root, path).replaceAll("\\", "/"))
       return { loader: "ts", contents: own.reduce(planted, readFileSync(path, "utf8")) }
     })
 }
@@ -88,10 +94,8 @@ const violationOf = async (seed, some, { disturbance, feature, law, scenario } =
 
 const cpuSeconds = () => process.cpuUsage().user / 1e6
 
-const names = positionals.length > 0 ? positionals : values.gate || values.renew ? Object.keys(saved) : undefined
-const chosen = bugs.filter(({ name }) => names?.includes(name) ?? true)
-/** The bugs that are not found yet, each with the number of its runs. */
-const hidden = new Map(chosen.map((bug) => [bug, 0]))
+/** The bugs for which no seed is found yet, each with the number of its runs. */
+const hidden = new Map(sought.map((bug) => [bug, 0]))
 
 const report = ({ name }, seed, { detail, property }) => {
   console.log(`${name}: seed ${seed}: ${property}: ${detail.split("\n")[0].slice(0, 110)}`)
@@ -131,7 +135,7 @@ const attempt = async (seed, candidates) => {
 
 // a saved seed only saves time: after a change of the swarm, the search goes on without it
 for (const seed of values.gate ? new Set(Object.values(saved)) : []) {
-  await attempt(seed, chosen.filter(({ name }) => saved[name] === seed))
+  await attempt(seed, sought.filter(({ name }) => saved[name] === seed))
 }
 const [first, last] = values.seeds.split("..").map(Number)
 let seed = first
@@ -142,7 +146,11 @@ for (; seed <= last && hidden.size > 0 && cpuSeconds() < Number(values.cpu); see
 for (const [{ name }, runs] of hidden) {
   console.log(`${name}: NOT FOUND up to seed ${seed - 1}; ${reached.get(name).size} of ${runs} runs reached its place`)
 }
-console.log(
-  `found ${chosen.length - hidden.size} of ${chosen.length}, in ${Math.round(cpuSeconds())} s of processor time`
-)
-process.exitCode = hidden.size === 0 ? 0 : 1
+let missed = hidden.size
+for (const bug of chosen.filter(({ test }) => test !== undefined)) {
+  const { detail, isFound } = tryTest(bug)
+  console.log(`${bug.name}: ${isFound ? "" : "NOT FOUND by "}${bug.test.file}: ${detail.slice(0, 200)}`)
+  if (!isFound) missed++
+}
+console.log(`found ${chosen.length - missed} of ${chosen.length}, in ${Math.round(cpuSeconds())} s of processor time`)
+process.exitCode = missed === 0 ? 0 : 1

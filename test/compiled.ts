@@ -5,15 +5,17 @@
 import { buildSync } from "esbuild"
 import fs from "node:fs"
 import path from "node:path"
+import process from "node:process"
 import { fileURLToPath } from "node:url"
 import type { Plugin } from "vitest/config"
 import type { TestProject } from "vitest/node"
 import { bundleName, bundleSource } from "../scripts/package/inspector.mjs"
 
 const src = fileURLToPath(new URL("../src/", import.meta.url))
-const folder = fileURLToPath(new URL("../build/src/", import.meta.url))
+/** scripts/planted-bugs/byTest.mjs names a folder of its own, in which it plants bugs. */
+const folder = fileURLToPath(new URL(`../build/${process.env["SYNOD_COMPILED"] ?? "src"}/`, import.meta.url))
 
-export const compiledFiles = /\/build\/src\/.*\.js$/
+export const compiledFiles = /\/build\/src(-\d+)?\/.*\.js$/
 
 const tsconfig = fileURLToPath(new URL("../config/tsconfig.base.json", import.meta.url))
 

@@ -4,6 +4,7 @@
 // With a `scenario`, it is sought in that scenario of durable actors.
 // `design` has the values that such a seed must draw.
 // With a `law`, only that law counts as finding it.
+// With a `test`, no seed is sought, and that test must find it. Its `name` is as in its `file`, with any `%s`.
 // The expression must run in each seed, and not only when its module is loaded.
 const actor = "src/actor/internal"
 const replica = "src/services/internal/replica"
@@ -119,21 +120,33 @@ export const bugs = [
     file: "src/services/internal/key-value/machine.ts",
     at: "return «leaseGrowth(store, command.request)»",
     bug: "command.request._tag === \"Grant\" ? detailBytes : 0",
-    needs: ["store", "quota", "leases", "ephemeral keys"]
+    needs: ["store", "quota", "leases", "ephemeral keys"],
+    test: {
+      file: "test/services/key-value/Freeing.test.ts",
+      name: "law: a store counts the keys that leases and transactions delete"
+    }
   },
   {
     name: "listing-fails-at-damage",
     file: `${replica}/repair/retry.ts`,
     at: "«times === 0» ? work",
     bug: "true",
-    needs: ["store", "damaged disk", "listings"]
+    needs: ["store", "damaged disk", "listings"],
+    test: {
+      file: "test/services/replica/Repair.slow.test.ts",
+      name: "answers a listing that meets the damage after its read"
+    }
   },
   {
     name: "received-state-is-deleted",
     file: `${replica}/snapshot/receiver.ts`,
     at: "«reply && onReply(reply._tag === \"SnapshotKept\")»",
     bug: "onReply(reply?._tag === \"SnapshotKept\")",
-    needs: ["state: disk", "crash", "ambushes"]
+    needs: ["state: disk", "crash", "ambushes"],
+    test: {
+      file: "test/services/replica/disk/RepairCopies.slow.test.ts",
+      name: "a member keeps a received state if it ends before it knows whether its journal names that state"
+    }
   },
   {
     name: "removal-leaves-no-live-majority",
@@ -147,7 +160,11 @@ export const bugs = [
     file: "src/protocols/raft/Changes.ts",
     at: "«heard.has(id)» && (progressOf",
     bug: "true",
-    needs: ["raft", "members", "kill"]
+    needs: ["raft", "members", "kill"],
+    test: {
+      file: "test/services/replica/LiveMajority.slow.test.ts",
+      name: "Raft does not promote a learner that has died after it caught up"
+    }
   },
   {
     name: "blank-raft-member-greets-only-its-list",
@@ -175,7 +192,11 @@ export const bugs = [
     file: `${replica}/disk/host.ts`,
     at: "«checkStamp(file, ledger.written, this.stamp?.())»",
     bug: "undefined",
-    needs: ["state: disk", "older copy"]
+    needs: ["state: disk", "older copy"],
+    test: {
+      file: "test/services/replica/disk/DiskMembers.live.test.ts",
+      name: "the journal %s"
+    }
   },
   {
     name: "rows-are-not-verified",
@@ -196,7 +217,11 @@ export const bugs = [
     file: `${replica}/snapshot/receiver.ts`,
     at: "«failure.end()»",
     bug: "undefined",
-    needs: ["store", "damaged disk"]
+    needs: ["store", "damaged disk"],
+    test: {
+      file: "test/services/replica/disk/RepairCopies.slow.test.ts",
+      name: "the status names a failed transfer only until a state is installed, also if no command follows"
+    }
   },
   {
     name: "result-without-encoding-fails",
@@ -210,7 +235,11 @@ export const bugs = [
     file: `${replica}/upgrade/executor.ts`,
     at: "!initial.isFixed || «machine.migration !== undefined»",
     bug: "false",
-    needs: ["machine", "state: disk", "upgrade", "migration", "blank disk"]
+    needs: ["machine", "state: disk", "upgrade", "migration", "blank disk"],
+    test: {
+      file: "test/services/replica/disk/MigrationCluster.live.test.ts",
+      name: "a blank member without the migration joins a leader that has just run it"
+    }
   },
   {
     name: "hold-of-pages-is-kept",
@@ -238,14 +267,22 @@ export const bugs = [
     file: "src/services/internal/lock/client.ts",
     at: "«reason === \"Stopped\"» ? Effect.void",
     bug: "true",
-    needs: ["locks", "short feeds", "few pending calls"]
+    needs: ["locks", "short feeds", "few pending calls"],
+    test: {
+      file: "test/services/lock/LockNews.test.ts",
+      name: "a node that has fallen behind follows the log again, also if its first reads of the state are refused"
+    }
   },
   {
     name: "appends-while-reads-fail",
     file: "src/services/internal/shared-log/link.ts",
     at: "«reading.obstacleTo(message)»",
     bug: "undefined",
-    needs: ["shared-log", "log refusal"]
+    needs: ["shared-log", "log refusal"],
+    test: {
+      file: "test/services/shared-log/Refusals.slow.test.ts",
+      name: "a node that cannot read does not flood the log (%s)"
+    }
   },
   {
     name: "ordinary-key-counts-as-a-claim",
