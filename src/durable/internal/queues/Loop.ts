@@ -8,7 +8,7 @@ import { ask } from "./calls.js"
 import { release } from "./Claim.js"
 import { type Ending, type Lease, Settle, SettleAndTake } from "./declaration.js"
 
-/** So many takes in a row must have followed the end of an item at once. */
+/** The number of takes in a row that must have followed the end of an item at once. */
 const minStreak = 8
 
 /** What the call that has settled an item has taken: an item, null if none was ready, or undefined if it has not tried. */
