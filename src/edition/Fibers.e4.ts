@@ -10,6 +10,8 @@ export { interrupt } from "./resumption.js"
 
 type AnyFiber = Fiber.Fiber<unknown, unknown>
 
+export const keepsAsyncContext: boolean = true
+
 export const idOf = (fiber: AnyFiber): number => fiber.id
 
 export const spanOf = (fiber: AnyFiber): Tracer.AnySpan | undefined => fiber.cache.span

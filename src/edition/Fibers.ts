@@ -15,6 +15,9 @@ type AnyFiber = Fiber.RuntimeFiber<unknown, unknown>
 /** Returns the running fiber. Plain code that a timer or the dispatcher of actors calls has none. */
 export const current = (): AnyFiber | undefined => Option.getOrUndefined(Fiber.getCurrentFiber())
 
+/** Whether a fiber continues in its own async context after a wait, and not in that of the code that resumes it. */
+export const keepsAsyncContext: boolean = false
+
 export const idOf = (fiber: AnyFiber): number => fiber.id().id
 
 export const spanOf = (fiber: AnyFiber): Tracer.AnySpan | undefined => fiber.currentSpan

@@ -28,7 +28,7 @@ export const annotating = (values: Readonly<Record<string, string>>): Annotate =
 export interface Surroundings {
   readonly services?: Services
   readonly annotate?: Annotate | undefined
-  readonly around?: <X>(f: () => X) => X
+  readonly around?: (<X>(f: () => X) => X) | undefined
   readonly gate?: Gate | undefined
   readonly tasks?: { pending: number }
 }

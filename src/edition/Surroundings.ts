@@ -35,7 +35,7 @@ export interface Surroundings {
   readonly services?: Services
   readonly annotate?: Annotate | undefined
   /** Runs each operation. */
-  readonly around?: <X>(f: () => X) => X
+  readonly around?: (<X>(f: () => X) => X) | undefined
   /** Can put a fiber off when it continues after a wait. */
   readonly gate?: Gate | undefined
   /** Counts the tasks that are scheduled and have not begun. At 0, each of the fibers has ended or waits. Not with `gate`. */

@@ -57,10 +57,16 @@ export const jsonOf = (given: unknown): AnySchema => {
   return json
 }
 
-export const checkExit = (of: AnyActivity | AnyDeferred, exit: AnyExit): Effect.Effect<unknown, unknown> => {
-  const schema: AnySchema = Reflect.get(of, "exitSchemaPartial") ?? Reflect.get(of, "exitSchema")
-  return Schema.decodeUnknownEffect(schema)(Exit.map(exit, (value) => value ?? null))
+/** Each `Activity.make` brings a new Schema for its exit, whose parser would be compiled anew. That of its success is shared. */
+const decodeExit = (of: AnyActivity | AnyDeferred, exit: AnyExit): Effect.Effect<AnyExit, unknown> => {
+  if (exit._tag === "Success") {
+    return Effect.map(Schema.decodeUnknownEffect(jsonOf(of.successSchema))(exit.value ?? null), Exit.succeed)
+  }
+  const schema: Schema.Codec<AnyExit, unknown> = Reflect.get(of, "exitSchemaPartial") ?? Reflect.get(of, "exitSchema")
+  return Schema.decodeUnknownEffect(schema)(exit)
 }
+
+export const checkExit: (of: AnyActivity | AnyDeferred, exit: AnyExit) => Effect.Effect<unknown, unknown> = decodeExit
 
 export const abandon = (instance: Instance): void => {
   instance.abandoned = true
@@ -114,6 +120,10 @@ export interface Observer {
   readonly onFailure: (fiber: Fiber.Fiber<unknown, unknown>, cause: Cause.Cause<unknown>) => void
 }
 
+/** It runs for each operation, so the cheap test comes first. */
+const isFailure = (operation: object): operation is Exit.Failure<unknown, unknown> =>
+  Reflect.get(operation, "_tag") === "Failure" && Exit.isExit(operation)
+
 export const observed = <A, E, R>(effect: Effect.Effect<A, E, R>, observer: Observer): Effect.Effect<A, E, R> =>
   Effect.flatMap(Effect.tracer, (tracer) =>
     Effect.withTracer(
@@ -126,7 +136,7 @@ export const observed = <A, E, R>(effect: Effect.Effect<A, E, R>, observer: Obse
         context: (operation, fiber) => {
           observer.onOperation(fiber)
           // a Schedule that has ended fails with `Done`
-          if (Exit.isExit(operation) && operation._tag === "Failure" && !Cause.isDone(Cause.squash(operation.cause))) {
+          if (isFailure(operation) && !Cause.isDone(Cause.squash(operation.cause))) {
             observer.onFailure(fiber, operation.cause)
           }
           return tracer.context ? tracer.context(operation, fiber) : operation["~effect/Effect/evaluate"](fiber)
@@ -185,6 +195,11 @@ export const engineOf = (methods: Methods): Engine => {
   })
   return {
     ...engine,
+    activityExecute: (activity, attempt) =>
+      Effect.flatMap(methods.activityExecute(activity, attempt), (result) => {
+        if (result._tag === "Suspended") return Effect.succeed(result)
+        return Effect.map(Effect.orDie(decodeExit(activity, result.exit)), (exit) => new Workflow.Complete({ exit }))
+      }) as Effect.Effect<never>, // the Schemas of the activity have decoded it
     deferredDone: (deferred, options) =>
       Effect.provideService(engine.deferredDone(deferred, options), CompletedDeferred, deferred).pipe(
         Effect.provideService(CompletedExit, options.exit)

@@ -8,6 +8,7 @@ import * as Stream from "effect/Stream"
 import { raceToEnd } from "../../../actor/internal/fiber.js"
 import { lifted } from "../../../actor/internal/generators.js"
 import type { Tagged } from "../../../actor/internal/types.js"
+import { keepsAsyncContext } from "../../../edition/Fibers.js"
 import { tagOf } from "../../../edition/Schemas.js"
 import { annotating, surrounded } from "../../../edition/Surroundings.js"
 import { originOfResult } from "../rows/origins.js"
@@ -190,7 +191,9 @@ export const attempt = (
   const annotate = epoch.env.types.get(row.type)?.pool === undefined
     ? annotating({ ...labelsOf(row.type, row.id), job: row.job.tag })
     : undefined
-  return surrounded(work, { services: [[CurrentOrigin, origin]], annotate, around: detached() })
+  // each fiber of the node begins in an empty async context
+  const around = keepsAsyncContext ? undefined : detached()
+  return surrounded(work, { services: [[CurrentOrigin, origin]], annotate, around })
 }
 
 /** Returns the failures of a job with one more, which has just happened. */

@@ -38,6 +38,9 @@ export type ActivityOutcome = "success" | "failure" | "defect" | "interrupted"
 /** Maximum number of workflows at a node, and of activities of a workflow. All further ones share a label. */
 const maxLabels = 100
 
+/** A workflow remembers the labels of at most this many names of activities. */
+const maxNames = 256
+
 const bounded = <A>(all: Map<string, A>, name: string, make: (label: string) => A): A => {
   const label = all.has(name) || all.size < maxLabels ? name : "(other)"
   return cached(all, label, () => make(label))
@@ -64,6 +67,7 @@ class Series {
 export class WorkflowMetrics {
   private readonly own: Series
   private readonly byActivity = new Map<string, Series>()
+  private readonly byName = new Map<string, Series>()
 
   constructor(node: string, workflow: string) {
     this.own = new Series({ node, workflow })
@@ -81,8 +85,12 @@ export class WorkflowMetrics {
   }
 
   private seriesOf(name: string): Series {
-    return this.byActivity.get(name) ??
-      bounded(this.byActivity, patternOf(name), (activity) => new Series({ ...this.own.labels, activity }))
+    const known = this.byName.get(name)
+    if (known !== undefined) return known
+    const series = bounded(this.byActivity, patternOf(name), (activity) => new Series({ ...this.own.labels, activity }))
+    if (this.byName.size >= maxNames) this.byName.clear()
+    this.byName.set(name, series)
+    return series
   }
 
   labelOf(name: string): string {

@@ -1,18 +1,46 @@
-import * as Context from "effect/Context"
+/** `isolation.ts` for Effect 4, whose fibers hand no settings back to their parents. */
 import * as Effect from "effect/Effect"
-import type { Services } from "../../../../edition/Surroundings.js"
-import { type Instance, intoResult, type Result } from "../../../../edition/Workflows.js"
-import { instanceOf } from "./operations.js"
+import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import * as Scope from "effect/Scope"
+import { closeEmpty, makeScope } from "../../../../actor/internal/fiber.js"
+import { type Services, surrounded } from "../../../../edition/Surroundings.js"
+import { Complete, type Instance, intoResult, type Result } from "../../../../edition/Workflows.js"
+import type { AnyExit } from "../exits.js"
 
-export const instanceWithin = ({ executionId, interrupted, workflow }: Instance): Instance =>
-  Object.assign(instanceOf(workflow, executionId), { interrupted })
+export const instanceWithin = (outer: Instance): Instance => ({
+  ...outer,
+  scope: makeScope(),
+  suspended: false,
+  abandoned: false,
+  failed: false,
+  cause: undefined,
+  awaitedDeferreds: new Map(),
+  completedDeferreds: new Set()
+})
+
+const atOnce = { startImmediately: true }
 
 export const isolated = (
   execute: Effect.Effect<unknown, unknown>,
-  _instance: Instance,
+  instance: Instance,
   services: Services
 ): Effect.Effect<Result> =>
-  Effect.provideContext(
-    intoResult(execute) as Effect.Effect<Result>, // `services` have the instance
-    Context.makeUnsafe(new Map(services.map(([{ key }, service]) => [key, service])))
-  )
+  Effect.suspend(() => {
+    const scope = makeScope()
+    const conclude = (exit: AnyExit): Effect.Effect<Result> => {
+      if (exit._tag === "Success" && closeEmpty(scope, exit) && closeEmpty(instance.scope, exit)) {
+        return Effect.succeed(new Complete({ exit }))
+      }
+      const closing = intoResult(Effect.andThen(Effect.addFinalizer((last) => Scope.close(scope, last)), exit))
+      // `services` have the instance. On this fiber, a pending interruption would skip the finalizers
+      const apart = Effect.forkDetach(surrounded(closing, { services }) as Effect.Effect<Result>, atOnce)
+      return Effect.flatMap(apart, Fiber.join)
+    }
+    const fork = Effect.forkChild(surrounded(execute, { services: [...services, [Scope.Scope, scope]] }), atOnce)
+    return Effect.flatMap(fork, (child) =>
+      Effect.matchCauseEffect(Effect.interruptible(Fiber.await(child)), {
+        onFailure: (cause) => Effect.flatMap(Fiber.interrupt(child), () => conclude(Exit.failCause(cause))),
+        onSuccess: conclude
+      }))
+  })
