@@ -21,3 +21,12 @@ export const intercept = (
   finalizers.set = (key, finalizer) => set(key, wrap(finalizer, isInterruptible(Fibers.current() ?? {})))
   Object.assign(scope, { state: { _tag: "Open", finalizers } })
 }
+
+/** The finalizer that `intercept` adds does not count. Effect 4 keeps a single one outside of the map. */
+export const hasFinalizers = (scope: Scope.Scope): boolean => {
+  const state: { finalizer?: Finalizer; finalizers?: Map<unknown, Finalizer> } = Reflect.get(scope, "state")
+  return state.finalizer !== undefined || [...state.finalizers?.keys() ?? []].some((key) => key !== scope)
+}
+
+/** The end of a fiber interrupts its children, which runs their finalizers. Both editions keep them in the same private set. */
+export const hasChildren = (fiber: object): boolean => Reflect.get(fiber, "_children")?.size > 0

@@ -76,13 +76,16 @@ const portable = <Q extends Tagged>(request: Q): Q => {
   return Reflect.construct(request.constructor, [Object.fromEntries(fields)])
 }
 
+const unanswered = () => Effect.succeed(undefined)
+
 /** A model check orders the calls of a run, so there it always calls. */
 export const lineOf = (client: Client, epoch: Epoch, patience: Patience, isCheck: boolean): Line => {
   const { node, target: { id, key, type } } = client
   const { env } = epoch
   const isLocal = () => !isCheck && env.controls === undefined && epoch.status === "serving"
-  const offer = <Q extends Tagged & AnyRequest>(request: Q) =>
-    Effect.async<Success<Q>>((resume) => {
+  const call = <Q extends Tagged & AnyRequest>(request: Q) => client.ask(portable(request), patience)
+  const offer = <Q extends Tagged & AnyRequest, A>(request: Q, otherwise: () => Effect.Effect<A>) =>
+    Effect.async<Success<Q> | A>((resume) => {
       const span = env.settings.tracing ? Spans.realSpan(Fibers.spanOf(Fibers.current()!)) : undefined // a fiber runs this
       const message = new LazyMessage(type, request)
       const onEnd = (bytes?: Uint8Array): void => {
@@ -92,7 +95,7 @@ export const lineOf = (client: Client, epoch: Epoch, patience: Patience, isCheck
           outcome?._tag === "Success"
             ? Effect.succeed(type.read("success", outcome.value, undefined) as Success<Q>) // its Schema has decoded it
             // an epoch that is lost interrupts its jobs before they can call
-            : Effect.zipRight(Effect.yieldNow(), client.ask(portable(request), patience))
+            : Effect.zipRight(Effect.yieldNow(), otherwise())
         )
       }
       epoch.onClose.add(onEnd)
@@ -104,7 +107,8 @@ export const lineOf = (client: Client, epoch: Epoch, patience: Patience, isCheck
       )
     })
   return {
-    ask: (request) => isLocal() ? offer(request) : client.ask(portable(request), patience),
+    ask: (request) => isLocal() ? offer(request, () => call(request)) : call(request),
+    askHere: (request) => isLocal() ? offer(request, unanswered) : unanswered(),
     awaitEntry: (event) => client.awaitEvent(event, ["entry"]),
     isCurrent: (run, length) => {
       if (!isLocal() || epoch.pauses.has(key)) return false

@@ -42,6 +42,7 @@ const heldActivities = ({ questions }: Run): ReadonlyArray<string> =>
 
 export class Replay implements Line {
   readonly maxValueBytes: number
+  readonly askHere = (): Effect.Effect<undefined> => Effect.succeed(undefined)
   readonly awaitEntry = (): Effect.Effect<number> => Effect.never
   readonly isCurrent = (): boolean => false
   readonly link = new Link(this, 0)

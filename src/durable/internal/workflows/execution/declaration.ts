@@ -158,6 +158,8 @@ export class End extends Request("End", {
     exit: Text,
     needsAttention: Schema.optional(Flag),
     compensations: Schema.optional(Schema.Array(Compensation)),
+    /** The last entries of the run. A call never has them, because an earlier host would not store them. */
+    entries: Schema.optional(Schema.Array(Entry)),
     key
   },
   success: Schema.NullOr(Flag)

@@ -311,11 +311,14 @@ export const block = (step: Step, { cause, isActive, run }: messages.Block) => {
   return true
 }
 
-export const end = (step: Step, { compensations, exit, key, needsAttention, run, status }: messages.End) => {
+export const end = (step: Step, message: messages.End) => {
+  const { compensations, entries = [], exit, key, needsAttention, run, status } = message
   if (step.state.run !== run) return Effect.succeed(null)
   const detail = status === "failed" ? describeExit(exit) : ""
   noteKey(step, key)
   if (status === "failed") step.set({ failureKind: hasDefects(exit) ? "defect" : "error" })
   if (needsAttention === true) step.askForAttention(detail)
-  return Effect.as(step.end(status, exit, detail, compensations), true)
+  const finish = () => Effect.as(step.end(status, exit, detail, compensations), true)
+  const reads = applyAll(step, entries)
+  return reads === undefined ? finish() : Effect.flatMap(reads, finish)
 }

@@ -11,6 +11,7 @@ import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import { type AnyFiber, withFiber } from "../../../../actor/internal/fiber.js"
 import * as Fibers from "../../../../edition/Fibers.js"
+import { hasChildren, hasFinalizers } from "../../../../edition/Finalizers.js"
 import { surrounded } from "../../../../edition/Surroundings.js"
 import {
   abandon,
@@ -156,6 +157,7 @@ export class Body {
    */
   private beforeUnwinding(exit: AnyExit): Effect.Effect<void> {
     const { run } = this
+    if (exit._tag === "Success" && !hasFinalizers(run.scope!) && !hasChildren(Fibers.current()!)) return Effect.void // the body's fiber runs this
     if (run.setup.link.isAhead) return Effect.flatMap(run.awaitDurable(), () => this.beforeUnwinding(exit))
     if (exit._tag === "Success" || run.phase !== "body") return Effect.void
     const stop = this.stopFor(exit)
@@ -307,7 +309,12 @@ export class Body {
     const { fibers, run, run: { setup: { instance } } } = this
     const wasEnding = run.phase === "ending"
     this.cutOff()
-    if (this.outcome !== undefined) return Effect.void
+    // a detached fiber may be waiting for a write that will not come
+    if (this.outcome !== undefined) {
+      return run.setup.link.isAhead
+        ? Effect.sync(() => run.interruptWaits())
+        : Effect.void
+    }
     const ends = Effect.suspend(() => {
       for (const fiber of fibers) Fibers.interrupt(fiber)
       run.interruptWaits()

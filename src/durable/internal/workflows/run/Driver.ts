@@ -6,10 +6,11 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import * as Fibers from "../../../../edition/Fibers.js"
+import { hasFinalizers } from "../../../../edition/Finalizers.js"
 import * as Durations from "../../../../time/Durations.js"
 import { briefOf } from "../../errors.js"
 import { anyKey, describeKey, entryOf, isSleep, keepsFailing, keys, plainPrefix } from "../execution/data.js"
-import { Block, End, Rest, Resume, Troubled } from "../execution/declaration.js"
+import { Block, Rest, Resume, Troubled } from "../execution/declaration.js"
 import type { Body, Outcome } from "./Body.js"
 import { noteWritten } from "./divergences.js"
 import { Lag } from "./Lag.js"
@@ -114,8 +115,8 @@ export class Driver {
   private next(): Move {
     const { body: { outcome }, run, run: { phase, questions, setup: { link }, turns } } = this
     if (link.isFenced) return Effect.succeed(fenced)
-    if (link.isAhead) return this.beginNext() ?? this.write()
-    if (outcome !== undefined) return link.hasWrites ? this.write() : this.end(outcome)
+    if (outcome !== undefined) return this.end(outcome)
+    if (link.isAhead) return this.beginNext() ?? this.closeAhead() ?? this.write()
     if (phase === "closing") return this.exchange() ?? run.nextChange
     const cue = turns.missing === undefined ? turns.cue : undefined
     if (cue !== undefined && this.body.time.follow(cue, false)) return Effect.sync(() => turns.passCue())
@@ -217,6 +218,12 @@ export class Driver {
     return ofMain !== undefined && held.size === 1 && held.has(ofMain) && starts.lacks(ofMain)
       ? this.beginWork()
       : undefined
+  }
+
+  /** Stores the last result together with the success of the workflow, if no finalizer could act on it before. */
+  private closeAhead(): Move | undefined {
+    const { body: { exit }, run: { setup: { instance }, turns } } = this
+    return exit?._tag === "Success" && !turns.isReplaying && !hasFinalizers(instance.scope) ? this.close() : undefined
   }
 
   /** Closes the workflow if its body has ended. */
@@ -537,14 +544,13 @@ export class Driver {
     const all = outcome.status === "failed" ? this.body.compensations.report : undefined
     // a model check makes no repairs, and their positions would tell equal states apart
     const report = all && this.run.setup.engine.ground.isCheck ? { needsAttention: all.needsAttention } : all
-    return Effect.map(
-      link.line.ask(new End({ run: link.run, key: this.run.reports.key, ...outcome, ...report })),
-      (isAccepted): Verdict => {
-        if (isAccepted === null) return fenced
-        // a repair of a failed execution repeats calls, which must be recognized
-        for (const origin of report === undefined ? origins : []) place.retire(origin)
-        return { _tag: "Done" }
-      }
-    )
+    const end = link.end({ key: this.run.reports.key, ...outcome, ...report })
+    return Effect.flatMap(end, (isAccepted): Move => {
+      if (isAccepted === null) return Effect.succeed(fenced)
+      if (!isAccepted) return this.write()
+      // a repair of a failed execution repeats calls, which must be recognized
+      for (const origin of report === undefined ? origins : []) place.retire(origin)
+      return Effect.succeed({ _tag: "Done" })
+    })
   }
 }

@@ -2,12 +2,14 @@
 import * as Effect from "effect/Effect"
 import type { AnyRequest, Success, Tagged } from "../../../../actor/Actor.js"
 import { type Entry, sizeOf } from "../execution/data.js"
-import { type Page, Read, Write } from "../execution/declaration.js"
+import { End, type Page, Read, Write } from "../execution/declaration.js"
 import { History } from "./History.js"
 
 /** The actor, as a run reaches it. Its Effects outlast any failure of the store or the network. */
 export interface Line {
   readonly ask: <Q extends Tagged & AnyRequest>(request: Q) => Effect.Effect<Success<Q>>
+  /** Like `ask`, but it never calls. It gives undefined if the actor is at another node, or has not answered. */
+  readonly askHere: <Q extends Tagged & AnyRequest>(request: Q) => Effect.Effect<Success<Q> | undefined>
   /** Waits until an entry from outside may have followed the event with this number. Returns a later number. */
   readonly awaitEntry: (event: number) => Effect.Effect<number>
   /** True if the actor is at this node, still follows this run, and has no more entries than these. */
@@ -138,6 +140,21 @@ export class Link {
         this.isWriting = false
         for (const { onStored } of batch) onStored?.()
       })
+    })
+  }
+
+  /** Ends the execution, and stores the queued entries in the same step. Gives false if they need a write first. */
+  end(fields: Omit<ConstructorParameters<typeof End>[0], "entries" | "run">): Effect.Effect<boolean | null> {
+    const { line, queue, run } = this
+    if (queue.length === 0) return line.ask(new End({ ...fields, run }))
+    const entries = queue.map(({ entry }) => entry)
+    const bytes = entries.reduce((sum, entry) => sum + sizeOf(entry), fields.exit.length)
+    const fits = entries.length <= maxEntriesAtOnce && 4 * bytes <= line.maxValueBytes
+    // the report of a failure names entries by their positions
+    if (!fits || fields.status !== "succeeded") return Effect.succeed(false)
+    return Effect.map(line.askHere(new End({ ...fields, run, entries })), (isAccepted) => {
+      if (isAccepted === true) { for (const { onStored } of queue.splice(0, entries.length)) onStored?.() }
+      return isAccepted === undefined ? false : isAccepted
     })
   }
 }
