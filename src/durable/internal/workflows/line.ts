@@ -15,7 +15,7 @@ import * as records from "../rows/records.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import type { Identity } from "../step/Origin.js"
 import type { Client } from "./client.js"
-import type { State } from "./execution/data.js"
+import { stateHere } from "./neighbours.js"
 import type { Patience } from "./retries.js"
 import type { Line } from "./run/Link.js"
 import { maxValueBytesOf } from "./settings.js"
@@ -112,8 +112,7 @@ export const lineOf = (client: Client, epoch: Epoch, patience: Patience, isCheck
     awaitEntry: (event) => client.awaitEvent(event, ["entry"]),
     isCurrent: (run, length) => {
       if (!isLocal() || epoch.pauses.has(key)) return false
-      const actor = node.hosting.partitions.get(epoch.partition)?.actors.get(key)
-      const state = actor?.memory.state.value as State | undefined // it is an execution
+      const state = stateHere(client.target)
       return state?.run === run && state.length === length
     },
     maxValueBytes: maxValueBytesOf(env)

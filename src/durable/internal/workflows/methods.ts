@@ -33,6 +33,7 @@ import { Execution, Interrupt, Look, Resume, type Summary } from "./execution/de
 import { decodeResult, exitOf } from "./exits.js"
 import { resultOfItem } from "./items.js"
 import { metricsOf } from "./metrics.js"
+import { awaitEndHere } from "./neighbours.js"
 import { checked, idOf, refusedSignal, signalOf, startOf } from "./requests.js"
 import { activity } from "./run/activities.js"
 import { keyless } from "./run/calls.js"
@@ -111,7 +112,9 @@ const resultOf = (workflow: AnyWorkflow, { exit, status }: Summary): Effect.Effe
 /** Waits until an execution has ended, or with `orRests` until it cannot go on by itself. It outlasts any outage. */
 const follow = Effect.fnUntraced(function*(engine: Engine, actorId: string, first: Summary, orRests: boolean) {
   const client = new Client(yield* engine.ground.node, actorId)
-  let [summary, event] = [first, first.event]
+  const isRunning = first.status === "running" && !engine.ground.isCheck
+  const outcome = isRunning ? yield* awaitEndHere(client.target, first.event) : undefined
+  let [summary, event] = [{ ...first, ...outcome }, first.event]
   const isOver = ({ status }: Summary) => hasEnded(status) || (orRests && status !== "running" && status !== "absent")
   while (!isOver(summary)) {
     if (summary.status === "absent") {

@@ -11,6 +11,7 @@ import * as Durations from "../../../../time/Durations.js"
 import { briefOf } from "../../errors.js"
 import { anyKey, describeKey, entryOf, isSleep, keepsFailing, keys, plainPrefix } from "../execution/data.js"
 import { Block, Rest, Resume, Troubled } from "../execution/declaration.js"
+import { tellNeighbours } from "../neighbours.js"
 import type { Body, Outcome } from "./Body.js"
 import { noteWritten } from "./divergences.js"
 import { Lag } from "./Lag.js"
@@ -540,12 +541,12 @@ export class Driver {
   }
 
   private end(outcome: Outcome): Move {
-    const { origins, setup: { link, place } } = this.run
+    const { origins, setup: { actorId, link, origin: { epoch }, place } } = this.run
     const all = outcome.status === "failed" ? this.body.compensations.report : undefined
     // a model check makes no repairs, and their positions would tell equal states apart
     const report = all && this.run.setup.engine.ground.isCheck ? { needsAttention: all.needsAttention } : all
     const end = link.end({ key: this.run.reports.key, ...outcome, ...report })
-    return Effect.flatMap(end, (isAccepted): Move => {
+    return Effect.flatMap(tellNeighbours(epoch.env, actorId, outcome, end), (isAccepted): Move => {
       if (isAccepted === null) return Effect.succeed(fenced)
       if (!isAccepted) return this.write()
       // a repair of a failed execution repeats calls, which must be recognized
