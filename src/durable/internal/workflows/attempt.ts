@@ -49,7 +49,9 @@ const runOnce = Effect.fnUntraced(
     const { ground: { isCheck, node } } = engine
     const { env } = origin.epoch
     const line = lineOf(new Client(yield* node, actorId), origin.epoch, { report: place.report }, isCheck)
-    const begun = yield* line.ask(new Begin({ job: job.job, incarnation: isCheck ? lastingMark : context.key }))
+    const first = line.firstRun(job.job)
+    const begun = first ??
+      (yield* line.ask(new Begin({ job: job.job, incarnation: isCheck ? lastingMark : context.key })))
     if (begun === null) return { _tag: "Done" } satisfies Verdict
     place.report(undefined)
     place.onKey(begun.key)
@@ -74,6 +76,7 @@ const runOnce = Effect.fnUntraced(
       mustStay,
       now
     })
+    run.isActive = first === undefined // only `Begin` has told the actor
     run.reports.key = begun.key
     place.onDiagnose(run.reports.diagnose)
     const { drive } = new Driver(run, new Body(run, registration))

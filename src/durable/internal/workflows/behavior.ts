@@ -37,7 +37,8 @@ const handlersOf = (self: Self) => {
   const handler = <M, A, B>(handle: Handler<M, A>, resultOf: (value: A, next: State) => B) => {
     const take = (state: State, message: M, { ground: { isCheck }, settings }: Engine, env: Environment) => {
       const now = isCheck ? 0 : env.time.now()
-      const step = new Step(self, state, { settings, now, isCheck, maxValueBytes: maxValueBytesOf(env) })
+      const unique = () => `${now}/${env.unique()}`
+      const step = new Step(self, state, { settings, now, isCheck, maxValueBytes: maxValueBytesOf(env), unique })
       const finish = (value: A): B => {
         if (step.state.event !== state.event) notifyNeighbours(env, self.id)
         if (!isCheck) {

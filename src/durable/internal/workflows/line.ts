@@ -15,6 +15,8 @@ import * as records from "../rows/records.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import type { Identity } from "../step/Origin.js"
 import type { Client } from "./client.js"
+import type { Begun } from "./execution/declaration.js"
+import { takeFirstRun } from "./execution/firstRuns.js"
 import { stateHere } from "./neighbours.js"
 import type { Patience } from "./retries.js"
 import type { Line } from "./run/Link.js"
@@ -76,13 +78,19 @@ const portable = <Q extends Tagged>(request: Q): Q => {
   return Reflect.construct(request.constructor, [Object.fromEntries(fields)])
 }
 
+interface JobLine extends Line {
+  /** Returns the beginning of this job's run, if it needs no `Begin`. */
+  readonly firstRun: (job: number) => Begun | undefined
+}
+
 const unanswered = () => Effect.succeed(undefined)
 
 /** A model check orders the calls of a run, so there it always calls. */
-export const lineOf = (client: Client, epoch: Epoch, patience: Patience, isCheck: boolean): Line => {
+export const lineOf = (client: Client, epoch: Epoch, patience: Patience, isCheck: boolean): JobLine => {
   const { node, target: { id, key, type } } = client
   const { env } = epoch
   const isLocal = () => !isCheck && env.controls === undefined && epoch.status === "serving"
+  const localState = () => isLocal() && !epoch.pauses.has(key) ? stateHere(client.target) : undefined
   const call = <Q extends Tagged & AnyRequest>(request: Q) => client.ask(portable(request), patience)
   const offer = <Q extends Tagged & AnyRequest, A>(request: Q, otherwise: () => Effect.Effect<A>) =>
     Effect.async<Success<Q> | A>((resume) => {
@@ -111,10 +119,10 @@ export const lineOf = (client: Client, epoch: Epoch, patience: Patience, isCheck
     askHere: (request) => isLocal() ? offer(request, unanswered) : unanswered(),
     awaitEntry: (event) => client.awaitEvent(event, ["entry"]),
     isCurrent: (run, length) => {
-      if (!isLocal() || epoch.pauses.has(key)) return false
-      const state = stateHere(client.target)
+      const state = localState()
       return state?.run === run && state.length === length
     },
+    firstRun: (job) => takeFirstRun(localState(), job),
     maxValueBytes: maxValueBytesOf(env)
   }
 }

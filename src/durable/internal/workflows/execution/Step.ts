@@ -39,6 +39,8 @@ export interface Circumstances {
   /** True in a model check. */
   readonly isCheck: boolean
   readonly maxValueBytes: number
+  /** Returns a name that no other step has got. */
+  readonly unique: () => string
 }
 
 /** Maximum number of timers, parents or children that one step deals with. */

@@ -102,21 +102,21 @@ const key = Schema.optional(Text)
 /** The activity that has failed without a result. */
 const failing = Schema.optional(Text)
 
-export class Begin extends Request("Begin", {
-  payload: { job: Int, incarnation: Text },
-  success: Schema.NullOr(
-    Schema.Struct({
-      run: Int,
-      wasLost: Flag,
-      hasWaited: Flag,
-      incarnation: Text,
-      page: Page,
-      key: Schema.optional(Text),
-      trace: Schema.optional(Trace),
-      startedAt: Schema.optional(Num)
-    })
-  )
-}) {}
+const Begun = Schema.Struct({
+  run: Int,
+  wasLost: Flag,
+  hasWaited: Flag,
+  incarnation: Text,
+  page: Page,
+  key: Schema.optional(Text),
+  trace: Schema.optional(Trace),
+  startedAt: Schema.optional(Num)
+})
+export type Begun = typeof Begun.Type
+
+export class Begin
+  extends Request("Begin", { payload: { job: Int, incarnation: Text }, success: Schema.NullOr(Begun) })
+{}
 /** `isExact` is true if the history now is its first `from` entries, followed by these. */
 export class Write extends Request("Write", {
   payload: { run: Int, number: Int, from: Int, entries: Schema.Array(Entry), attempting: Text, key },

@@ -21,6 +21,7 @@ import {
   sizeOf
 } from "./data.js"
 import * as messages from "./declaration.js"
+import { offerFirstRun } from "./firstRuns.js"
 import { keyIn, maxKeyLength } from "./ids.js"
 import { type Step, timerName } from "./Step.js"
 
@@ -62,6 +63,11 @@ export const start = Effect.fnUntraced(function*(step: Step, message: messages.S
     if (span !== undefined) step.set({ trace: Spans.toTrace(span) })
     step.append(entryOf("payload", { value: message.payload }))
     step.startJob()
+    const { bytes, job, length } = step.state
+    if (job !== 0 && length === 1 && bytes <= maxBeginBytes && !circumstances.isCheck) {
+      step.set({ incarnation: circumstances.unique() })
+      offerFirstRun(step.state, message.payload)
+    }
   }
   const summary = yield* step.summary
   if (parent !== null) yield* step.link(parent)
