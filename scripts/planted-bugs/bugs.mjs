@@ -892,7 +892,7 @@ export const bugs = [
   {
     name: "keys-outlast-the-retention",
     file: "src/durable/internal/workflows/execution/handlers.ts",
-    at: "«state.incarnation || incarnation»",
+    at: "step.set({ incarnation: «circumstances.unique()» })",
     bug: "\"first\"",
     feature: "workflows"
   },

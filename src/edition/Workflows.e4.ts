@@ -60,7 +60,8 @@ export const jsonOf = (given: unknown): AnySchema => {
 /** Each `Activity.make` brings a new Schema for its exit, whose parser would be compiled anew. That of its success is shared. */
 const decodeExit = (of: AnyActivity | AnyDeferred, exit: AnyExit): Effect.Effect<AnyExit, unknown> => {
   if (exit._tag === "Success") {
-    return Effect.map(Schema.decodeUnknownEffect(jsonOf(of.successSchema))(exit.value ?? null), Exit.succeed)
+    const decode = Schema.decodeUnknownEffect(jsonOf(Reflect.get(of, "successSchema")))
+    return Effect.map(decode(exit.value ?? null), Exit.succeed)
   }
   const schema: Schema.Codec<AnyExit, unknown> = Reflect.get(of, "exitSchemaPartial") ?? Reflect.get(of, "exitSchema")
   return Schema.decodeUnknownEffect(schema)(exit)
@@ -120,9 +121,11 @@ export interface Observer {
   readonly onFailure: (fiber: Fiber.Fiber<unknown, unknown>, cause: Cause.Cause<unknown>) => void
 }
 
-/** It runs for each operation, so the cheap test comes first. */
+const failurePrototype: unknown = Object.getPrototypeOf(Exit.fail(undefined))
+
+/** It runs for each operation. Operations have many shapes, which makes it slow to read a field. */
 const isFailure = (operation: object): operation is Exit.Failure<unknown, unknown> =>
-  Reflect.get(operation, "_tag") === "Failure" && Exit.isExit(operation)
+  Object.getPrototypeOf(operation) === failurePrototype
 
 export const observed = <A, E, R>(effect: Effect.Effect<A, E, R>, observer: Observer): Effect.Effect<A, E, R> =>
   Effect.flatMap(Effect.tracer, (tracer) =>
@@ -196,7 +199,7 @@ export const engineOf = (methods: Methods): Engine => {
   return {
     ...engine,
     activityExecute: (activity, attempt) =>
-      Effect.flatMap(methods.activityExecute(activity, attempt), (result) => {
+      Effect.flatMap(methods.activityExecute(activity, attempt), (result): Effect.Effect<Result> => {
         if (result._tag === "Suspended") return Effect.succeed(result)
         return Effect.map(Effect.orDie(decodeExit(activity, result.exit)), (exit) => new Workflow.Complete({ exit }))
       }) as Effect.Effect<never>, // the Schemas of the activity have decoded it

@@ -38,7 +38,15 @@ const handlersOf = (self: Self) => {
     const take = (state: State, message: M, { ground: { isCheck }, settings }: Engine, env: Environment) => {
       const now = isCheck ? 0 : env.time.now()
       const unique = () => `${now}/${env.unique()}`
-      const step = new Step(self, state, { settings, now, isCheck, maxValueBytes: maxValueBytesOf(env), unique })
+      const isTraced = env.settings.tracing && !isCheck
+      const step = new Step(self, state, {
+        settings,
+        now,
+        isCheck,
+        isTraced,
+        maxValueBytes: maxValueBytesOf(env),
+        unique
+      })
       const finish = (value: A): B => {
         if (step.state.event !== state.event) notifyNeighbours(env, self.id)
         if (!isCheck) {

@@ -38,6 +38,8 @@ export interface Circumstances {
   readonly now: number
   /** True in a model check. */
   readonly isCheck: boolean
+  /** True if a step may have a span. */
+  readonly isTraced: boolean
   readonly maxValueBytes: number
   /** Returns a name that no other step has got. */
   readonly unique: () => string
@@ -166,7 +168,11 @@ export class Step {
   }
 
   get summary(): Effect.Effect<Summary> {
-    return Effect.map(this.exit, (exit) => ({ status: this.state.status, exit, event: this.state.event }))
+    return Effect.map(this.exit, (exit) => this.summaryWith(exit))
+  }
+
+  summaryWith(exit: string): Summary {
+    return { status: this.state.status, exit, event: this.state.event }
   }
 
   expireAfter(millis: number): void {

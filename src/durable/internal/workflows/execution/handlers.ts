@@ -1,6 +1,7 @@
 /** What the actor of an execution does with each message. No handler runs code of the application. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import type * as Tracer from "effect/Tracer"
 import { withFiber } from "../../../../actor/internal/fiber.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import * as Spans from "../../../../edition/Spans.js"
@@ -50,29 +51,41 @@ const noteFailing = (step: Step, failing: string | undefined): void => {
 
 const currentSpan = withFiber((fiber) => Effect.succeed(Spans.realSpan(Fibers.spanOf(fiber))))
 
-export const start = Effect.fnUntraced(function*(step: Step, message: messages.Start) {
+const open = (step: Step, message: messages.Start, span: Tracer.AnySpan | undefined): void => {
   const { circumstances, self, state: { status } } = step
-  const { parent } = message
-  const payloadHash = hashed(message.payload)
+  const { payload, version } = message
+  if (status === "early") self.cancel("expire")
+  step.set({ version, edition, startedAt: circumstances.now, payloadHash: hashed(payload) })
+  noteKey(step, keyIn(self.id, payload))
+  if (span !== undefined) step.set({ trace: Spans.toTrace(span) })
+  step.append(entryOf("payload", { value: payload }))
+  step.startJob()
+  const { bytes, job, length } = step.state
+  if (job === 0 || length > 1 || bytes > maxBeginBytes || circumstances.isCheck) return
+  step.set({ incarnation: circumstances.unique() })
+  offerFirstRun(step.state, payload)
+}
+
+/** The usual start returns no Effect, so its step needs neither a fiber nor a timer. */
+export const start = (step: Step, message: messages.Start): messages.Summary | Effect.Effect<messages.Summary> => {
+  const { circumstances: { isTraced }, state: { status } } = step
+  const { parent, payload } = message
   if (message.edition !== edition) throw new Error(`the execution was not started: ${otherEdition(message.edition)}`)
-  if (status === "absent" || status === "early") {
-    if (status === "early") self.cancel("expire")
-    step.set({ version: message.version, edition: message.edition, startedAt: circumstances.now, payloadHash })
-    noteKey(step, keyIn(self.id, message.payload))
-    const span = circumstances.isCheck ? undefined : yield* currentSpan
-    if (span !== undefined) step.set({ trace: Spans.toTrace(span) })
-    step.append(entryOf("payload", { value: message.payload }))
-    step.startJob()
-    const { bytes, job, length } = step.state
-    if (job !== 0 && length === 1 && bytes <= maxBeginBytes && !circumstances.isCheck) {
-      step.set({ incarnation: circumstances.unique() })
-      offerFirstRun(step.state, message.payload)
-    }
+  const isNew = status === "absent" || status === "early"
+  if (isNew && !isTraced && parent === null) {
+    open(step, message, undefined)
+    return step.summaryWith("")
   }
-  const summary = yield* step.summary
-  if (parent !== null) yield* step.link(parent)
-  return (step.state.payloadHash ?? payloadHash) === payloadHash ? summary : { ...summary, hasOtherPayload: true }
-})
+  return Effect.gen(function*() {
+    if (isNew) open(step, message, isTraced ? yield* currentSpan : undefined)
+    const summary = yield* step.summary
+    if (parent !== null) yield* step.link(parent)
+    const { payloadHash } = step.state
+    return payloadHash === undefined || payloadHash === hashed(payload)
+      ? summary
+      : { ...summary, hasOtherPayload: true }
+  })
+}
 
 export const look = ({ circumstances, state: { incarnation, length }, summary }: Step) =>
   circumstances.isCheck ? summary : Effect.map(summary, (found) => ({ ...found, incarnation, length }))

@@ -123,9 +123,12 @@ export class Body {
   private reported<A, E, R>(payload: unknown, body: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
     const { registration: { workflow }, run: { history, reports, retries, setup } } = this
     const { onFailure, watch: { onOperation: watchRetries } } = retries
+    let guarded: Context.Context<never> | undefined
     const onOperation = (fiber: AnyFiber): void => {
       watchRetries(fiber)
-      if (setup.link.isAhead) guardScopeOf(fiber)
+      if (!setup.link.isAhead || Fibers.contextOf(fiber) === guarded) return
+      guarded = Fibers.contextOf(fiber)
+      guardScopeOf(fiber)
     }
     if (setup.engine.ground.isCheck) return body
     const { executionId } = setup.instance

@@ -542,13 +542,15 @@ export class Driver {
 
   private end(outcome: Outcome): Move {
     const { origins, setup: { actorId, link, origin: { epoch }, place } } = this.run
+    // the report of a failure names entries by their positions
+    if (link.hasWrites && !(outcome.status === "succeeded" && link.fitsWith(outcome.exit))) return this.write()
     const all = outcome.status === "failed" ? this.body.compensations.report : undefined
     // a model check makes no repairs, and their positions would tell equal states apart
     const report = all && this.run.setup.engine.ground.isCheck ? { needsAttention: all.needsAttention } : all
     const end = link.end({ key: this.run.reports.key, ...outcome, ...report })
     return Effect.flatMap(tellNeighbours(epoch.env, actorId, outcome, end), (isAccepted): Move => {
       if (isAccepted === null) return Effect.succeed(fenced)
-      if (!isAccepted) return this.write()
+      if (isAccepted === undefined) return this.write()
       // a repair of a failed execution repeats calls, which must be recognized
       for (const origin of report === undefined ? origins : []) place.retire(origin)
       return Effect.succeed({ _tag: "Done" })

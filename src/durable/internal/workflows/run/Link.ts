@@ -143,18 +143,23 @@ export class Link {
     })
   }
 
-  /** Ends the execution, and stores the queued entries in the same step. Gives false if they need a write first. */
-  end(fields: Omit<ConstructorParameters<typeof End>[0], "entries" | "run">): Effect.Effect<boolean | null> {
+  /** True if the queued entries fit into one step with this exit. */
+  fitsWith(exit: string): boolean {
+    const bytes = this.queue.reduce((sum, { entry }) => sum + sizeOf(entry), exit.length)
+    return this.queue.length <= maxEntriesAtOnce && 4 * bytes <= this.line.maxValueBytes
+  }
+
+  /** Ends the execution, and stores the queued entries in the same step. Gives undefined if they need a write first. */
+  end(
+    fields: Omit<ConstructorParameters<typeof End>[0], "entries" | "run">
+  ): Effect.Effect<boolean | null | undefined> {
     const { line, queue, run } = this
     if (queue.length === 0) return line.ask(new End({ ...fields, run }))
     const entries = queue.map(({ entry }) => entry)
-    const bytes = entries.reduce((sum, entry) => sum + sizeOf(entry), fields.exit.length)
-    const fits = entries.length <= maxEntriesAtOnce && 4 * bytes <= line.maxValueBytes
-    // the report of a failure names entries by their positions
-    if (!fits || fields.status !== "succeeded") return Effect.succeed(false)
     return Effect.map(line.askHere(new End({ ...fields, run, entries })), (isAccepted) => {
-      if (isAccepted === true) { for (const { onStored } of queue.splice(0, entries.length)) onStored?.() }
-      return isAccepted === undefined ? false : isAccepted
+      const stored = isAccepted === true ? queue.splice(0, entries.length) : []
+      for (const { onStored } of stored) onStored?.()
+      return isAccepted
     })
   }
 }
