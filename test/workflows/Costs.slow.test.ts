@@ -1,5 +1,5 @@
 /** What activities and executions cost, in counts. */
-import { Activity } from "@effect/workflow"
+import { Activity, Workflow } from "@effect/workflow"
 import { Effect } from "effect"
 import { DurableActors } from "synod"
 import * as Fibers from "synod/edition/Fibers"
@@ -62,22 +62,39 @@ const fill = (activity, count) =>
 const toItsEnd = (host, id) => Effect.zipRight(host.run(finish(id)), Effect.sleep(100))
 
 story(
-  "an execution takes four commits, and each sequential activity one write of three rows",
+  "an execution takes two steps and four commits, and each sequential activity one write of three rows",
   function*({ host, step }) {
     const a = yield* host("a", chain(step))
     yield* toItsEnd(a, "1")
     const costOf = yield* meterOf(a)
-    const [empty, ten] = [yield* costOf(toItsEnd(a, "0")), yield* costOf(toItsEnd(a, "10"))]
-    // the commits are for the start, the beginning and the end of the run, and the end of its job
-    expect(empty).toMatchObject({ steps: 4, commits: 4, rows: 13, deletions: 4, reads: 1 })
-    // a write has a result, the next start and the state. The first start has no result before it
-    expect(minus(ten, empty)).toMatchObject({ steps: 11, commits: 11, rows: 31, deletions: 0, reads: 0 })
-    const twenty = yield* costOf(toItsEnd(a, "20"))
+    const whole = (id) => costOf(Effect.zipRight(a.run(finish(id)), Effect.sleep(1_000)))
+    const [empty, ten] = [yield* whole("0"), yield* whole("10")]
+    // the commits are for the start, the end, the end of its job, and the deletion of the start's receipt. No step reads the result
+    expect(empty).toMatchObject({ steps: 2, commits: 4, rows: 12, deletions: 4, reads: 1 })
+    // a write has a result, the next start and the state. The last result shares the step of the end
+    expect(minus(ten, empty)).toMatchObject({ steps: 10, commits: 10, rows: 30, deletions: 0, reads: 0 })
+    const twenty = yield* whole("20")
     expect(minus(twenty, ten)).toMatchObject({ steps: 10, commits: 10, rows: 30, deletions: 0, reads: 0 })
     expect(ten.rows + ten.deletions).toBeLessThanOrEqual(5 * 10)
   },
   options
 )
+
+story("a finalizer, a large result and an early signal each add one step", function*({ host, step }) {
+  const a = yield* host(
+    "a",
+    body(function*(id) {
+      if (id === "finalizer") yield* Workflow.addFinalizer(() => Effect.void)
+      yield* step("one", Effect.succeed(id === "large" ? "x".repeat(200_000) : ""))
+      return "done"
+    })
+  )
+  yield* toItsEnd(a, "first")
+  yield* a.run(signal("go", "go", "signalled"))
+  const costOf = yield* meterOf(a)
+  const costs = yield* Effect.forEach(["plain", "finalizer", "large", "signalled"], (id) => costOf(toItsEnd(a, id)))
+  expect(costs.map(({ steps }) => steps)).toEqual([3, 4, 4, 4])
+}, options)
 
 story("executions that run together share their commits", function*({ host, step }) {
   const a = yield* host("a", chain(step))

@@ -1,8 +1,12 @@
 /** An activity has a fiber and a Scope of its own. */
+import { it } from "@effect/vitest"
 import { Activity } from "@effect/workflow"
-import { Config, ConfigProvider, Effect, Schema } from "effect"
+import { Config, ConfigProvider, Effect, Layer, Schema } from "effect"
+import { AsyncLocalStorage } from "node:async_hooks"
+import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { edition } from "synod/edition/Workflows"
 import { expect } from "vitest"
+import { alone } from "../durable-actors/bank.js"
 import { body, finish, story } from "./office.js"
 
 const endings = {
@@ -29,6 +33,30 @@ for (const [name, ending] of Object.entries(endings)) {
     expect(log).toEqual(["child", name === "Success" ? name : "Failure", "two"])
   })
 }
+
+// The simulator calls timers and promises in its own context, so this test needs the real event loop. It waits for no time.
+it.live("no activity sees the AsyncLocalStorage of a caller, or of whoever ends its wait", () =>
+  Effect.gen(function*() {
+    const storage = new AsyncLocalStorage()
+    const seen = []
+    const look = Effect.sync(() => void seen.push(storage.getStore()))
+    const wokenByEve = Effect.async((resume) => void storage.run("eve", () => setImmediate(() => resume(Effect.void))))
+    const layer = body(function*() {
+      yield* look
+      yield* Activity.make({ name: "one", execute: Effect.asVoid(Effect.all([look, wokenByEve, look])) })
+      yield* look
+      return "done"
+    })
+    yield* Effect.provide(
+      Effect.flatMap(
+        Effect.context(),
+        (context) =>
+          Effect.promise(() => storage.run("ann", () => Effect.runPromise(Effect.provide(finish(), context))))
+      ),
+      Layer.provideMerge(layer, alone([ActorWorkflows.engine()]))
+    )
+    expect(seen).toEqual(Array(4).fill(undefined))
+  }))
 
 // Effect 4 has no such function
 if (edition === 3) {

@@ -4,8 +4,9 @@ import { Effect } from "effect"
 import { DurableActors } from "synod"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { Client } from "synod/durable/internal/workflows/client"
-import { actorIdOf } from "synod/durable/internal/workflows/execution/data"
-import { Read, Signal } from "synod/durable/internal/workflows/execution/declaration"
+import { actorIdOf, initialOf } from "synod/durable/internal/workflows/execution/data"
+import { Read, Signal, Terminate } from "synod/durable/internal/workflows/execution/declaration"
+import { offerFirstRun, takeFirstRun } from "synod/durable/internal/workflows/execution/firstRuns"
 import { voidExit } from "synod/durable/internal/workflows/exits"
 import { expect } from "vitest"
 import { range, together } from "../durable-actors/stage.js"
@@ -50,6 +51,8 @@ const sequels = {
   "finalizer of a later Scope": ({ note, one }) => Effect.zipRight(one, Effect.scoped(Effect.addFinalizer(() => note))),
   "later finalizer of the body": ({ note, one }) => Effect.zipRight(one, Effect.addFinalizer(() => note)),
   "finalizer of the workflow": ({ note, one }) => Effect.zipRight(Workflow.addFinalizer(() => note), one),
+  "finalizer of a forked fiber": ({ note, one }) =>
+    Effect.all([Effect.fork(Effect.onInterrupt(Effect.never, () => note)), Effect.sleep(1), one]),
   "compensation": ({ note, one }) => Effect.zipRight(Workflow.withCompensation(one, () => note), Effect.fail("no"))
 }
 
@@ -70,6 +73,59 @@ for (const [name, sequel] of Object.entries(sequels)) {
     expect(log.length + gate.leaks).toBeGreaterThan(1)
   }, { wrap })
 }
+
+{
+  const { reset, wrap } = gated()
+  story("no caller gets the result of a workflow before it is durable", function*({ host, log, step }) {
+    const gate = reset()
+    const a = yield* host("a", Job.toLayer(() => step("one", Effect.delay(Effect.succeed(secret), 100))))
+    for (const _ of range(2)) yield* Effect.fork(Effect.map(a.run(finish()), (result) => log.push(result)))
+    yield* Effect.sleep(900)
+    expect({ log, held: gate.held }).toEqual({ log: ["one"], held: 1 })
+    gate.isShut = false
+    yield* Effect.sleep(100)
+    expect(log).toEqual(["one", secret, secret])
+  }, { wrap })
+
+  story("the first activity waits until its start is durable", function*({ host, log, step }) {
+    const gate = reset()
+    const a = yield* host("a", Job.toLayer(() => step(secret)))
+    yield* a.run(start())
+    yield* Effect.sleep(500)
+    expect({ log, held: gate.held }).toEqual({ log: [], held: 1 })
+    gate.isShut = false
+    expect(yield* a.run(finish())).toBe(secret)
+  }, { wrap })
+}
+
+story("a termination that overtakes the end of a run decides what its caller gets", function*({ host, step }) {
+  const a = yield* host(
+    "a",
+    body(function*() {
+      yield* step("one", Effect.sleep(100))
+      // it enters the mailbox before the end of the run
+      Effect.runFork(client.ask(new Terminate({})))
+      return "done"
+    })
+  )
+  const client = yield* clientOf(a)
+  expect(yield* a.run(Effect.timeout(finish(), 1_000))).toBe("interrupted")
+  expect((yield* entriesOf(client)).map(({ kind }) => kind)).toEqual(["payload", "begin", "result"])
+})
+
+story("only the first attempt of a job runs under the number of that job", function*({ host, step }) {
+  const Fragile = declare("Fragile").annotate(Workflow.CaptureDefects, false)
+  let runs = 0
+  const crashing = Effect.suspend(() => runs++ === 0 ? Effect.die("a bug") : step("one", Effect.never))
+  const a = yield* host("a", Fragile.toLayer(() => crashing))
+  yield* a.run(start("a", Fragile))
+  expect(yield* Effect.delay(a.run(stateOf("a", Fragile)), 2_000)).toMatchObject({ job: 1, run: 2 })
+
+  // the same holds if the first attempt has taken no step
+  const state = { ...initialOf("Job/a"), job: 1, run: 1 }
+  offerFirstRun(state, "{}")
+  expect([2, 1, 1].map((job) => takeFirstRun(state, job)?.run)).toEqual([undefined, 1, undefined])
+}, { crashes: true })
 
 story("a workflow that acquires a resource after an activity releases it, whenever it ends", function*({ host, step }) {
   let open = 0
