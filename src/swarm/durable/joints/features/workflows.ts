@@ -64,7 +64,7 @@ class Workflows implements Part {
     const drawn = run.stage.draws.shuffled(possible).slice(0, this.size.cases)
     this.cases = drawn.map((kind) => new Case(kind, run, tuning, customers))
     run.stage.tell(`the workflows have the cases [${drawn.map(({ name }) => name)}] and ${JSON.stringify(tuning)}`)
-    run.fleet.cluster.expectedError = /a planted outage|"DurableQueue\/Poison" was given up/
+    run.fleet.cluster.expectedError = /a planted outage|"DurableQueue\/Poison" for the execution \S+ was given up/
     this.run.fleet.cluster.onLog = (text) => {
       const [, id, cause] = /the execution (\S+) is blocked, because (.*)/s.exec(text) ?? []
       const program = id && this.programs.all.find((one) => this.customers.actorIdOf(one) === id)
