@@ -5,7 +5,7 @@ import type * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
-import type * as Stream from "effect/Stream"
+import * as Stream from "effect/Stream"
 import * as Actor from "synod/actor/Actor"
 import type { ActorStore, ActorStoreError } from "synod/durable/ActorStore"
 import * as DurableActor from "synod/durable/DurableActor"
@@ -31,6 +31,15 @@ test("a layer requires what the handlers and the jobs require", () => {
   const [plain, both] = [DurableActors.layer([Plain]), DurableActors.layer([Plain, Needy])]
   expect<Layer.Layer.Context<typeof plain>>().type.toBe<ActorStore>()
   expect<Layer.Layer.Context<typeof both>>().type.toBe<ActorStore | Mailer | Rates>()
+})
+
+test("a job may return a Stream of the actor's messages, whose services the layer requires", () => {
+  const type = DurableActor.make("Streams", { ...options, jobs: [Mail] })
+  const handlers = { Add: (n: number) => Actor.reply(n, n), Hidden: (n: number) => n }
+  const Streams = type.on(handlers, { Mail: () => Stream.fromEffect(Effect.as(Mailer, new Hidden())) })
+  const layer = DurableActors.layer([Streams])
+  expect<Layer.Layer.Context<typeof layer>>().type.toBe<ActorStore | Mailer>()
+  expect(type.on).type.not.toBeCallableWith(handlers, { Mail: () => Stream.make("text") })
 })
 
 test("a ref accepts the public messages, and an ask has the types of its request", () => {

@@ -54,7 +54,7 @@ forEachKind("due names the work that a paused store would run", function*({ host
 
   const lineOf = (id) =>
     expect.stringMatching(
-      kind.label === "job"
+      kind.label === "job" || kind.label === "stream"
         ? `^job/.* Owner ${id} `
         : `^workflows terminate \\w+ ${id} .*${kind.label === "item" ? `Tasks.*{"id":"${id}"}` : "its next steps"}$`
     )

@@ -35,12 +35,13 @@ for (const inTurns of [false, true]) {
       yield* Effect.sleep(2_000)
       for (const [label, other] of Object.entries(kinds)) yield* beginAll(b, other, ids(label, 8))
       yield* Effect.sleep(1_000)
-      expect(started.filter((one) => one.endsWith("at b"))).toHaveLength(32)
+      const fresh = 8 * Object.keys(kinds).length
+      expect(started.filter((one) => one.endsWith("at b"))).toHaveLength(fresh)
 
       yield* Fiber.join(stop)
       yield* Effect.sleep(1_000)
       expect(yield* allDone(b, kind, ids("slow", 4))).toBe(true)
-      expect(started).toHaveLength(36)
+      expect(started).toHaveLength(fresh + 4)
       expect(interrupted).toEqual([])
       expect(logged(/^(?!.*declined)/s)).toEqual([])
     }
