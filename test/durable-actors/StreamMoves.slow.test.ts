@@ -30,6 +30,13 @@ for (const [name, onWord] of [["quick", undefined], ["slow", () => Effect.sleep(
   }, { seeds: 5 })
 }
 
+story("a handover keeps the attempt, although the next owner takes long for one batch", function*(stage) {
+  const { old, other } = yield* hostsOf(stage, "ab", { count: 30, millis: 0, onWord: () => Effect.sleep(600) })
+  yield* old.run(start)
+  yield* Effect.delay(old.stop, 1_000)
+  expect(yield* other(old).run(settled)).toEqual(wordsOf("a", 30))
+})
+
 for (const how of ["stop", "kill"]) {
   story(`an attempt at a former owner survives a ${how} of the next one`, function*(stage) {
     const { old, other, owner } = yield* hostsOf(stage, "abc", { onWord: () => Effect.sleep(70) })

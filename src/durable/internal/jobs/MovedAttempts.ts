@@ -74,13 +74,12 @@ class MovedAttempt implements Remote {
   private answerTo(report: Report): Effect.Effect<records.Outcome | undefined> {
     const { settings, tasks } = this.env
     const until = (deadline: number): Effect.Effect<records.Outcome | undefined> =>
-      Effect.catchAll(
-        this.ask(report, deadline),
-        (error) =>
-          error.reason === "Unsupported" || tasks.now() >= deadline
-            ? Effect.succeed(undefined)
-            : Effect.flatMap(this.pause, () => until(deadline))
-      )
+      Effect.catchAll(this.ask(report, deadline), (error) => {
+        if (error.reason === "Unsupported") return Effect.succeed(undefined)
+        // the handlers of a batch may take any time. The renewals notice a silent owner
+        if (report._tag === "Elements") return Effect.flatMap(this.pause, () => this.answerTo(report))
+        return tasks.now() >= deadline ? Effect.succeed(undefined) : Effect.flatMap(this.pause, () => until(deadline))
+      })
     return Effect.suspend(() => until(tasks.now() + patience * settings.lostAfter))
   }
 
