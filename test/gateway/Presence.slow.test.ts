@@ -167,6 +167,22 @@ story("the gateway checks a value with its own Schema", function*(stage) {
   expect([bob.sees(), eve.roll().error]).toEqual([["eve fine"], undefined])
 })
 
+story("a client that calls by HTTP keeps its list through an outage of its socket", function*(stage) {
+  const { net, page, visit } = yield* lobby(stage, { transport: "upgrade refused" })
+  const client = yield* page({ url: "g1" })
+  yield* client.ask(Rooms, "x", new Add({ by: 1 }))
+  net.transport = "socket"
+  const ann = yield* visitor(client, "a")
+  yield* visit("bob", "g2", "b")
+  net.isDown = "g1"
+  for (const wire of net.wires) if (wire.url === "g1") wire.cut()
+  yield* Effect.sleep(3_000)
+  expect([ann.sees(), ann.roll().error.reason]).toEqual([["ann a", "bob b"], "Unreachable"])
+  net.isDown = false
+  yield* Effect.sleep(10_000)
+  expect([ann.sees(), ann.roll().error]).toEqual([["ann a", "bob b"], undefined])
+})
+
 story("a client without a WebSocket is told so, and can still call", function*(stage) {
   const { visit } = yield* lobby(stage, { transport: "HTTP" })
   const ann = yield* visit("ann", "g1", "a")

@@ -59,6 +59,8 @@ export class Attendance {
   #confirmed = -Infinity
   #failures = 0
   #waits = 0
+  /** Once a socket has opened, one that does not open means an outage, of which a session over HTTP may not know yet. */
+  #hasHadSocket = false
   readonly #isDue = Effect.unsafeMakeLatch()
 
   constructor(
@@ -123,7 +125,10 @@ export class Attendance {
       if (sockets === undefined) return Effect.fail(noSocket)
       return Effect.matchEffect(sockets.session, {
         onSuccess: (socket) => this.#attend(sockets, socket),
-        onFailure: (setback) => Effect.fail(setback._tag === "Lost" || setback._tag === "Unsent" ? noSocket : setback)
+        onFailure: (setback) => {
+          const isUnopened = setback._tag === "Lost" || setback._tag === "Unsent"
+          return Effect.fail(isUnopened && !this.#hasHadSocket ? noSocket : setback)
+        }
       })
     })
   }
@@ -133,6 +138,7 @@ export class Attendance {
       const { connection, id, type } = this
       const elapsed = yield* Durations.makeStopwatch
       let json = this.#json
+      this.#hasHadSocket = true
       this.#confirmed = -Infinity
       this.#unconfirmed = new Set(this.#entries.keys())
       const { send, updates } = session.attend!({ type: type.name, id, connection, version: ++this.#version, json })
