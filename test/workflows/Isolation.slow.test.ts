@@ -7,6 +7,7 @@ import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { edition } from "synod/edition/Workflows"
 import { expect } from "vitest"
 import { alone } from "../durable-actors/bank.js"
+import { expectOwnContexts } from "../embedding/requests.js"
 import { body, finish, story } from "./office.js"
 
 const endings = {
@@ -57,6 +58,18 @@ it.live("no activity sees the AsyncLocalStorage of a caller, or of whoever ends 
     )
     expect(seen).toEqual(Array(4).fill(undefined))
   }))
+
+it.live("callers keep their AsyncLocalStorage while they wait for their results", () => {
+  const turn = Effect.async((resume) => void setImmediate(() => resume(Effect.void)))
+  const layer = body(function*() {
+    yield* Activity.make({ name: "one", execute: turn })
+    return "done"
+  })
+  return Effect.provide(
+    expectOwnContexts(() => Effect.succeed(finish)),
+    Layer.provideMerge(layer, alone([ActorWorkflows.engine()]))
+  )
+})
 
 // Effect 4 has no such function
 if (edition === 3) {

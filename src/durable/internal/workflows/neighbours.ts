@@ -1,5 +1,6 @@
 /** Callers that wait for an execution at its own node. Its steps notify them, so they need no poll. */
 import * as Effect from "effect/Effect"
+import * as Callers from "../../../edition/Callers.js"
 import * as Fibers from "../../../edition/Fibers.js"
 import * as Durations from "../../../time/Durations.js"
 import type { Target } from "../calls/calls.js"
@@ -64,7 +65,7 @@ export const tellNeighbours = <A>(
 
 /** Returns the outcome of an execution, if a run at this node ends it soon, and as its next event. Otherwise the caller must poll. */
 export const awaitEndHere = (target: Target, lastEvent: number): Effect.Effect<Outcome | undefined> =>
-  Effect.async((resume) => {
+  Callers.callback((resume) => {
     const { id, node: { env: { controls, tasks }, hosting }, partition } = target
     const epoch = controls === undefined && !tasks.isOnTestClock ? hosting.partitions.get(partition)?.epoch : undefined
     if (epoch?.status !== "serving" || stateHere(target)?.event !== lastEvent) return resume(Effect.succeed(undefined))
