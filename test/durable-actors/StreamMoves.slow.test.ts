@@ -1,8 +1,10 @@
 /** A job that returns a Stream, while its actor moves to other hosts. */
-import { Effect, Fiber, Stream } from "effect"
+import { Effect, Fiber, Schedule, Schema, Stream } from "effect"
+import { Actor, DurableActor } from "synod"
 import { expect, it } from "vitest"
 import { gives } from "../applications/toys.js"
-import { story } from "./stage.js"
+import { ask, tell } from "./bank.js"
+import { range, story, together } from "./stage.js"
 import { jobRows, ownerIn, read, roomOf, spoken, start, stop, wordsOf } from "./streams.js"
 
 /** Starts hosts. The words of the first attempt begin with "a", and those of the second with "b". */
@@ -80,6 +82,42 @@ story("a crash of a handler at the next owner fails the attempt", function*(stag
   expect(yield* other(old).run(settled)).toEqual([...wordsOf("a", 100), ...wordsOf("b", 200)])
   expect(stage.logged(/attempt 1 of the job Speak.*no such word/)).toHaveLength(1)
 }, { crashes: true })
+
+story("a rollback to a release that cannot read the elements uses up no attempt", function*({ host, logged }) {
+  const releaseOf = (fields, more) => {
+    class Begin extends Actor.Message("Begin") {}
+    class Count extends Actor.Request("Count", { success: Schema.Int }) {}
+    class Row extends Actor.Message("Row", { number: Schema.Int, ...fields }) {}
+    class Copy extends Actor.Message("Copy") {}
+    const rows = Stream.mapEffect(
+      Stream.range(1, 100),
+      (number) => Effect.as(Effect.sleep(100), new Row({ number, ...more }))
+    )
+    const type = DurableActor.make("Import", {
+      messages: [Begin, Count],
+      private: [Row],
+      jobs: [Copy],
+      jobOptions: { Copy: { retry: Schedule.recurs(0) } },
+      state: Schema.Int,
+      initial: () => 0
+    }).on((self) => ({
+      Begin: (count) => (self.run(new Copy()), count),
+      Count: (count) => Actor.reply(count, count),
+      Row: (_, { number }) => number
+    }), { Copy: () => rows })
+    return { type, begin: (id) => tell(type, id, new Begin()), count: (id) => ask(type, id, new Count()) }
+  }
+  const [earlier, later] = [releaseOf({}, {}), releaseOf({ note: Schema.optional(Schema.String) }, { note: "new" })]
+  const ids = range(6).map(String)
+  yield* (yield* host("first", [earlier.type])).stop
+  const a = yield* host("a", [later.type], { handoverTimeout: 30_000 })
+  yield* a.run(together(ids, later.begin))
+  const b = yield* Effect.delay(host("b", [earlier.type]), 1_000)
+  yield* Effect.delay(a.stop, 1_000)
+  expect(yield* b.run(Effect.delay(together(ids, earlier.count), 12_000))).toEqual(ids.map(() => 100))
+  expect(logged(/cannot be read/)).not.toEqual([])
+  expect(logged(/has failed/)).toEqual([])
+})
 
 story("a takeover ends the attempt, and the next one begins anew", function*(stage) {
   const { old, other } = yield* hostsOf(stage, "ab")

@@ -96,6 +96,28 @@ story("the elements for a paused actor wait, and none is lost", function*({ host
   expect(yield* a.run(settled)).toEqual(wordsOf("w", 20))
 })
 
+story("a pause that outlasts the timeout uses up no attempt", function*({ host, logged }) {
+  const jobOptions = { Speak: { timeout: 3_000, retry: Schedule.recurs(0) } }
+  const Room = roomOf(() => spoken(wordsOf("w", 20), 100), { jobOptions })
+  const a = yield* host("a", [Room])
+  const ref = yield* a.run(DurableActor.ref(Room, "x"))
+  yield* a.run(start)
+  yield* a.run(Effect.delay(DurableActors.pause(ref), 450))
+  yield* a.run(Effect.delay(DurableActors.resume(ref), 10_000))
+  expect(yield* a.run(settled)).toEqual([...wordsOf("w", 4), ...wordsOf("w", 20)])
+  expect(logged(/has failed/)).toEqual([])
+})
+
+story("a long Stream is logged only once it falls silent", function*({ host, logged }) {
+  const Room = roomOf(() => Stream.concat(spoken(wordsOf("w", 10), 1_000), Stream.never))
+  const a = yield* host("a", [Room], { warnAfter: 2_000 })
+  yield* a.run(start)
+  yield* Effect.sleep(10_000)
+  expect(logged(/has not ended/)).toEqual([])
+  yield* Effect.sleep(10_000)
+  expect(logged(/has not ended/)).toHaveLength(1)
+})
+
 const store = { isStalled: false, commits: 0, keys: new Set() }
 
 const watched = (own) => ({

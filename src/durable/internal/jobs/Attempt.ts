@@ -16,7 +16,7 @@ import type { ActorType } from "../schemas/ActorType.js"
 import type { Gated } from "../step/gate.js"
 import { jobRecordOf } from "../step/journal.js"
 import { type Callee, Origin, type RunningJob } from "../step/Origin.js"
-import { isAbandoned, runWithin } from "../step/timeouts.js"
+import { isAbandoned, runWithin, TimedOut } from "../step/timeouts.js"
 import { attempt, Hopeless, Parked } from "./attempts.js"
 import { callsByContent, contentIn, gateAtOwner, type KeyUse } from "./callKeys.js"
 import { Elements, type Forward } from "./Elements.js"
@@ -92,8 +92,9 @@ export class Attempt implements RunningJob {
     const { job, job: { epoch, options, row }, origin } = this
     const { env, env: { journal, settings, ticker, waits } } = epoch
     const describe = () => subjectOf(job)
+    const isFlowing = () => env.tasks.now() - (this.elements?.emittedAt ?? -Infinity) < settings.warnAfter
     // a job in a pool may run for any time, and reports itself what it waits for
-    const wait = job.slot === undefined ? waits.begin("job", describe) : undefined
+    const wait = job.slot === undefined ? waits.begin("job", describe, isFlowing) : undefined
     const timeout = {
       millis: Duration.toMillis(options?.timeout ?? settings.jobTimeout),
       option: options?.timeout === undefined ? "jobTimeout" : "timeout",
@@ -151,6 +152,8 @@ export class Attempt implements RunningJob {
     origin.isEnded = true
     origin.isCutOff = isAbandoned(exit)
     if (origin.isCutOff) this.disown("has timed out")
+    const isLate = exit._tag === "Failure" && Cause.squash(exit.cause) instanceof TimedOut
+    this.isPreempted ||= isLate && this.elements?.wasPaused === true
     const isCut = exit._tag === "Failure" && (this.isPreempted || Cause.squash(exit.cause) instanceof Parked)
     env.journal?.add(
       (status !== "running" && this.remote === undefined) || isCut

@@ -31,6 +31,8 @@ class ElementFailed extends Data.TaggedError("ElementFailed")<{ readonly message
 
 export class Elements implements Outlet, Producer {
   readonly name: string
+  /** The monotonic time of the last element. */
+  emittedAt = -Infinity
   private readonly intake: Intake
   private readonly uncommitted = { count: 0, bytes: 0 }
   private forward: Forward | undefined = undefined
@@ -46,6 +48,10 @@ export class Elements implements Outlet, Producer {
     this.intake = new Intake(host, job, this)
   }
 
+  get wasPaused(): boolean {
+    return this.intake.wasPaused
+  }
+
   // ---- For the Stream
 
   emit(element: records.Value): Effect.Effect<void> {
@@ -53,6 +59,7 @@ export class Elements implements Outlet, Producer {
     const fits = () => uncommitted.count === 0 || uncommitted.bytes + element.bytes.length <= maxBytes
     if (!fits()) return Effect.flatMap(this.until(fits), () => this.emit(element))
 
+    this.emittedAt = this.job.epoch.env.tasks.now()
     uncommitted.count++
     uncommitted.bytes += element.bytes.length
     if (this.intake.waiting.length === 0) this.pace()
@@ -71,7 +78,7 @@ export class Elements implements Outlet, Producer {
 
   private pace(): void {
     const { epoch, epoch: { env: { tasks } } } = this.job
-    const now = tasks.now()
+    const now = this.emittedAt
     // a test need not move its clock
     if (tasks.isOnTestClock) return
     if (now >= this.quietUntil && !this.hasTimer) return void (this.quietUntil = now + beatMillis)

@@ -40,6 +40,10 @@ export class Intake {
   readonly waiting = new Ring<records.Value>()
   /** Why no further element is handled. */
   failure: string | undefined = undefined
+  /** True if the failure is a crash of a handler. */
+  hasCrashed = false
+  /** True if a pause of the actor has held an element back. */
+  wasPaused = false
   private isHeld = false
 
   /** `handled` counts the elements whose steps have been submitted. */
@@ -82,7 +86,8 @@ export class Intake {
 
   onDeclined(reason: records.Refusal, detail: string): void {
     if (!passingRefusals.includes(reason)) return this.fail(detail)
-    if (reason !== "Paused") noteObstacle(this.job, detail)
+    if (reason === "Paused") this.wasPaused = true
+    else noteObstacle(this.job, detail)
     this.job.epoch.run(Durations.sleep(retryMillis), () => this.offer())
   }
 
@@ -129,6 +134,7 @@ export class ElementItem extends Item {
   }
 
   override onCrash(actor: Actor, cause: Cause.Cause<unknown>): void {
+    this.intake.hasCrashed = true
     this.giveUp(actor, `the handler of ${this.message.tag} has crashed: ${textOf(cause)}`)
   }
 

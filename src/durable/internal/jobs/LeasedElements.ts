@@ -58,8 +58,9 @@ export class LeasedElements implements Producer {
     this.answer({ _tag: "Done" })
   }
 
+  /** This release may be unable to read the elements. That is no fault of the attempt, so the job then runs again here. */
   onFailure(detail: string): void {
-    this.answer({ _tag: "Crashed", detail })
+    this.answer(this.intake.hasCrashed ? { _tag: "Crashed", detail } : { _tag: "Absent" })
   }
 
   /** If the partition moves on, the former owner turns to the next one by itself. */

@@ -94,7 +94,7 @@ class MovedAttempt implements Remote {
       if (exit._tag === "Failure" || this.status !== "running") return
       if (exit.value?._tag === "Done") onEnd()
       else if (exit.value?._tag === "Crashed") onEnd(exit.value.detail)
-      else this.abandon()
+      else this.attempt.preempt()
     })
   }
 

@@ -118,6 +118,11 @@ export const isStream = (value: unknown): value is Stream.Stream<Tagged, unknown
   !Effect.isEffect(value) && Predicate.hasProperty(value, Stream.StreamTypeId)
 
 const elementOf = ({ epoch }: Attempted, type: ActorType, element: Tagged): Effect.Effect<records.Value, Hopeless> => {
+  if (!Predicate.hasProperty(element, "_tag")) {
+    const message =
+      `an element of its Stream is no valid message of ${type.name}. Make it with \`new\` and a class of messages`
+    return Effect.fail(new Hopeless({ message }))
+  }
   let value: records.Value
   try {
     value = type.write("message", element._tag, element)
