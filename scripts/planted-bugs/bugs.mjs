@@ -836,8 +836,8 @@ export const bugs = [
   {
     name: "item-taken-ahead-goes-to-two-workers",
     file: "src/durable/internal/queues/Loop.ts",
-    at: "«this.open?.shift()»",
-    bug: "this.open?.[0]?.next ? this.open[0] : this.open?.shift()",
+    at: "«this.open.shift()»",
+    bug: "this.open[0]?.next ? this.open[0] : this.open.shift()",
     scenario: "queues"
   },
   {

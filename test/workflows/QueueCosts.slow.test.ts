@@ -78,6 +78,14 @@ for (const hasIds of [false, true]) {
   )
 }
 
+story("a worker in Effect.forever takes one step for an item", function*({ host }) {
+  const node = yield* host("a", types)
+  yield* node.run(Effect.forEach(range(200), (n) => offer(n)))
+  const last = Effect.filterOrFail(take(), (n) => n < 199)
+  const cost = yield* costOf(node, 200, Effect.ignore(Effect.forever(last)))
+  expect(cost.steps).toBeLessThan(1.1)
+}, options)
+
 story("a lone item costs one read and three commits", function*({ host }) {
   const node = yield* host("a", types)
   yield* node.run(Effect.zipRight(inFlight(640, offer), inFlight(640, () => take())))

@@ -13,9 +13,9 @@ const inTurns = (name: string, turns: number, operationsOfTurn: number): Group =
 })
 
 const usual: ReadonlyArray<Group> = [
-  inTurns("queue items in PostgreSQL", 3, 256),
-  inTurns("queue items with ids in PostgreSQL", 3, 256),
-  inTurns("workflows in PostgreSQL", 2, 1_280),
+  inTurns("queue items in PostgreSQL", 2, 640),
+  inTurns("queue items with ids in PostgreSQL", 2, 640),
+  inTurns("workflows in PostgreSQL", 3, 3_200),
   inTurns("PostgreSQL, plain asks", 4, 1_500),
   inTurns("purchases with a fee wallet in PostgreSQL", 3, 400)
 ]

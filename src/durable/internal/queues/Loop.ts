@@ -1,6 +1,6 @@
 /**
  * The workers of one queue at one node. If they keep asking for the next item as soon as they have settled one, the call that
- * settles also takes the next. An item that no worker asks for in the same turn of the event loop goes back to the queue.
+ * settles also takes the next. An item that no worker asks for at once goes back to the queue.
  */
 import * as Effect from "effect/Effect"
 import type { Target } from "../calls/calls.js"
@@ -11,19 +11,26 @@ import { type Ending, type Lease, Settle, SettleAndTake } from "./declaration.js
 /** The number of takes in a row that must have followed the end of an item at once. */
 const minStreak = 8
 
+/** A worker must ask within this number of turns of the event loop. `Effect.forever` of Effect 4 lets one pass. */
+const maxTurns = 3
+
 /** What the call that has settled an item has taken: an item, null if none was ready, or undefined if it has not tried. */
 type Next = Lease | null | undefined
 
 export class Loop {
   private streak = 0
-  /** One entry for each item that was settled in this turn, until a worker asks again. */
-  private open: Array<{ readonly next: Next; readonly onEnd: (() => void) | undefined }> | undefined = undefined
+  private turn = 0
+  private isCounting = false
+  /** One entry for each item that has just been settled, until a worker asks again. */
+  private readonly open: Array<
+    { readonly next: Next; readonly turn: number; readonly onEnd: (() => void) | undefined }
+  > = []
 
   constructor(private readonly queue: Target, private readonly maxAttempts: number) {}
 
   /** Call it when a worker asks for an item. */
   next(): Next {
-    const first = this.queue.node.env.shutdown.holdsWork ? undefined : this.open?.shift()
+    const first = this.queue.node.env.shutdown.holdsWork ? undefined : this.open.shift()
     if (first === undefined) return undefined
     this.streak++
     first.onEnd?.()
@@ -48,15 +55,20 @@ export class Loop {
 
   private keep(next: Next): void {
     const { shutdown, tasks } = this.queue.node.env
-    if (this.open === undefined) tasks.soon(() => this.endTurn())
-    this.open ??= []
-    this.open.push({ next, onEnd: next ? shutdown.unclaimed.add({ cutOff: () => {} }) : undefined })
+    this.open.push({ next, turn: this.turn, onEnd: next ? shutdown.unclaimed.add({ cutOff: () => {} }) : undefined })
+    if (!this.isCounting) tasks.soon(() => this.endTurn())
+    this.isCounting = true
   }
 
   private endTurn(): void {
-    const { open = [], queue } = this
-    this.open = undefined
-    if (open.length > 0) this.streak = 0
-    for (const { next, onEnd } of open) if (next) queue.node.env.tasks.run(release(queue, next), onEnd)
+    const { open, queue, queue: { node: { env: { tasks } } } } = this
+    this.turn++
+    while (open.length > 0 && this.turn - open[0]!.turn >= maxTurns) {
+      const { next, onEnd } = open.shift()!
+      this.streak = 0
+      if (next) tasks.run(release(queue, next), onEnd)
+    }
+    this.isCounting = open.length > 0
+    if (this.isCounting) tasks.soon(() => this.endTurn())
   }
 }

@@ -7,6 +7,7 @@ import { servicesOf } from "../../../edition/Queues.js"
 import type { Attachment, Ground } from "../attachments.js"
 import { inboxOf } from "../calls/Inbox.js"
 import type { Node } from "../node.js"
+import { trustedTypes } from "../schemas/ActorType.js"
 import { draftOf } from "../step/self.js"
 import { queuePrefix } from "../workflows/execution/data.js"
 import { notifyNeighbours } from "../workflows/neighbours.js"
@@ -37,6 +38,7 @@ const readAheadOf = ({ hosting }: Node, self: Self): ReadAhead | undefined => {
 }
 
 export const behaviorOf = (settings: Settings) => {
+  trustedTypes.add(Queue.declared)
   const run = <A>(self: Self, state: State, handle: (step: Step) => Effect.Effect<A>) =>
     Effect.gen(function*() {
       const ground = yield* CurrentGround

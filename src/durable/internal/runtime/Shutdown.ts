@@ -55,7 +55,7 @@ const minHandoverMillis = 1_000
 export class Shutdown {
   /** Called when `hasBegun` or `holdsWork` may have changed. */
   onChange = (): void => {}
-  /** The queue items that the node has taken ahead. Each goes to a worker in the same turn, or back to its queue. */
+  /** The queue items that the node has taken ahead. Each goes to a worker at once, or back to its queue. */
   readonly unclaimed = new RunningWork()
   /** The monotonic time. It is set while the shutdown lasts. */
   private deadline: number | undefined = undefined

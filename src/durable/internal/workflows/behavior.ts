@@ -9,6 +9,7 @@ import type { Attachment } from "../attachments.js"
 import { classOf } from "../jobs/Places.js"
 import type { Environment } from "../partition/Environment.js"
 import { trustedTypes } from "../schemas/ActorType.js"
+import { draftOf } from "../step/self.js"
 import { attempt } from "./attempt.js"
 import { presentation } from "./checks.js"
 import { CurrentEngine, Engine } from "./Engine.js"
@@ -31,9 +32,10 @@ type Handler<M, A> = (step: Step, message: M) => A | Effect.Effect<A>
 const isPending = <A>(result: A | Effect.Effect<A>): result is Effect.Effect<A> =>
   !(result instanceof Answered) && Effect.isEffect(result)
 
+/** The first step at a node finds its engine, so that later ones need no fiber. A model check has another node for each task. */
+const engines = new WeakMap<Environment, Engine>()
+
 const handlersOf = (self: Self) => {
-  /** The first step finds them, so that later ones need no fiber. A model check has another node for each task. */
-  let known: readonly [Engine, Environment] | undefined
   const handler = <M, A, B>(handle: Handler<M, A>, resultOf: (value: A, next: State) => B) => {
     const take = (state: State, message: M, { ground: { isCheck }, settings }: Engine, env: Environment) => {
       const now = isCheck ? 0 : env.time.now()
@@ -59,15 +61,17 @@ const handlersOf = (self: Self) => {
       const answer = handle(step, message)
       return isPending(answer) ? Effect.map(answer, finish) : finish(answer)
     }
-    return (state: State, message: M): B | Effect.Effect<B, never, CurrentEngine> =>
-      known !== undefined
-        ? take(state, message, ...known)
-        : Effect.flatMap(CurrentEngine, (engine) =>
-          Effect.flatMap(engine.ground.node, ({ env }) => {
-            if (!engine.ground.isCheck) known = [engine, env]
-            const result = take(state, message, engine, env)
-            return isPending(result) ? result : Effect.succeed(result)
-          }))
+    return (state: State, message: M): B | Effect.Effect<B, never, CurrentEngine> => {
+      const { env } = draftOf(self).actor.epoch
+      const known = engines.get(env)
+      if (known !== undefined) return take(state, message, known, env)
+      return Effect.flatMap(CurrentEngine, (engine) =>
+        Effect.flatMap(engine.ground.node, (node) => {
+          if (!engine.ground.isCheck) engines.set(node.env, engine)
+          const result = take(state, message, engine, node.env)
+          return isPending(result) ? result : Effect.succeed(result)
+        }))
+    }
   }
   const answering = <M, A>(handle: Handler<M, A>) => handler(handle, (value, next) => reply(value, next))
   const silent = <M>(handle: Handler<M, void>) => handler(handle, (_, next) => next)
