@@ -96,6 +96,14 @@ story("a finalizer, a large result and an early signal each add one step", funct
   expect(costs.map(({ steps }) => steps)).toEqual([3, 4, 4, 4])
 }, options)
 
+story("an execution that has ended leaves the memory", function*({ host, step }) {
+  const a = yield* host("a", chain(step))
+  const { hosting } = yield* a.run(DurableActors.DurableActors)
+  yield* together(range(8), (i) => toItsEnd(a, `2 of ${i}`))
+  yield* Effect.sleep(1_000)
+  expect(hosting.partitions.get(0).actors.size).toBe(0)
+}, options)
+
 story("executions that run together share their commits", function*({ host, step }) {
   const a = yield* host("a", chain(step))
   const costOf = yield* meterOf(a)

@@ -32,6 +32,13 @@ export class Awake {
     this.actors.add(actor)
   }
 
+  /** Lets an actor sleep at the next tick, unless it is used before that. */
+  retire(actor: Activation): void {
+    if (!this.actors.delete(actor)) return
+    actor.lastUsed = -Infinity
+    this.actors.addOldest(actor)
+  }
+
   delete(actor: Activation): void {
     this.actors.delete(actor)
   }

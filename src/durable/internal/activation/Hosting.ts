@@ -180,19 +180,18 @@ export class Hosting<Features extends Record<string, Feature> = Record<string, F
 
   // ---- Activations
 
-  offer(epoch: Epoch, type: string, id: string, item: MailboxItem): void {
-    const actor = this.wake(epoch, type, id)
+  offer(epoch: Epoch, type: string, id: string, item: MailboxItem, key?: string): void {
+    const actor = this.wake(epoch, type, id, key)
     if (actor !== undefined) actor.offer(item)
     // an item with a delivery needs no answer, because its sender turns to the next owner by itself
     else if (item.delivery === undefined) item.onDeclined("Overloaded", "its partition moves")
   }
 
   /** An actor of a type that this node lacks is loaded too, so that operators can end its stored messages. */
-  wake(epoch: Epoch, name: string, id: string): Activation | undefined {
+  wake(epoch: Epoch, name: string, id: string, key = actorKey(name, id)): Activation | undefined {
     const { counters, types, unknown } = this.env
     if (epoch.status !== "serving") return undefined
     const { actors } = this.partitions.get(epoch.partition)! // an open epoch has its partition
-    const key = actorKey(name, id)
     const present = actors.get(key)
     // `initial` or a migration may succeed in a new activation
     if (present?.problem !== undefined && present.canSleep) this.stop(present)
@@ -207,6 +206,12 @@ export class Hosting<Features extends Record<string, Feature> = Record<string, F
     actors.set(key, actor)
     this.stops.start(actor)
     return actor
+  }
+
+  /** Says that an actor expects no further message. */
+  retire(epoch: Epoch, key: string): void {
+    const actor = this.partitions.get(epoch.partition)?.actors.get(key)
+    if (actor !== undefined) this.awake.retire(actor)
   }
 
   private wakeSingletons({ epoch, singletons }: Owned): void {

@@ -21,6 +21,15 @@ export class Recency<A extends Linked<A>> {
     this.size++
   }
 
+  /** Like `add`, at the other end. */
+  addOldest(member: A): void {
+    member.newer = this.oldest
+    if (this.oldest === undefined) this.newest = member
+    else this.oldest.older = member
+    this.oldest = member
+    this.size++
+  }
+
   /** Returns whether it was a member. */
   delete(member: A): boolean {
     const { newer, older } = member

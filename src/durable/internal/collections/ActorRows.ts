@@ -91,7 +91,7 @@ export class ActorRows {
   }
 
   /** Lets reads see these writes. Call the result when they are durable. */
-  add(writes: ReadonlyArray<Row>): () => void {
+  add(writes: ReadonlyArray<Row>, skipsCache = false): () => void {
     this.version++
     this.ranges.write(writes)
     for (const write of writes) this.pending.set(write.key, write)
@@ -99,7 +99,7 @@ export class ActorRows {
       for (const write of writes) {
         if (this.pending.get(write.key) !== write) continue
         this.pending.delete(write.key)
-        this.cache.set(this.actor.epoch, write.key, write.value ?? null)
+        this.cache.set(this.actor.epoch, write.key, skipsCache ? undefined : write.value ?? null)
       }
     }
   }

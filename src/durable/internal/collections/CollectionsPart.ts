@@ -124,7 +124,7 @@ export class CollectionsPart implements StepPart {
     }
     this.onCommitted = [
       ...this.replacesState ? collections.endMoves() : [],
-      collections.rows.add(this.writes),
+      collections.rows.add(this.writes, draft.input.skipsCache),
       ...changes.discarded.map((head) => collector.add(draft.actor.key, head))
     ]
   }

@@ -36,19 +36,22 @@ export class RowCache {
     return earlier
   }
 
-  set(epoch: Epoch, key: string, value: Stored): void {
+  /** Without a value, it forgets the row. */
+  set(epoch: Epoch, key: string, value: Stored | undefined): void {
     const before = this.bytes
     this.put(nameOf(epoch, key), value)
     this.onResize(this.bytes - before)
   }
 
-  private put(name: string, value: Stored): void {
+  private put(name: string, value: Stored | undefined): void {
     const weight = weightOf(name, value)
     for (const half of [this.young, this.old]) {
-      half.bytes -= weightOf(name, half.rows.get(name))
+      const earlier = half.rows.get(name)
+      if (earlier === undefined) continue
+      half.bytes -= weightOf(name, earlier)
       half.rows.delete(name)
     }
-    if (weight > this.maxBytes / 2) return
+    if (value === undefined || weight > this.maxBytes / 2) return
     if (this.young.bytes + weight > this.maxBytes / 2) {
       ;[this.old, this.young] = [this.young, { rows: new Map(), bytes: 0 }]
     }

@@ -11,24 +11,43 @@ import type { Declared } from "../types.js"
 
 export type Derived = Pick<ActorRow, "entries" | "json">
 
-/** In a step, `before` returns the state that it has found. */
-export const entriesOf = (type: ActorType, state: unknown, before?: () => unknown): Derived["entries"] => {
-  const entries = type.indexes.flatMap((index) => {
-    const key = index.keyOf(state)
+/** The values from which steps have made these entries. Most steps change none of them. */
+const valuesOf = new WeakMap<object, ReadonlyArray<unknown>>()
+
+/** An object, such as a date, may have changed in place. */
+const isSameValue = (a: unknown, b: unknown): boolean =>
+  Array.isArray(a) && Array.isArray(b)
+    ? a.length === b.length && a.every((part, i) => typeof part !== "object" && part === b[i])
+    : typeof a !== "object" && a === b
+
+/** In a step, `before` returns the state that it has found, whose entries are `present`. */
+export const entriesOf = (
+  type: ActorType,
+  state: unknown,
+  before?: () => unknown,
+  present?: Derived["entries"]
+): Derived["entries"] => {
+  const values = type.indexes.map((index) => index.valueFor(state))
+  if (present !== undefined && valuesOf.get(present)?.every((value, i) => isSameValue(value, values[i]))) return present
+
+  const entries = type.indexes.flatMap((index, i) => {
+    const key = index.keyFor(values[i])
     if (before !== undefined) index.check(key, before)
     return index.entryOf(key) ?? []
   })
-  return entries.length === 0 ? undefined : entries
+  if (entries.length === 0) return undefined
+  if (before !== undefined) valuesOf.set(entries, values.map((value) => Array.isArray(value) ? [...value] : value))
+  return entries
 }
 
 export const derivedOf = (
   env: Environment,
   type: ActorType,
-  { collections = [], id }: ActorRow,
+  { collections = [], entries: present, id }: ActorRow,
   state: unknown,
   before?: () => unknown
 ): Derived => {
-  const entries = entriesOf(type, state, before)
+  const entries = entriesOf(type, state, before, before && present)
   if (!keepsJson(env, type)) return { entries }
   const generations = collections.filter(({ name }) => name !== reminderNames && type.has("collection", name))
     .map(({ generation }) => generation)
@@ -36,7 +55,7 @@ export const derivedOf = (
 }
 
 export const isSameDerived = (a: Derived, b: Derived): boolean =>
-  a.json === b.json && a.entries?.join("\n") === b.entries?.join("\n")
+  a.json === b.json && (a.entries === b.entries || a.entries?.join("\n") === b.entries?.join("\n"))
 
 /** The row of `counters` that says what all actors of a type have in a partition. */
 export const buildKey = (type: string): string => `~derived/${part(type)}`

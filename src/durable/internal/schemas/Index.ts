@@ -26,18 +26,25 @@ export class Index {
     this.fingerprint = this.fingerprints[0]!
   }
 
-  /** Returns the sort key of a state, or undefined if the index leaves the actor out. Throws if the function does, or returns no key. */
-  keyOf(state: unknown): string | undefined {
+  /** Returns the value of a state, or undefined if the index leaves the actor out. Throws if the function does. */
+  valueFor(state: unknown): unknown {
     let result: unknown
     try {
       result = this.compute(state)
     } catch (error) {
       throw new Error(`the function of the index ${this.name} has thrown`, { cause: error })
     }
-    const value = Option.isOption(result) ? Option.getOrUndefined(result) : result
-    return value === undefined || value === null
-      ? undefined
-      : orderedText(value, `the value of the index ${this.name}`)
+    return (Option.isOption(result) ? Option.getOrUndefined(result) : result) ?? undefined
+  }
+
+  /** Throws for a value that has no order. */
+  keyFor(value: unknown): string | undefined {
+    return value === undefined ? undefined : orderedText(value, `the value of the index ${this.name}`)
+  }
+
+  /** Returns the sort key of a state. */
+  keyOf(state: unknown): string | undefined {
+    return this.keyFor(this.valueFor(state))
   }
 
   /** A value may be older than its index, and exceed the limit. Its entry is cut. */

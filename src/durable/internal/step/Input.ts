@@ -32,6 +32,8 @@ export interface Input {
   /** Set if other actors are locked while its handler runs. That handler has at most this time, and cannot call actors. */
   readonly transactionTimeout?: number
   readonly transaction?: { readonly attempt: string; readonly isLast: boolean }
+  /** True if no later step is likely to read the rows that it writes. */
+  readonly skipsCache?: boolean
   /** True once an operator has interrupted it. It is then not tried again. */
   isInterrupted: boolean
   /** Set once its handler has made a call that may have had an effect. */

@@ -55,6 +55,11 @@ class RequestItem extends Item {
     super()
   }
 
+  /** The run has the entries that it writes. */
+  get skipsCache(): boolean {
+    return this.message.tag === "Write"
+  }
+
   identity(): Identity {
     return { name: this.id ??= this.epoch.env.unique() }
   }
@@ -98,6 +103,8 @@ export const lineOf = (client: Client, epoch: Epoch, patience: Patience, isCheck
       const message = new LazyMessage(type, request)
       const onEnd = (bytes?: Uint8Array): void => {
         if (!epoch.onClose.delete(onEnd)) return
+        // ended executions would fill the heap, which slows the running ones
+        if (request._tag === "End") node.hosting.retire(epoch, key)
         const outcome = bytes && records.outcome.decode(bytes)
         resume(
           outcome?._tag === "Success"
@@ -111,7 +118,8 @@ export const lineOf = (client: Client, epoch: Epoch, patience: Patience, isCheck
         epoch,
         type.name,
         id,
-        new RequestItem(epoch, message, request, span && Spans.toTrace(span), onEnd)
+        new RequestItem(epoch, message, request, span && Spans.toTrace(span), onEnd),
+        key
       )
     })
   return {
