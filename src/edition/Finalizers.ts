@@ -22,9 +22,15 @@ export const intercept = (
   Object.assign(scope, { state: { _tag: "Open", finalizers } })
 }
 
+interface State {
+  readonly _tag: string
+  readonly finalizer?: unknown
+  readonly finalizers?: ReadonlyMap<unknown, unknown> | undefined
+}
+
 /** The finalizer that `intercept` adds does not count. Effect 4 keeps a single one outside of the map. */
 export const hasFinalizers = (scope: Scope.Scope): boolean => {
-  const state: { finalizer?: Finalizer; finalizers?: Map<unknown, Finalizer> } = Reflect.get(scope, "state")
+  const state: State = Reflect.get(scope, "state")
   return state.finalizer !== undefined || [...state.finalizers?.keys() ?? []].some((key) => key !== scope)
 }
 
