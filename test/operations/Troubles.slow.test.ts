@@ -106,6 +106,14 @@ describe("an actor stays listed, with the age of its first attempt,", () => {
     expect(yield* Effect.delay(problemsAt(a), 6_000)).toEqual([])
   }, { crashes: true })
 
+  story("but not for long once it sleeps, and its onWake is no longer tried", function*({ host }) {
+    const Shop = shop({ wake: down }, { onWake: () => message("wake") })
+    const a = yield* host("a", [Shop], { sleepAfter: 2_000 })
+    yield* Effect.zipRight(a.run(call(Shop, "x", "pass")), Effect.sleep(3_000))
+    yield* staysListed(a, 3, 12, /onWake has failed/)
+    expect(yield* Effect.delay(problemsAt(a), 70_000)).toEqual([])
+  }, { crashes: true })
+
   story("while it cannot start, and each message replaces its activation", function*({ host }) {
     let isDown = true
     const Shop = shop({}, { initial: (id) => id === "x" && isDown ? JSON.parse("") : [] })

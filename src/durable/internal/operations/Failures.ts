@@ -45,6 +45,8 @@ const stuckCrashes = 3
 const quietMillis = 300_000
 /** A declined message comes again every few seconds, so one that stays away for this time has been cancelled. */
 const quietDeclineMillis = 30_000
+/** `onWake` is tried again every few seconds, so after this time its actor has gone to sleep. */
+const quietWakeMillis = 60_000
 /** A sender repeats a postponed send after at most 1.2 times `lostAfter`. After this multiple it has been discarded. */
 const quietPostponements = 4
 const sweepMillis = 5_000
@@ -220,6 +222,7 @@ export class Failures implements Feature {
 
   private lifetimeOf({ kind }: Series): number {
     if (kind === "postpone") return quietPostponements * this.host.env.settings.lostAfter
+    if (kind === "wake") return quietWakeMillis
     return kind === "decline" ? quietDeclineMillis : quietMillis
   }
 
