@@ -7,6 +7,7 @@ import { booksOf, run, shelf, step } from "./shelf.js"
 describe("the timeout of a step that reads rows", () => {
   const Shelf = shelf({ stepTimeout: 500 })
   const down = Effect.fail(new ActorStore.ActorStoreError({ detail: "down" }))
+  const withoutCache = { maxAwakeBytes: 1 }
   const healthy = Effect.sleep(20)
   const behind = (gate) => ({
     wrap: (store) => ({ ...store, scan: (ranges) => Effect.flatMap(Effect.suspend(gate), () => store.scan(ranges)) })
@@ -24,7 +25,7 @@ describe("the timeout of a step that reads rows", () => {
   ) {
     let gate = healthy
     story(`makes no dead letter of ${name}`, function*({ host }) {
-      const node = yield* host("a", [Shelf])
+      const node = yield* host("a", [Shelf], withoutCache)
       yield* node.run(sending(function*({ books }) {
         yield* Effect.sleep(300)
         for (let i = 0; i < 3; i++) yield* guard(books.range())
@@ -41,7 +42,7 @@ describe("the timeout of a step that reads rows", () => {
   }
 
   story("ends a handler that reads forever", function*({ host }) {
-    const node = yield* host("a", [Shelf])
+    const node = yield* host("a", [Shelf], withoutCache)
     yield* node.run(sending(function*({ books }) {
       for (;;) yield* books.range()
     }))
