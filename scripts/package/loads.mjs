@@ -5,9 +5,10 @@ import { existsSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
 
-/** The sources that durable actors do not need. Replicas share a few small files with Paxos and PBFT. */
+/** The sources that durable actors do not need. Replicas share a few small files with Paxos and PBFT, and hosts one with their clients. */
 const unrelated = [
-  /^(lab|catalogue|server|swarm|cli|client|contract|gateway|http|postgres|(cluster|durable)\/internal\/admin)\//,
+  /^(lab|catalogue|server|swarm|cli|client|gateway|http|postgres|(cluster|durable)\/internal\/admin)\//,
+  /^contract\/(?!actors\/groups\.ts)/,
   /^services\/(?!internal\/(replica|cluster-node|timelines)\/|(DiskState|Raft|ReplicaOptions|ReplicatedStateMachine|StateMachine)\.ts)/,
   /^protocols\/(?!(actor-session|durable-actors|failure-detector|raft|replication|transactions|paxos|multi-paxos|pbft)\/)/
 ]

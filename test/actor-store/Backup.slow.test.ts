@@ -98,7 +98,8 @@ describe("a backup", () => {
     yield* x.kill
     expect(yield* refusal(store.run(backup()))).toContain("4 backups run")
     yield* Effect.sleep("2 minutes")
-    yield* store.run(backup({}, 50_000))
+    // two pieces can come from one read
+    yield* store.run(backup({}, 29_000))
     expect(yield* refusal(store.run(backup({}, 130_000)))).toContain("nobody has read it")
   })
 

@@ -143,19 +143,19 @@ story("a named job of onWake is not repeated while its crashed result waits", fu
   expect([keys.length, yield* a.run(notes(Importer, "x"))]).toEqual([1, ["imported"]])
 }, { crashes: true })
 
-story("onWake restarts a named job that it cancels first, or that has other content", function*({ host }) {
-  let wakes = 0
-  const restarts = [
-    (self) => (self.cancelJob("import"), runImport(self)),
-    (self) => self.run(work(`load ${wakes++}`), { name: "import" })
-  ]
-  for (const wake of restarts) {
+let wakes = 0
+const restarts = {
+  "it cancels first": (self) => (self.cancelJob("import"), runImport(self)),
+  "has other content": (self) => self.run(work(`load ${wakes++}`), { name: "import" })
+}
+
+for (const [how, wake] of Object.entries(restarts)) {
+  story(`onWake restarts a named job that ${how}`, function*({ host }) {
     const { Importer, keys } = importerOf(wake)
-    const a = yield* host(`a${wakes}${restarts.indexOf(wake)}`, [Importer], short)
-    yield* Effect.zipRight(poll(a, Importer, 3), a.stop)
+    yield* poll(yield* host("a", [Importer], short), Importer, 3)
     expect(new Set(keys).size).toBeGreaterThanOrEqual(3)
-  }
-})
+  })
+}
 
 story("wakes do not put off a reminder that onWake sets with a delay", function*({ host }) {
   const Alarm = puppet("Alarm", {

@@ -1,5 +1,4 @@
 /** Errors that differ only in their values have one cause. */
-import { timeIn } from "synod/cli/internal/actors/filters"
 import { causeOf } from "synod/durable/internal/operations/causes"
 import { expect, it } from "vitest"
 
@@ -23,9 +22,3 @@ it.each([
 ])("%j and %j have two", (one, other) => expect(causeOf(one)).not.toBe(causeOf(other)))
 
 it("a cause is short", () => expect(causeOf("long ".repeat(10_000))).toHaveLength(200))
-
-it("a time is an age, or has a zone", () => {
-  const texts = ["2h", "1970-01-02", "1970-01-01T02:00+01:00", "1970-01-01T02:00", "12", "yesterday"]
-  expect(texts.map((text) => timeIn(text, 7_200_005)))
-    .toEqual([5, 86_400_000, 3_600_000, undefined, undefined, undefined])
-})

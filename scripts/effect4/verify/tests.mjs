@@ -15,6 +15,7 @@ const exceptions = {
     "operations/Services transactions/Operators workflows/Commands",
   "the edition has no `ClusterStorage` and no `ActorEntity`, which are made for @effect/cluster 3": "services/cluster",
   "it runs the released code of 0.3.0, which has only Effect 3": "durable-actors/Upgrade",
+  "edition/Reuse checks the same with the APIs of Effect 4": "declare/Reuse",
   "Effect 4 has no FiberRef that changes at a fork": "durable-actors/FiberRefs",
   "other parts of verify.mjs check the same in the package": "examples released scheduler shop swarm",
   "Effect 4 cannot rename a field of a struct that also has a record": "codec/RecordKeys"

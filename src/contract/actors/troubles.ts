@@ -1,5 +1,6 @@
 /** Joins the reports of all hosts, so that `synod actors status` and the inspector judge them alike. */
 import type { CauseGroup, HostReport, OpenTransaction, Overview } from "./data.js"
+import { firstGroups, joinGroups } from "./groups.js"
 
 /** A send that carries a part of a transaction has this type as its sender, and the id of the attempt. It is no actor. */
 export const isTransaction = ({ type }: { readonly type: string }): boolean => type === "(transaction)"
@@ -51,40 +52,6 @@ export const troublesOf = (reports: ReadonlyArray<HostReport>) => {
     lockCount: total(({ figures }) => figures["lockedActors"] ?? 0),
     waiterCount: total(({ figures }) => figures["lockWaiters"] ?? 0)
   }
-}
-
-/** A declared error, such as a declined card, is a result of the business. It is shown last, and is no trouble. */
-export const isDeclared = ({ trouble }: CauseGroup): boolean => trouble === "failed"
-
-export const maxReleases = 3
-
-/** Makes one group of those with one id. The largest come first, and declared errors last. */
-export const joinGroups = (groups: ReadonlyArray<CauseGroup>): ReadonlyArray<CauseGroup> => {
-  const joined = new Map<string, CauseGroup>()
-  for (const group of groups) {
-    const key = group.id ?? `${group.trouble} ${group.status}`
-    const other = joined.get(key)
-    joined.set(
-      key,
-      other === undefined ? group : {
-        ...group.last > other.last ? group : other,
-        count: other.count + group.count,
-        first: Math.min(other.first, group.first),
-        releases: [...new Set([...other.releases, ...group.releases])].sort().slice(0, maxReleases)
-      }
-    )
-  }
-  return [...joined.values()].sort((a, b) =>
-    Number(isDeclared(a)) - Number(isDeclared(b)) || b.count - a.count || a.first - b.first
-  )
-}
-
-/** Keeps this many groups, and joins the others by their troubles, so that the totals stay true. */
-export const firstGroups = (groups: ReadonlyArray<CauseGroup>, limit: number): ReadonlyArray<CauseGroup> => {
-  const kept = new Set(groups.filter(({ id }) => id !== null).slice(0, limit))
-  return joinGroups(
-    groups.map((group) => kept.has(group) ? group : { ...group, id: null, name: "", tag: null, cause: "other causes" })
-  )
 }
 
 const maxGroups = 50

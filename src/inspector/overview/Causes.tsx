@@ -1,6 +1,7 @@
 /** The troubled executions and the dead letters, by their causes. */
 import type { CauseGroup, Overview } from "../../contract/actors/data.js"
-import { causesOf, filterOf, isDeclared, titleOf } from "../../contract/actors/troubles.js"
+import { isDeclared } from "../../contract/actors/groups.js"
+import { causesOf, filterOf, titleOf } from "../../contract/actors/troubles.js"
 import { linkTo } from "../data/routes.js"
 import { idText, number, visible } from "../data/text.js"
 import { Badge, Card } from "../parts/layout.js"

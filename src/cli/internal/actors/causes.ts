@@ -1,7 +1,8 @@
 /** The failures of a cluster by their causes, as `status` shows them. */
 import * as Effect from "effect/Effect"
 import type { CauseGroup } from "../../../contract/actors/data.js"
-import { type Causes, causesOf, filterOf, isDeclared, titleOf } from "../../../contract/actors/troubles.js"
+import { isDeclared } from "../../../contract/actors/groups.js"
+import { type Causes, causesOf, filterOf, titleOf } from "../../../contract/actors/troubles.js"
 import * as Durations from "../../../time/Durations.js"
 import type { Api } from "./connection.js"
 import { safe, time, word } from "./text.js"

@@ -1,7 +1,6 @@
 /** The actions of `synod actors` that only look. */
 import * as Effect from "effect/Effect"
 import { maxPageSize } from "../../../contract/actors/api.js"
-import type { DuePage, QueueItem } from "../../../contract/actors/data.js"
 import { hasDurableActors } from "../../../contract/actors/services.js"
 import { causesOf, countOf } from "../../../contract/actors/troubles.js"
 import { CheckFailed } from "../../Errors.js"
@@ -11,6 +10,7 @@ import { integer } from "../arguments/options.js"
 import { actor, flag, maybe, remote } from "./action.js"
 import { causeLines, countedOverview, strictProblems } from "./causes.js"
 import type { Problem } from "./connection.js"
+import { type Due, dueRow } from "./dueRow.js"
 import { countTroubles, findOldestWaits } from "./executions.js"
 import { failureFilters } from "./filters.js"
 import { report } from "./report.js"
@@ -186,27 +186,6 @@ export const deadLetters = remote(
       (one) => [one.key, time(one.time), nameOf(one), one.tag, one.count, ...orderOf(one), one.cause]
     )
 )
-
-type Due = DuePage["items"][number] | QueueItem & { readonly kind: "item" }
-
-const shellWord = (text: string): string =>
-  /^[\w./:@-]+$/.test(text) ? text : `'${safe(text).replaceAll("'", "'\\''")}'`
-
-/** An entry that cannot be discarded shows the command that stops it in place of its key. */
-export const dueRow = (one: Due): ReadonlyArray<Cell> => {
-  const { execution } = one
-  const owner = execution && [execution.workflow, execution.key ?? execution.executionId].map(shellWord).join(" ")
-  const terminate = `workflows terminate ${owner}`
-  if (one.kind === "item") {
-    const { itemId: id, itemKey: key, json, queue } = one
-    const withdraw = `ask WorkflowQueue ${shellWord(queue)} Withdraw ${shellWord(JSON.stringify({ key, id }))}`
-    return [owner === undefined ? withdraw : terminate, `queue ${word(queue)}`, null, `item ${word(id)} ${json ?? ""}`]
-  }
-
-  const at = one.due === null ? null : time(one.due)
-  if (owner === undefined) return [one.key, nameOf(one), at, `${one.tag} ${one.json ?? ""}`]
-  return [terminate, `execution ${owner}`, at, one.kind === "job" ? "its next steps" : `its timer ${one.tag}`]
-}
 
 export const due = remote(
   "list the jobs, due reminders, workflows and queue items that a paused store runs when it is resumed",

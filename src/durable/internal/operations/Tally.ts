@@ -5,7 +5,7 @@
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import type { CauseGroup } from "../../../contract/actors/data.js"
-import { maxReleases } from "../../../contract/actors/troubles.js"
+import { maxReleases } from "../../../contract/actors/groups.js"
 import type { Table } from "../../../protocols/durable-actors/Rows.js"
 import { textOf } from "../errors.js"
 import type { Environment } from "../partition/Environment.js"
