@@ -89,7 +89,8 @@ export const writeCommandLine = async (target) => {
     external: ["esbuild", "esbuild-wasm", "lmdb", `./${swagger}`]
   })
   for (const output of Object.keys(metafile.outputs)) provideRequire(join(root, output))
-  await build({ ...common, entryPoints: [`src/cli/${workload}.ts`], outfile: join(folder, `${workload}.js`) })
+  const outfile = join(folder, `${workload}.js`)
+  await build({ ...common, entryPoints: [`src/cli/${workload}.ts`], outfile, bundle: true, packages: "external" })
   await writeSwagger(folder)
   writeFileSync(join(folder, "LICENCES.txt"), licences(root, Object.keys(metafile.inputs)))
   chmodSync(join(folder, "main.js"), 0o755)

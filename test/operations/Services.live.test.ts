@@ -162,7 +162,9 @@ describe("a node with durable actors and other services", () => {
     await a.run(deposit)
     const { status, stdout } = await a.synod("status")
     expect(status).toBe(0)
-    expect(stdout).toMatch(/^a sees 1 host.*\n\nServices\n.*\n +durable actors +ready +a +actor store +-\n +failure/)
+    expect(stdout).toMatch(
+      /^a sees 1 host.*\nLast complete backup: none.\n\nServices\n.*\n +durable actors +ready +a +actor store +-\n +failure/
+    )
     expect(stdout).toMatch(/\nHosts\n/)
     expect(seriesOf((await a.send("/metrics")).body)).toMatchObject({
       "synod_has_leader": 1,
@@ -232,7 +234,10 @@ it("synod actors works with a node of 0.4.0, which knows neither services nor ac
   onTestFinished(() => old.close().closeAllConnections())
   const endpoint = `http://127.0.0.1:${old.address().port}/#token=${secretOf("admin")}`
   const synod = (...words) => call(["actors", ...words, "--endpoint", endpoint])
-  expect(await synod("status")).toMatchObject({ status: 0, stdout: expect.stringMatching(/sees 1 host.*\n\nHosts\n/) })
+  expect(await synod("status")).toMatchObject({
+    status: 0,
+    stdout: expect.stringMatching(/sees 1 host.*\nLast complete backup: none.\n\nHosts\n/)
+  })
   expect(JSON.parse((await synod("status", "--json")).stdout).deadLetters).toEqual({ count: 0, isComplete: true })
   expect(JSON.parse((await synod("backup", join(folder(), "file"), "--seal", "--json")).stdout).omitted).toEqual([])
 })
