@@ -30,7 +30,8 @@ it("only the file system of the storage changes the data of a node", () => {
     "services/Datasets.ts",
     "services/internal/sort/replaceFile.ts",
     "services/internal/sort/scratchFile.ts",
-    "cluster/internal/backup/files.ts"
+    "cluster/internal/backup/files.ts",
+    "cluster/internal/backup/open.ts"
   ]
   // besides the file system: two parts of the lock, and `owners`, which only reads
   const own = ["FileSystem.ts", "KernelLock.ts", "LockHolder.ts", "owners.ts"].map((name) => `storage/internal/${name}`)
