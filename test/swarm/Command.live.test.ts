@@ -21,7 +21,7 @@ describe("synod simulate system", () => {
 })
 
 describe("synod simulate durable", () => {
-  const seeds = scaled(3, 8)
+  const seeds = scaled(4, 8)
 
   it("finds no violation, with the same runs on two threads", { timeout: 120_000 * seeds }, async () => {
     const run = async (workers: number) => {
