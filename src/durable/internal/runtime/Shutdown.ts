@@ -168,7 +168,8 @@ export class Shutdown {
     // a test need not move its clock for the node to go on
     if (this.tasks.isOnTestClock) return this.tasks.soon(() => this.resume())
     this.timer = this.after(gapMillis, () => {
-      this.isHolding = false
+      // the finalizers of interrupted work may still keep its layer open
+      this.isHolding &&= this.interrupted.size > 0
       this.changed()
       const left = (this.deadline ?? 0) - this.tasks.now()
       this.timer = this.after(Math.max(left, minLingerMillis), () => this.resume())
