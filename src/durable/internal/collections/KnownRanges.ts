@@ -74,7 +74,8 @@ export class KnownRange {
 
   /** Returns the number of keys before this one. */
   private indexOf(key: string): number {
-    let [low, high] = [0, this.keys.length]
+    let low = 0
+    let high = this.keys.length
     while (low < high) {
       const middle = (low + high) >> 1
       if (this.order(this.keys[middle]!, key) < 0) low = middle + 1

@@ -81,7 +81,10 @@ export class Elements implements Outlet, Producer {
     const now = this.emittedAt
     // a test need not move its clock
     if (tasks.isOnTestClock) return
-    if (now >= this.quietUntil && !this.hasTimer) return void (this.quietUntil = now + beatMillis)
+    if (now >= this.quietUntil && !this.hasTimer) {
+      this.quietUntil = now + beatMillis
+      return
+    }
 
     this.intake.hold()
     if (this.hasTimer) return

@@ -46,7 +46,8 @@ export class Claim {
       return taken
     })
     const begin = Effect.map(Effect.forkDaemon(Effect.exit(call)), (fiber) => {
-      return this.last = Effect.flatten(Effect.flatten(Fibers.exitOf(fiber)))
+      this.last = Effect.flatten(Effect.flatten(Fibers.exitOf(fiber)))
+      return this.last
     })
     const { shutdown } = this.queue.node.env
     return patiently(this.queue, Effect.zipRight(shutdown.awaitOpen, Effect.flatten(Effect.uninterruptible(begin))))
@@ -54,7 +55,10 @@ export class Claim {
 
   readonly wait: Effect.Effect<Lease, Error> = Effect.suspend(() => {
     const here = listenHere(this.queue)
-    const poll = () => Effect.map(nextEvent(this.queue, this.event), (event) => void (this.event = event))
+    const poll = () =>
+      Effect.map(nextEvent(this.queue, this.event), (event) => {
+        this.event = event
+      })
     return this.once.pipe(
       Effect.tap((taken) => taken === null ? here?.change ?? poll() : Effect.void),
       Effect.ensuring(Effect.sync(() => here?.stop())),

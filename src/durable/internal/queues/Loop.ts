@@ -39,7 +39,9 @@ export class Loop {
 
   /** After a failure it sends the outcome alone, which every owner understands, and which is safe to repeat. */
   settle(ending: Ending, timeout: number): Effect.Effect<void, Error> {
-    const { maxAttempts, queue, queue: { node: { env: { releases, settings, shutdown } }, type } } = this
+    const { maxAttempts, queue } = this
+    const { node, type } = queue
+    const { releases, settings, shutdown } = node.env
     const alone = () => Effect.as(ask(queue, new Settle(ending), { timeout }), undefined)
     // a process that exits would use up the only attempt of an item that nobody has asked for
     const takesNext = this.streak >= minStreak && maxAttempts > 1 && !shutdown.hasBegun && !releases.hasOther(type)
@@ -61,7 +63,8 @@ export class Loop {
   }
 
   private endTurn(): void {
-    const { open, queue, queue: { node: { env: { tasks } } } } = this
+    const { open, queue } = this
+    const { tasks } = queue.node.env
     this.turn++
     while (open.length > 0 && this.turn - open[0]!.turn >= maxTurns) {
       const { next, onEnd } = open.shift()!

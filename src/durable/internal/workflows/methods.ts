@@ -114,7 +114,8 @@ const follow = Effect.fnUntraced(function*(engine: Engine, actorId: string, firs
   const client = new Client(yield* engine.ground.node, actorId)
   const isRunning = first.status === "running" && !engine.ground.isCheck
   const outcome = isRunning ? yield* awaitEndHere(client.target, first.event) : undefined
-  let [summary, event] = [{ ...first, ...outcome }, first.event]
+  let summary = { ...first, ...outcome }
+  let event = first.event
   const isOver = ({ status }: Summary) => hasEnded(status) || (orRests && status !== "running" && status !== "absent")
   while (!isOver(summary)) {
     if (summary.status === "absent") {
