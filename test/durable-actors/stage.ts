@@ -142,5 +142,9 @@ export const keysOf = (store, table) =>
   )
 
 /** Runs a generator with a stage. `crashes` allows all defects, and `allowsDefect` some. Other options are for the store. */
-export const story = (name, body, { from = 1, maxTurns, seeds = 1, ...options } = {}) =>
-  it.sim(name, { from, seeds, maxTurns }, Effect.flatMap(stage(options), (given) => Effect.gen(() => body(given))))
+export const story = (name, body, { from = 1, maxTurns, seeds = 1, timeout, ...options } = {}) =>
+  it.sim(
+    name,
+    { from, seeds, maxTurns, timeout },
+    Effect.flatMap(stage(options), (given) => Effect.gen(() => body(given)))
+  )

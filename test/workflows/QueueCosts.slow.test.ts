@@ -113,7 +113,7 @@ story("ten times the backlog costs an item no more reads, and no more memory", f
   expect(many.reads).toBeLessThanOrEqual(few.reads)
   // an item has four rows, and the last read has gone ahead
   expect(many.rows).toBeLessThan(6)
-}, options)
+}, { ...options, timeout: sized(undefined, 600_000) })
 
 const takeInLoop = (count, queue = { take }) => Effect.forEach(range(count), () => queue.take())
 

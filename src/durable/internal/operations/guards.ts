@@ -20,7 +20,9 @@ export const guardRepair = (node: Node, by: string, repair: Repair): Effect.Effe
 export const receiverOf = ({ env: { store } }: Node, name: string) =>
   Effect.gen(function*() {
     const [, word, digits, key] = /^(?:(send|job|reminder)\/)?(\d{1,9})\/(.+)$/.exec(name) ?? []
-    const [kind, partition] = [word as keyof typeof tableOf | undefined, Number(digits)] // the pattern has these words
+    // the pattern allows only these words
+    const kind = word as keyof typeof tableOf | undefined
+    const partition = Number(digits)
     if (key === undefined || partition >= store.partitions) return undefined
     if (kind === undefined ? !/^[!-~]{1,200}$/.test(key) : !isKeyOfDeploy(name)) return undefined
     yield* store.coordinate([], [])
