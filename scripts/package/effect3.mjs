@@ -24,6 +24,7 @@ const rules = [
   ],
   [/Context\.Service(<.+>\(\))(\("\w+"\))/g, "Context.Tag$2$1"],
   [/Effect\.catch\b/g, "Effect.catchAll"],
+  ["Effect.catchCause", "Effect.catchAllCause"],
   ["Cron.parseUnsafe", "Cron.unsafeParse"],
   ["Effect.forkChild", "Effect.fork"],
   [/Layer\.effect(?=\b|Discard)/g, "Layer.scoped"],
