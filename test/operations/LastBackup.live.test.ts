@@ -5,14 +5,17 @@ import { ClusterNode } from "synod/cluster"
 import { describe, expect, it, onTestFinished } from "vitest"
 import * as Postgres from "../../benchmarks/suites/commit/postgres.js"
 import { addresses, folder } from "../actor-node/live.js"
-import { call, refusal } from "../cli/support.js"
+import { buildFirst, refusal, synod } from "../cli/support.js"
 import { secretOf, tokens as usualTokens } from "./served.js"
 import { actors, soon, startReady, Total } from "./services.js"
+
+buildFirst()
 
 const tokens = JSON.stringify([
   ...JSON.parse(usualTokens),
   { name: "cron", token: secretOf("cron"), grants: [{ role: "backup" }] }
 ])
+const command = (endpoint, ...words) => synod(["actors", ...words, "--endpoint", endpoint])
 const timeAt = async (node) => (await node.send("/api/overview")).body.lastBackupAt
 const gaugeAt = async (node) =>
   Number(/^synod_last_backup_timestamp_seconds\S* (.*)/m.exec((await node.send("/metrics")).body)![1])
@@ -21,9 +24,9 @@ describe("the last backup", { concurrent: false }, () => {
   it("is one that its receiver has whole, and a token for backups changes nothing else", async () => {
     const options = { data: folder(), tokens }
     const node = await startReady(actors, options)
-    await node.synod("ask", "Account", "ann", "Deposit", `{"amount":1}`)
+    await command(node.endpoint, "ask", "Account", "ann", "Deposit", `{"amount":1}`)
     const endpoint = node.endpoint.replace(secretOf("admin"), secretOf("cron"))
-    const asCron = (...words) => call(["actors", ...words, "--endpoint", endpoint])
+    const asCron = (...words) => command(endpoint, ...words)
     const file = join(folder(), "file")
 
     expect((await node.send("/api/backup", {}, { as: "cron" })).status).toBe(200)
@@ -70,7 +73,7 @@ describe("the last backup", { concurrent: false }, () => {
     expect(await timeAt(a)).toBe(null)
     await a.run(Stream.runDrain(ClusterNode.backupStream()))
     const before = await a.run(Clock.currentTimeMillis)
-    expect(await a.synod("backup", join(folder(), "file"))).toMatchObject({ status: 0, stderr: "" })
+    expect(await command(a.endpoint, "backup", join(folder(), "file"))).toMatchObject({ status: 0, stderr: "" })
     await a.stop()
     const b = await startReady(Total.layer, options)
     await soon(() => gaugeAt(b)).toBeGreaterThanOrEqual(before / 1_000)

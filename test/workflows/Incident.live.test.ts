@@ -8,7 +8,7 @@ import { chromium as driver } from "playwright-core"
 import { Actor, ActorAdmin, ActorStore, DurableActor, DurableActors } from "synod/durable"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect, it, onTestFinished } from "vitest"
-import { buildFirst, built, call, refusal } from "../cli/support.js"
+import { buildFirst, built, refusal, synod } from "../cli/support.js"
 import { childFlags } from "../flags.js"
 import { chromium, skipped } from "../lab/explorer/chromium.js"
 import { clientOf, secretOf, tokens } from "../operations/served.js"
@@ -84,7 +84,7 @@ const incident = async () => {
   await run(DurableActors.ready)
 
   const wordsOf = (words) => ["actors", ...words.split(" "), "--endpoint", `${url}/#token=${secretOf("writer")}`]
-  const actors = (words) => call(wordsOf(words))
+  const actors = (words) => synod(wordsOf(words))
   const count = async (status) => (await run(ActorWorkflows.list({ status, limit: 1_000 }))).items.length
   const reaches = (status, total) => expect.poll(() => count(status), patiently).toBe(total)
   const post = async (id) => {
