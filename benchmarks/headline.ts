@@ -65,7 +65,7 @@ export const headline: ReadonlyArray<Row> = [
     brief: "transactions on PostgreSQL",
     ...durable("purchases with a fee wallet in PostgreSQL"),
     ours: "DurableActor.transaction",
-    others: ["by hand: a SQL transaction"]
+    others: ["by hand: a SQL transaction", "by hand: a function in PL/pgSQL"]
   },
   {
     text: "workflows of ten activities on PostgreSQL, 64 in flight: activities a second",

@@ -44,12 +44,12 @@ export const questions: { readonly [name: string]: Question } = {
     suite: "durable",
     cases: {
       "purchases on disk": {},
-      "purchases with a fee wallet on disk": {},
       "purchases with a fee wallet in PostgreSQL": {},
       "purchases in PostgreSQL on three hosts": {}
     },
     layout: "list"
   },
+  "fee-wallet": { suite: "durable", cases: { "purchases with a fee wallet on disk": {} }, layout: "ratios" },
   "workflows": {
     suite: "durable",
     cases: { "workflows in PostgreSQL": {}, "workflows in PostgreSQL 2 ms away": {}, "workflows on disk": {} },
@@ -147,7 +147,8 @@ export const questions: { readonly [name: string]: Question } = {
       "remote asks, 256 in flight": { operations: 60_000 },
       "effectful ring": { operations: 1_600_000 },
       "Effect.gen ping-pong": {}
-    }
+    },
+    layout: "ratios"
   },
   "store": {
     suite: "replicated",

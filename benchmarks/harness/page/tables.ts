@@ -26,9 +26,10 @@ export interface Question {
   readonly figures?: ReadonlyArray<string>
   /**
    * By default there is a row for each case, and a column for each other system. `list` has all of these in one column.
+   * `ratios` leaves out our own figure, for cases whose figure another table has from another run.
    * `figures` has a row for each figure, and `implementations` one for each implementation.
    */
-  readonly layout?: "list" | "figures" | "implementations"
+  readonly layout?: "list" | "ratios" | "figures" | "implementations"
   /** The figures are from virtual time, so the legend names no machine. */
   readonly isSimulated?: true
 }
@@ -67,9 +68,10 @@ const caseRows: Layout = (all, { figures = [], layout }, mark) => {
         return found === undefined ? "" : ratioOf(found, mark)
       })
       const listed = ratios.flatMap((ratio, i) => ratio === "" ? [] : [`${others[i]}: ${ratio}`])
+      const ours = `${short(line.ours.median)}${mark(run)}${units.length === 1 ? "" : ` ${line.unit}`}`
       return [
         name,
-        `${short(line.ours.median)}${mark(run)}${units.length === 1 ? "" : ` ${line.unit}`}`,
+        ...(layout === "ratios" ? [] : [ours]),
         ...figures.map((figure) => figureOf(line.ours, figure)),
         ...(layout === "list" ? [listed.join("; ")] : ratios)
       ]
@@ -77,7 +79,7 @@ const caseRows: Layout = (all, { figures = [], layout }, mark) => {
   )
   return markdown([
     cases.length === 1 && rows.length > 1 ? all[0]!.run.group : "case",
-    units.length === 1 ? units[0]! : "Synod",
+    ...(layout === "ratios" ? [] : [units.length === 1 ? units[0]! : "Synod"]),
     ...figures,
     ...(layout === "list" ? ["ratios"] : others.map((other) => `ratio to ${other}`))
   ], rows)
@@ -125,7 +127,7 @@ const implementationRows: Layout = (all, { figures = [] }, mark) => {
   )
 }
 
-const layouts = { list: caseRows, figures: figureRows, implementations: implementationRows }
+const layouts = { list: caseRows, ratios: caseRows, figures: figureRows, implementations: implementationRows }
 
 export const shows = ({ only }: Question, { implementation, peer }: Comparison): boolean =>
   only === undefined || (only.includes(implementation) && (peer === undefined || only.includes(peer.name)))
