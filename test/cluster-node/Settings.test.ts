@@ -58,9 +58,25 @@ describe("the options of a node", () => {
     expect(() => TwoPhaseCommit.layer({ cluster: "x", participants: [] } as never)).toThrow(/remove nodes and cluster/)
   })
 
+  it.each<[string, number]>([
+    ["2500ms", 2_500],
+    ["45s", 45_000],
+    ["30 sec", 30_000],
+    ["2m", 120_000],
+    ["2min", 120_000],
+    ["1h", 3_600_000],
+    ["1.5 hours", 5_400_000],
+    ["1d", 86_400_000]
+  ])("take the duration %s", (text, millis) => {
+    const variables = { SYNOD_HANDOVER_TIMEOUT: text, SYNOD_LOST_AFTER: text }
+    expect(planOf({}, variables, { freshName: "pod-1", hasOwnNetwork: false }))
+      .toMatchObject({ handoverTimeout: millis, lostAfter: millis })
+  })
+
   it.each<[Record<string, string>, string]>([
     [{ SYNOD_ALGORITHM: "paxos" }, "takes raft, multi-paxos or pbft"],
     [{ SYNOD_LOST_AFTER: "60" }, "with its unit, such as 10s"],
+    [{ SYNOD_HANDOVER_TIMEOUT: "1mo" }, "with its unit, such as 10s"],
     [{ SYNOD_LOST_AFTER: "5ms" }, "at least 20 ms"],
     [{ SYNOD_ALGORITHM: "pbft" }, "set SYNOD_PBFT_KEY_FILE and SYNOD_PBFT_PUBLIC_KEYS"],
     [{ SYNOD_PBFT_KEY_FILE: "a.key", SYNOD_PBFT_PUBLIC_KEYS: "keys" }, "SYNOD_ALGORITHM is not pbft"],

@@ -10,6 +10,7 @@ import { BadInput, CheckFailed, Undecided } from "../../Errors.js"
 import * as Output from "../../Output.js"
 import * as Options from "../arguments/inputs.js"
 import { decimal } from "../arguments/options.js"
+import { zonedTimeIn } from "../arguments/times.js"
 import { flag } from "./action.js"
 import type { Problem } from "./connection.js"
 import { report } from "./report.js"
@@ -26,8 +27,8 @@ export const rate = decimal("rate", { min: 0.01, max: 10_000 }).pipe(
 export const again = Options.text("again").pipe(
   Options.withValue("time"),
   Options.parse((text) => {
-    const millis = /^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/.test(text) ? Date.parse(text) : NaN
-    return Number.isNaN(millis)
+    const millis = zonedTimeIn(text)
+    return millis === undefined
       ? Options.refuse(`--again is a time with its zone, such as 2027-01-31T09:00Z; got ${JSON.stringify(text)}`)
       : Either.right(millis)
   }),

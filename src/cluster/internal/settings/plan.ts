@@ -1,6 +1,7 @@
 /** Decides from its settings what a node is. A setting that would have no effect is refused, and so is a partial set. */
 import * as Duration from "effect/Duration"
 import * as Redacted from "effect/Redacted"
+import { millisIn } from "../../../core/internal/durationText.js"
 import { shown } from "../../../core/internal/settingText.js"
 import { isNodeId } from "../../../core/NodeId.js"
 import { formatAddress, isLoopback, parseAddress } from "../../../input/address.js"
@@ -209,22 +210,15 @@ const checkEach = (given: Given): void => {
 
 export const minLostAfter = 20
 
-const units = [[/^(ms|millis?|milliseconds?)$/, 1], [/^(s|seconds?)$/, 1_000], [/^(m|minutes?)$/, 60_000]] as const
-
-/** Returns NaN for a number without a unit, which could mean seconds or milliseconds. */
-const millisIn = (text: string): number => {
-  const [, amount, unit = ""] = /^(\d{1,9}(?:\.\d+)?) *([a-z]+)$/.exec(text) ?? []
-  return Number(amount) * (units.find(([pattern]) => pattern.test(unit))?.[1] ?? NaN)
-}
-
 /** The layers check the option themselves, because they throw for it at once. */
 const durationOf = (given: Given, name: "handoverTimeout" | "lostAfter", least: number): number | undefined => {
   const option = given.options[name]
   const text = given.texts[name]
   if (option !== undefined) return Duration.toMillis(option)
-  const form = `a duration of at least ${least} ms with its unit, such as 10s or 2500ms`
-  given.expect(name, form, (written) => millisIn(written) >= least)
-  return text === undefined ? undefined : Math.round(millisIn(text))
+  const form = `a duration of at least ${least} ms with its unit, such as 10s, 2500ms, 2min or 1h`
+  given.expect(name, form, (written) => (millisIn(written) ?? -1) >= least)
+  const millis = millisIn(text ?? "")
+  return millis === undefined ? undefined : Math.round(millis)
 }
 
 const keyFilesOf = (given: Given, isSimulated: boolean): Plan["keys"] => {
