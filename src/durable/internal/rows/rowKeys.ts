@@ -1,4 +1,52 @@
-/** The keys of rows. They are a stored format. */
+/**
+ * The keys of rows. They are a stored format.
+ *
+ * This is the list of the rows that hold metadata. Add each new one here. Those of `members` belong to the whole store:
+ *
+ * ```
+ * #backup               the time of the last complete backup
+ * #barred/name          stops the hosts of a release that were unreachable while a conflicting release was admitted
+ * #caughtUp             when the time of day catches up with the stamps of calls, after a clock was ahead
+ * #cluster/name/hash    on PostgreSQL, the name of the cluster
+ * #events               what new events add to their numbers after a restore
+ * #format               hosts may write layout 2
+ * #host/tag/...         what a host publishes: see `hosts/notes.ts`
+ * #host/since/name      a host of 0.4.0 deletes it, which tells later hosts that one has run. Backups carry it, and a
+ *                       restore by 0.4.0 leaves it out
+ * #host/since-7/name    the same for a host of 0.6.0 or earlier
+ * #lost                 a host was lost recently. New owners mark each inherited message before they run it, to find one
+ *                       that kills its process
+ * #migrate/type/format  requests the conversion of a type
+ * #store                the store's identity, which messages and commits carry. A restore writes a new one
+ * ```
+ *
+ * Those of `counters` belong to one partition:
+ *
+ * ```
+ * ~backlog/hash            how many items of a queue are ready, and the time of the oldest
+ * ~clock                   the partition's age. It precedes the first write of layout 2, so that a host that knows only
+ *                          layout 1 cannot load the partition
+ * ~derived/type            which indexes and JSON of a type are wanted, and how far they are built
+ * ~discard/session/number  a send is discarded when its turn comes
+ * ~failures/key            the failed attempts of a job
+ * ~fence/hash              the lowest call number that an actor still accepts from one outside client
+ * ~floor                   the highest number of an event of the executions that have gone
+ * ~garbage/generation      the rows of this generation of a collection are to be deleted
+ * ~job/key                 the fields of a job that 0.4.0 does not know
+ * ~migration/type          how far the conversion of a type has come
+ * ~order/hash              the place of a dead letter among the messages of its sender
+ * ~paused                  all jobs and reminders are paused
+ * ~paused/type/id          one actor is paused
+ * ~position/key            how many elements have been handled of a job's Stream that runs at a former owner
+ * ~purged                  a new actor must look for the event numbers of a deleted one
+ * ~retry/hash              a dead letter is being retried
+ * ~suspect/name            a stored message has begun after an unclean takeover
+ * ~swept                   how far the rows that actors have left before 0.7.0 have been cleaned up
+ * ~troubles                the stuck actors and waiting sends, for the next owner
+ * !...                     the records, locks and outcomes of transactions, and the sends and jobs of a committed part
+ *                          until its owner has applied them: see `transactions.ts`
+ * ```
+ */
 import { hash as digest } from "node:crypto"
 import { hash } from "../../../protocols/durable-actors/Placement.js"
 
