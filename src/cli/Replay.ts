@@ -9,6 +9,7 @@ import * as Command from "./internal/arguments/command.js"
 import * as Options from "./internal/arguments/inputs.js"
 import { choice } from "./internal/arguments/options.js"
 import { writeText } from "./internal/output/outputs.js"
+import { describeLies } from "./internal/simulate/lies.js"
 import { model, open, playing } from "./internal/simulate/tapes.js"
 import { testCase } from "./internal/simulate/testCase.js"
 import { printJson, printLine } from "./Output.js"
@@ -73,6 +74,7 @@ export const replay = Command.make(
         )
       }
       const { events, operations, traceHash, violations, virtualMillis } = report
+      const lies = describeLies(report.liars)
       if (given.json) {
         printJson({
           protocol: recording.scenario,
@@ -82,6 +84,7 @@ export const replay = Command.make(
           operations,
           virtualMillis,
           violations,
+          ...(lies.length === 0 ? {} : { lies }),
           traceHash,
           isSameRun,
           ...(Option.isSome(given.test) ? { test: given.test.value } : {}),
@@ -92,6 +95,7 @@ export const replay = Command.make(
         for (const { atMillis, detail, property } of violations) {
           printLine(`${property} at ${atMillis} ms: ${detail}`)
         }
+        for (const line of lies) printLine(`  ${line}`)
         if (violation === undefined) printLine("every property held")
         if (!isSameRun) printLine(`not the recorded run: its trace was ${outcome.traceHash}, ${outcome.events} events`)
         for (const file of [given.test, given.html]) if (Option.isSome(file)) printLine(`wrote ${file.value}`)

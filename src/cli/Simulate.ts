@@ -4,9 +4,11 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { join } from "node:path"
 import process from "node:process"
+import type { Opened } from "../catalogue/scenarios/Catalog.js"
 import * as Faults from "../lab/simulation/Faults.js"
 import * as Recording from "../lab/simulation/Recording.js"
 import type { Violation } from "../lab/simulation/Scenario.js"
+import * as Simulation from "../lab/simulation/Simulation.js"
 import { BadInput, CheckFailed } from "./Errors.js"
 import * as Command from "./internal/arguments/command.js"
 import * as Options from "./internal/arguments/inputs.js"
@@ -15,6 +17,7 @@ import { choice, integer } from "./internal/arguments/options.js"
 import type { Scenarios } from "./internal/models/scenarioOptions.js"
 import { writeText } from "./internal/output/outputs.js"
 import { stopSignal } from "./internal/process/signals.js"
+import { describeLies } from "./internal/simulate/lies.js"
 import { seedRange, seedsOption, workersOption } from "./internal/simulate/options.js"
 import type { Outcome } from "./internal/simulate/seeds.js"
 import { runSeeds } from "./internal/simulate/seeds.js"
@@ -35,6 +38,12 @@ const options = {
   faults: choice("faults", Faults.names).pipe(
     Options.withDefault("all" as const),
     Options.withDescription("kind of faults; defaults to all, which means every kind except byzantine")
+  ),
+  liars: integer("liars", { min: 1, max: 8 }).pipe(
+    Options.withDefault(undefined),
+    Options.withDescription(
+      "maximum number of Byzantine nodes; defaults to 1 for a model, or to what the protocol tolerates"
+    )
   ),
   duration: Options.text("duration").pipe(
     Options.withDefault("10 seconds"),
@@ -97,12 +106,11 @@ export const simulateOf = ({ entries, own }: Scenarios) =>
         }
         const scenario = entry.open(parameters)
         if (typeof scenario === "string") return yield* new BadInput({ message: scenario })
-        if (given.faults === "byzantine" && scenario.liars === 0) {
-          return yield* new BadInput({
-            message:
-              `--faults byzantine: ${given.protocol} does not tolerate Byzantine faults; try consistent-broadcast`
-          })
-        }
+        yield* checkLiars(
+          given,
+          scenario,
+          own === undefined ? "try consistent-broadcast" : "give its scenario `liars: { most: 1 }`"
+        )
         const requested = to - from + 1
         const bar = progress("seeds", given.json ? 0 : requested)
         const before = process.cpuUsage()
@@ -114,7 +122,8 @@ export const simulateOf = ({ entries, own }: Scenarios) =>
           to,
           faults: given.faults,
           duration,
-          calm
+          calm,
+          liars: given.liars
         }
         const stop = { isAsked: false }
         const asked = Effect.tap(stopSignal, () => Effect.sync(() => stop.isAsked = true))
@@ -125,7 +134,7 @@ export const simulateOf = ({ entries, own }: Scenarios) =>
         const cpu = process.cpuUsage(before)
         const seconds = (cpu.user + cpu.system) / 1e6
         const violations = yield* Effect.map(
-          Effect.forEach(summary.failures, (failure) => keep(given.tapes, failure, own?.word)),
+          Effect.forEach(summary.failures, (failure) => keep(given.tapes, scenario, failure, own?.word)),
           (found) => found.flat()
         )
         const isInterrupted = summary.seeds < requested
@@ -163,15 +172,35 @@ export const simulateOf = ({ entries, own }: Scenarios) =>
       })
   )
 
+const checkLiars = (
+  { faults, liars, protocol }: {
+    readonly faults: Faults.FaultKind
+    readonly liars: number | undefined
+    readonly protocol: string
+  },
+  scenario: Opened,
+  remedy: string
+): Effect.Effect<void, BadInput> => {
+  if (liars !== undefined && faults !== "byzantine" && faults !== "all") {
+    return new BadInput({ message: `--liars needs --faults byzantine or all, and --faults is ${faults}` })
+  }
+  const mayLie = scenario.liars > 0 || scenario.use(({ declared }) => declared !== undefined)
+  if (mayLie || (liars === undefined && faults !== "byzantine")) return Effect.void
+  const option = liars === undefined ? "--faults byzantine" : "--liars"
+  return new BadInput({ message: `${option}: ${protocol} does not tolerate Byzantine faults; ${remedy}` })
+}
+
 /** Writes the tape of a failed run, and prints the violation and the command that repeats it. */
-const keep = (folder: string, recording: Recording.Recording, own: string | undefined) => {
+const keep = (folder: string, opened: Opened, recording: Recording.Recording, own: string | undefined) => {
   const { outcome, scenario, seed } = recording
   const tape = join(folder, `${scenario}-${seed}-${outcome.traceHash}.json`)
+  const liars = recording.plan.byzantine === 0 ? [] : opened.use((one) => Simulation.replay(one, recording).liars)
   const violations = outcome.violations.map(({ atMillis, detail, property }) => ({
     seed,
     property,
     detail,
     atMillis,
+    ...(liars.length === 0 ? {} : { lies: describeLies(liars) }),
     tape,
     replay: replayLine(tape, own)
   }))
@@ -183,6 +212,7 @@ const keep = (folder: string, recording: Recording.Recording, own: string | unde
 
 interface Found extends Violation {
   readonly seed: number
+  readonly lies?: ReadonlyArray<string>
   readonly replay: string
 }
 
@@ -196,9 +226,9 @@ const human = (summary: Outcome, violations: ReadonlyArray<Found>, rate: number)
     `${counters.crashes} crashes, ${counters.partitions} partitions, ${counters.pauses} pauses, ` +
       `${counters.grayFailures} gray failures, ${counters.dropped} messages lost, ${counters.duplicated} duplicated`
   )
-  for (const { atMillis, detail, property, replay, seed } of violations) {
+  for (const { atMillis, detail, lies = [], property, replay, seed } of violations) {
     printLine(`seed ${seed}: ${property} at ${atMillis} ms: ${detail}`)
-    printLine(`  ${replay}`)
+    for (const line of [...lies, replay]) printLine(`  ${line}`)
   }
 }
 

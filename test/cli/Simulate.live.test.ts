@@ -108,6 +108,8 @@ describe.sequential("Byzantine nodes", () => {
     const { status, stdout } = await call([...liars, "--tapes", folder, "--json"])
     assert.strictEqual(status, 1)
     assert.strictEqual(JSON.parse(stdout).violations[0].property, "Agreement")
+    assert.include(refusal(await call(["simulate", "pbft", "--faults", "crash", "--liars", "1"])), "--liars needs")
+    assert.match(JSON.parse(stdout).violations[0].lies.join("\n"), /^the liar n1 sends .+ to n\d instead of /m)
     assert.include(
       refusal(await call(["simulate", "raft", "--faults", "byzantine"])),
       "--faults byzantine: raft does not tolerate Byzantine faults"

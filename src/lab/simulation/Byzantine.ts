@@ -55,6 +55,20 @@ export type Choose = (n: number, label: string) => number
  */
 export type Alter<M> = (message: M, choose: Choose, self: NodeId) => M
 
+/**
+ * A message that a Byzantine node has sent although honest code would not, or has withheld.
+ *
+ * @since 0.8.0
+ * @category models
+ */
+export interface Lie {
+  readonly behaviour: Behaviour
+  readonly to: NodeId
+  readonly message: unknown
+  /** The message of the honest code, if the node has changed it. */
+  readonly truth?: unknown
+}
+
 /** The maximum number of lies of a node between two restarts. */
 const mostLies = 200
 
@@ -78,7 +92,7 @@ interface Liar<P extends Vocabulary> {
 
 /**
  * Returns the protocol as a Byzantine node runs it. Its lies are chosen by `choose`, or by the outbox if this is
- * undefined. The state is not that of the honest protocol, and properties do not apply to it.
+ * undefined, and are passed to `onLie`. The state is not that of the honest protocol, and properties do not apply to it.
  *
  * @example
  * ```ts
@@ -97,7 +111,8 @@ export const lying = <P extends Vocabulary>(
   honest: Protocol<P>,
   habits: ReadonlySet<Behaviour>,
   alter: Alter<P["message"]> = altered,
-  choose?: Choose | undefined
+  choose?: Choose | undefined,
+  onLie: (lie: Lie) => void = () => {}
 ): Protocol<P> => {
   type ProtocolTypes = {
     readonly state: Liar<P>
@@ -116,7 +131,7 @@ export const lying = <P extends Vocabulary>(
   ): Liar<P> => {
     const draw: Choose = choose ?? ((n, label) => out.choose(n, label))
     // it sets only timers that `out` knows
-    const tongue = new Tongue<P>(liar, habits, alter, draw, out as unknown as Outbox<P>)
+    const tongue = new Tongue<P>(liar, habits, alter, draw, onLie, out as unknown as Outbox<P>)
     const inner = act(liar.inner, tongue)
     tongue.volunteer()
     if (tongue.held.length > 0 && liar.held.length === 0) out.setTimer(hold, 1, 500)
@@ -167,6 +182,7 @@ class Tongue<P extends Vocabulary> implements Outbox<P> {
     private readonly habits: ReadonlySet<Behaviour>,
     private readonly alter: Alter<P["message"]>,
     private readonly draw: Choose,
+    private readonly onLie: (lie: Lie) => void,
     private readonly out: Outbox<P>
   ) {
     this.lies = liar.lies
@@ -215,18 +231,26 @@ class Tongue<P extends Vocabulary> implements Outbox<P> {
     const known = [...this.said, ...heard]
     if (others.length === 0 || known.length === 0) return
     const one = <A>(items: ReadonlyArray<A>, label: string): A => items[draw(items.length, label)]!
-    if (this.said.length > 0 && this.lie("replaying")) out.send(one(others, "to"), one(this.said, "again"))
-    if (this.lie("forging")) out.send(one(others, "to"), alter(one(known, "of"), draw, self.id))
+    const tell = (behaviour: Behaviour, to: NodeId, message: P["message"]): void => {
+      this.onLie({ behaviour, to, message })
+      out.send(to, message)
+    }
+    if (this.said.length > 0 && this.lie("replaying")) tell("replaying", one(others, "to"), one(this.said, "again"))
+    if (this.lie("forging")) tell("forging", one(others, "to"), alter(one(known, "of"), draw, self.id))
   }
 
   private say(to: NodeId, message: P["message"], send: (message: P["message"]) => void): void {
     if (to === this.liar.self.id) return send(message)
     this.said = [...this.said, message].slice(-memory)
-    if (this.lie("silent")) return
+    if (this.lie("silent")) return this.onLie({ behaviour: "silent", to, message })
     const original = this.story(to, message)
     const sent = this.lie("corrupt") ? spoilt(original, this.draw) : original
-    if (this.lie("delaying")) this.held = [...this.held, [to, sent]]
-    else send(sent)
+    if (sent !== message) {
+      this.onLie({ behaviour: sent === original ? "equivocating" : "corrupt", to, message: sent, truth: message })
+    }
+    if (!this.lie("delaying")) return send(sent)
+    this.onLie({ behaviour: "delaying", to, message: sent })
+    this.held = [...this.held, [to, sent]]
   }
 
   /** Returns the message for this receiver, changed if the node equivocates. */

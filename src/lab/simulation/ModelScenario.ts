@@ -6,6 +6,9 @@
  * are left to the checker, and `unjudged` names them. The others are judged after each whole step, as in the checker, and in
  * the end. Claims about whole runs must hold when the faults have ended.
  *
+ * Claims are about honest nodes. A Byzantine node appears to them as a node that is down, the history has none of its
+ * steps, and no client waits for it.
+ *
  * @since 0.2.0
  */
 import { encode, fingerprint } from "../../core/Canonical.js"
@@ -57,6 +60,7 @@ export const ofSystem = <P extends Vocabulary, H>(model: SystemModel<P, H>): Mod
   return {
     name: model.name,
     nodes: model.nodes,
+    declared: { adversaries: model.nodes.filter((id) => protocolOf(model, id).name === "adversary") },
     unjudged: model.properties.filter((property) => !judged.includes(property)).map(({ name }) => name),
     session: () => {
       run = new Run(model, judged)
@@ -90,7 +94,7 @@ const unseen = (part: string): never => {
 const watched = <P extends Vocabulary, H>(protocol: Protocol<P>, id: NodeId, run: Run<P, H>): Protocol<P> => ({
   ...protocol,
   onMessage: (state, from, message, out) => {
-    run.history = run.model.history.onDeliver(run.history, { from, to: id, message })
+    if (!run.isLiar(id)) run.history = run.model.history.onDeliver(run.history, { from, to: id, message })
     return protocol.onMessage(state, from, message, out)
   },
   onRequest: (state, request, input, out) => {
@@ -131,6 +135,10 @@ class Run<P extends Vocabulary, H> {
   private substitute: string | undefined
   /** The history of the last judgement, unless a node has changed since. */
   private judged: { readonly history: H } | undefined
+  /** The Byzantine nodes. They are known when all nodes have started. */
+  private liars: ReadonlyArray<NodeId> | undefined
+  /** Whether the current predicate has read the state of one of them. */
+  private readsLiar = false
 
   constructor(readonly model: SystemModel<P, H>, private readonly properties = model.properties) {
     this.history = model.history.initial
@@ -151,6 +159,10 @@ class Run<P extends Vocabulary, H> {
     return predicates.length > 0 && this.substitute === undefined
   }
 
+  isLiar(id: NodeId): boolean {
+    return this.liars?.includes(id) === true
+  }
+
   /** Returns the system as claims see it. Reading a part that a simulation does not know throws `Unseen`. */
   private system(members: ReadonlyArray<Member<P>>): System<P, H> {
     const { history } = this
@@ -162,14 +174,21 @@ class Run<P extends Vocabulary, H> {
       this.substitute = part
       return value
     }
+    const onLiarRead = (): void => {
+      this.readsLiar = true
+    }
     return {
-      nodes: members.map(({ durable, state }): Local<P> => ({
+      nodes: members.map(({ durable, isLiar, state }): Local<P> => ({
         up: state !== undefined,
-        state,
+        get state() {
+          if (isLiar === true) onLiarRead()
+          return state
+        },
         get timers() {
           return instead("timers", [])
         },
         get durable() {
+          if (isLiar === true) onLiarRead()
           return past(durable)
         }
       })),
@@ -200,7 +219,8 @@ class Run<P extends Vocabulary, H> {
   session(): Session<P> {
     const { calls, model, open, properties } = this
     const { history: hooks } = model
-    const onSend = ({ durable, id: from }: Member<P>, to: NodeId, message: P["message"]): void => {
+    const onSend = ({ durable, id: from, isLiar }: Member<P>, to: NodeId, message: P["message"]): void => {
+      if (isLiar === true) return
       const envelope = { from, to, message }
       this.history = hooksOf(hooks).onSendFrom(this.history, envelope, durable)
     }
@@ -213,7 +233,7 @@ class Run<P extends Vocabulary, H> {
         this.history = hooksOf(hooks).onEmit(this.history, node, event)
       },
       onRequest: (node, id, request, client) => {
-        calls[client] = { node, id, request, hasBegun: false }
+        if (!this.isLiar(node)) calls[client] = { node, id, request, hasBegun: false }
       },
       onReply: (_, id, reply) => {
         this.replies.push({ client: calls.findIndex((call) => call?.id === id), reply })
@@ -225,6 +245,7 @@ class Run<P extends Vocabulary, H> {
         return undefined
       },
       afterStep: (members, isWriting) => {
+        this.liars ??= members.filter(({ isLiar }) => isLiar).map(({ id }) => id)
         this.tellReplies(members)
         this.isBehind = isWriting && model.durability !== "delayed"
         return this.judged !== undefined && this.judged.history === this.history ? undefined : this.judge(members)
@@ -274,7 +295,7 @@ class Run<P extends Vocabulary, H> {
     for (const [at, property] of this.properties.entries()) {
       this.readsPast = false
       this.substitute = undefined
-      const answer = this.answerOf(at, system)
+      const answer = this.answerOf(at, system, members)
       if (this.isBehind && this.readsPast) continue
       if (typeof answer === "string") {
         const state = shown({ nodes: members.map(({ state }) => state), history: this.history })
@@ -290,17 +311,54 @@ class Run<P extends Vocabulary, H> {
   }
 
   /** Returns whether a claim is unmet after this state, or why it has no answer. */
-  private answerOf(at: number, system: System<P, H>): boolean | string {
+  private answerOf(at: number, system: System<P, H>, members: ReadonlyArray<Member<P>>): boolean | string {
     const property = this.properties[at]!
     const isOpen = this.open[at]!
     try {
-      const answers: ReadonlyArray<unknown> = predicatesOf(property).map((holds) => holds(system))
+      const answers: ReadonlyArray<unknown> = predicatesOf(property).map((holds, i) => {
+        const harmless = property.kind !== "leadsTo" || i === 1 // `from` is harmless when it is false
+        return this.ofHonestNodes(holds, system, members, harmless)
+      })
       if (answers.some((answer) => answer instanceof Promise)) return "returns a promise instead of true or false"
       if (property.kind === "leadsTo") return !answers[1] && (isOpen || Boolean(answers[0]))
       return !answers[0] && (property.kind !== "eventually" || isOpen)
     } catch (error) {
       return `threw ${String(error)}`
     }
+  }
+
+  /**
+   * Evaluates a predicate so that the state of a liar cannot count against a claim. A model without crashes need not
+   * expect a node that is down. So if the predicate reads a liar and does not give the `harmless` answer, each honest
+   * node stands in for the liars in turn. A predicate that always throws is about the liar itself.
+   */
+  private ofHonestNodes(
+    holds: (system: System<P, H>) => boolean,
+    system: System<P, H>,
+    members: ReadonlyArray<Member<P>>,
+    harmless: boolean
+  ): boolean {
+    if (this.liars?.length === 0) return holds(system)
+    this.readsLiar = false
+    const first = attempt(holds, system)
+    if (!this.readsLiar) return first ?? holds(system)
+    if (first === harmless) return first
+
+    const others = members.filter(({ isLiar }) => isLiar !== true).map((honest) =>
+      attempt(holds, this.system(members.map((member) => member.isLiar === true ? honest : member)))
+    )
+    if (others.includes(harmless)) return harmless
+    return first ?? others.find((answer) => answer !== undefined) ?? harmless
+  }
+}
+
+/** Returns the answer of a predicate, or `undefined` if it throws or returns a promise. */
+const attempt = <S>(holds: (state: S) => boolean, state: S): boolean | undefined => {
+  try {
+    const answer: unknown = holds(state)
+    return answer instanceof Promise ? undefined : Boolean(answer)
+  } catch {
+    return undefined
   }
 }
 
@@ -339,13 +397,13 @@ class Asker<P extends Vocabulary, H> implements Client<P> {
     this.hasPaused = false
     const ask = asks[api.choose(asks.length, "ask")]!
     this.ask = ask
-    api.ask(ask.node, ask.request, patience)
+    api.ask(ask.node, ask.request, this.run.isLiar(ask.node) ? 1 : patience)
   }
 
   onReply(reply: P["reply"] | undefined): void {
     const { ask, client, index, run } = this
     if (ask === undefined) return
-    if (reply === undefined) {
+    if (reply === undefined || run.isLiar(ask.node)) {
       this.state = client.onLost(this.state, ask)
       run.lose(index)
     } else {

@@ -26,6 +26,12 @@ export interface Recording {
   readonly duration: number
   readonly calm: number
   readonly eventBudget: number
+  /**
+   * The maximum number of Byzantine nodes, if it is not that of the scenario.
+   *
+   * @since 0.8.0
+   */
+  readonly liars?: number | undefined
   readonly outcome: {
     readonly events: number
     readonly traceHash: string
@@ -55,9 +61,10 @@ const version = 1
  * @category encoding
  */
 export const encode = ({ tape, ...rest }: Recording): string => {
-  const fields = Object.entries({ format: "synod-tape", version, ...rest }).map(
-    ([name, value]) => `${JSON.stringify(name)}:${JSON.stringify(value)}`
-  )
+  const fields = Object.entries({ format: "synod-tape", version, ...rest })
+    .filter(([, value]) => value !== undefined).map(
+      ([name, value]) => `${JSON.stringify(name)}:${JSON.stringify(value)}`
+    )
   const streams = Object.entries(tape.streams).map(([path, stream]) =>
     `${JSON.stringify(path)}:${JSON.stringify(stream)}`
   )
@@ -133,7 +140,7 @@ const isOutcome = (value: unknown): boolean =>
   Array.isArray(value["violations"]) && value["violations"].every(isViolation)
 
 /** Checks for the values of each field. */
-const fields: { readonly [K in Exclude<keyof Recording, "tape">]: (value: unknown) => boolean } = {
+const fields: { readonly [K in Exclude<keyof Recording, "tape">]-?: (value: unknown) => boolean } = {
   scenario: (value) => typeof value === "string",
   parameters: (value) =>
     isObject(value) && Object.values(value).every((one) => typeof one === "string" || Number.isFinite(one)),
@@ -143,5 +150,6 @@ const fields: { readonly [K in Exclude<keyof Recording, "tape">]: (value: unknow
   duration: isSpan,
   calm: isSpan,
   eventBudget: (value) => isCount(value) && value !== 0,
+  liars: (value) => value === undefined || isCount(value),
   outcome: isOutcome
 }

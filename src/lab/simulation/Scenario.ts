@@ -159,6 +159,17 @@ export interface Violation {
 export type Parameters = { readonly [name: string]: number | string }
 
 /**
+ * What the model of a scenario declares about its environment.
+ *
+ * @since 0.8.0
+ * @category models
+ */
+export interface Declared {
+  /** The nodes that run `Adversary.protocol`. */
+  readonly adversaries: ReadonlyArray<NodeId>
+}
+
+/**
  * @since 0.1.0
  * @category models
  */
@@ -172,9 +183,15 @@ export interface Scenario<P extends Vocabulary> {
   readonly leads?: (state: P["state"]) => boolean
   /**
    * The maximum number of Byzantine nodes under a plan with `byzantine`, and how they change a message. Undefined if
-   * the protocol only tolerates crashes.
+   * the protocol only tolerates crashes. The scenario of a model needs none: it has one, unless it has an adversary.
    */
   readonly liars?: { readonly most: number; readonly alter?: Alter<P["message"]> }
+  /**
+   * Present in the scenario of a model.
+   *
+   * @since 0.8.0
+   */
+  readonly declared?: Declared
   /**
    * Returns a number that distinguishes messages in the trace hash. It is called for every message, so it must be fast.
    */

@@ -10,9 +10,11 @@
 import { Digest } from "../../core/Canonical.js"
 import type { Choice } from "../../core/Choice.js"
 import * as Choices from "../../core/Choice.js"
+import type { NodeId } from "../../core/NodeId.js"
 import type { Vocabulary } from "../../core/Protocol.js"
 import type { TapeMismatch } from "../../core/Tape.js"
 import * as Tapes from "../../core/Tape.js"
+import type { Lie } from "./Byzantine.js"
 import type { FaultKind, FaultPlan } from "./Faults.js"
 import * as Faults from "./Faults.js"
 import { Cluster } from "./internal/Cluster.js"
@@ -39,6 +41,13 @@ export interface Options {
    * rests does not hang the simulation. Defaults to 100,000 plus 100 for each virtual millisecond.
    */
   readonly eventBudget?: number
+  /**
+   * The maximum number of Byzantine nodes, under the faults `byzantine` or `all`. Defaults to that of the scenario. A
+   * model has one under `byzantine`, and none under `all`.
+   *
+   * @since 0.8.0
+   */
+  readonly liars?: number | undefined
 }
 
 /**
@@ -62,6 +71,12 @@ export interface Report {
   readonly recording: Recording
   readonly plan: FaultPlan
   readonly counters: Cluster<Vocabulary>["counters"]
+  /**
+   * The Byzantine nodes, each with its first 20 lies.
+   *
+   * @since 0.8.0
+   */
+  readonly liars: ReadonlyArray<{ readonly node: NodeId; readonly lies: ReadonlyArray<Lie> }>
 }
 
 /**
@@ -184,7 +199,7 @@ export const choose = <P extends Vocabulary>(scenario: Scenario<P>, course: Cour
  * @since 0.1.0
  * @category models
  */
-export type Course = Pick<Recording, "seed" | "faults" | "plan" | "duration" | "calm" | "eventBudget">
+export type Course = Pick<Recording, "seed" | "faults" | "plan" | "duration" | "calm" | "eventBudget" | "liars">
 
 /**
  * Returns the conditions for a seed. The fault plan is a random variation of `faults`, unless the options contain a
@@ -194,15 +209,16 @@ export type Course = Pick<Recording, "seed" | "faults" | "plan" | "duration" | "
  * @category constructors
  */
 export const courseOf = (options: Options, hasLiars = false): Course => {
-  const { calm, duration, faults, seed } = options
+  const { calm, duration, faults, liars, seed } = options
   return {
     seed,
     faults,
     duration,
     calm,
     eventBudget: options.eventBudget ?? 100_000 + 100 * (duration + calm),
+    ...(liars === undefined ? {} : { liars }),
     plan: options.plan === undefined
-      ? Faults.redraw(Faults.ofKind(faults, hasLiars), Choices.random(seed).fork("swarm"))
+      ? Faults.redraw(Faults.ofKind(faults, hasLiars || liars !== undefined), Choices.random(seed).fork("swarm"))
       : { ...Faults.none, ...options.plan }
   }
 }
@@ -221,18 +237,20 @@ const recordingOf = <P extends Vocabulary>(
   duration: course.duration,
   calm: course.calm,
   eventBudget: course.eventBudget,
+  ...(course.liars === undefined ? {} : { liars: course.liars }),
   outcome: { events, traceHash, violations },
   tape
 })
 
 const drive = <P extends Vocabulary>(
   scenario: Scenario<P>,
-  { calm, duration, eventBudget, faults, plan, seed }: Course,
+  course: Course,
   choice: Choice,
   recording: () => Recording,
   watcher?: Watcher
 ): Report => {
-  const cluster = new Cluster(scenario, choice, plan, eventBudget, watcher)
+  const { calm, duration, eventBudget, faults, plan, seed } = course
+  const cluster = new Cluster(scenario, choice, plan, eventBudget, watcher, course)
   cluster.runUntil(duration * 1000)
   if (cluster.violation === undefined) {
     cluster.heal()
@@ -253,7 +271,8 @@ const drive = <P extends Vocabulary>(
       return recording()
     },
     plan,
-    counters: cluster.counters
+    counters: cluster.counters,
+    liars: [...cluster.liars].map(([node, { lies }]) => ({ node, lies }))
   }
 }
 

@@ -23,6 +23,7 @@ export interface Work {
   readonly faults: FaultKind
   readonly duration: number
   readonly calm: number
+  readonly liars: number | undefined
 }
 
 /** The result of one seed. */
@@ -60,13 +61,13 @@ export const runner = (work: Work, scenario: Opened): (chunk: Chunk) => Readonly
 
 const runChunk = (
   scenario: Opened,
-  { calm, duration, faults }: Work,
+  { calm, duration, faults, liars }: Work,
   { from, to }: Chunk
 ): ReadonlyArray<SeedResult> => {
   const results: Array<SeedResult> = []
   let kept = 0
   for (let seed = from; seed <= to; seed++) {
-    const report = scenario.use((one) => Simulation.run(one, { seed, faults, duration, calm }))
+    const report = scenario.use((one) => Simulation.run(one, { seed, faults, duration, calm, liars }))
     const { counters, events, operations, traceHash, virtualMillis } = report
     const hasFailed = report.violations.length > 0
     const failure = hasFailed && kept++ < maxFailures ? report.recording : undefined

@@ -8,14 +8,15 @@ import { Digest } from "../../../core/Canonical.js"
 import type { Choice } from "../../../core/Choice.js"
 import { chance } from "../../../core/Choice.js"
 import type { NodeId } from "../../../core/NodeId.js"
-import type { Protocol, RequestId, Vocabulary } from "../../../core/Protocol.js"
+import type { RequestId, Vocabulary } from "../../../core/Protocol.js"
 import { TapeMismatch } from "../../../core/Tape.js"
-import { behaviours, lying } from "../Byzantine.js"
 import type { FaultPlan } from "../Faults.js"
+import type { Recording } from "../Recording.js"
 import type { Member, Scenario, Session, Violation } from "../Scenario.js"
 import type { Watcher } from "../Watcher.js"
 import { Agenda } from "./Agenda.js"
 import { Clients } from "./Clients.js"
+import { drawLiars, type Liar } from "./Liars.js"
 import { Links } from "./Links.js"
 import { Mark, stamp } from "./marks.js"
 import { Nemesis, noCounters, type Target } from "./Nemesis.js"
@@ -55,22 +56,27 @@ export class Cluster<P extends Vocabulary> implements Target<P> {
   private readonly tearing: ReadonlyArray<Choice>
   /** The nodes as properties see them. Byzantine nodes have no state there. */
   readonly members: Array<Member<P>>
+  readonly liars: ReadonlyMap<NodeId, Liar<P>>
 
   constructor(
     readonly scenario: Scenario<P>,
     choice: Choice,
     readonly plan: FaultPlan,
     private readonly eventBudget: number,
-    readonly watcher?: Watcher | undefined
+    readonly watcher?: Watcher | undefined,
+    terms: Pick<Recording, "liars"> = {}
   ) {
     watcher?.begins(() => this.now)
     this.session = scenario.session()
     const skew = choice.fork("skew")
     const ofNode = (id: NodeId): Choice => choice.fork(`node-${id}`)
-    const liars = draw(scenario, plan, choice)
+    const liars = plan.byzantine === 0
+      ? new Map<NodeId, Liar<P>>()
+      : drawLiars(scenario, terms.liars, choice.fork("liars"))
+    this.liars = liars
     this.nodes = scenario.nodes.map((id, i) => {
       const percent = plan.skew === 0 ? 100 : [100, 80, 90, 110, 120][skew.below(5, "clock")]!
-      return new SimulatedNode<P>(this, id, i, liars.get(id) ?? scenario.protocol(id), ofNode(id), percent)
+      return new SimulatedNode<P>(this, id, i, liars.get(id)?.protocol ?? scenario.protocol(id), ofNode(id), percent)
     })
     this.tearing = scenario.nodes.map((id) => ofNode(id).fork("tornFlush"))
     this.byId = new Map(this.nodes.map((node) => [node.id, node]))
@@ -246,31 +252,4 @@ export class Cluster<P extends Vocabulary> implements Target<P> {
   get operations(): number {
     return this.session.operations()
   }
-}
-
-// Chooses the Byzantine nodes of a run.
-
-/**
- * Draws the Byzantine nodes, and returns the protocol of each. The simplest choice draws none. Throws a
- * `RangeError` if the plan has Byzantine nodes but the scenario does not support them.
- *
- * @internal
- */
-const draw = <P extends Vocabulary>(
-  { liars, name, nodes, protocol }: Scenario<P>,
-  plan: FaultPlan,
-  choice: Choice
-): ReadonlyMap<NodeId, Protocol<P>> => {
-  const found = new Map<NodeId, Protocol<P>>()
-  if (plan.byzantine === 0) return found
-  if (liars === undefined) throw new RangeError(`${name} does not tolerate Byzantine faults`)
-  const own = choice.fork("liars")
-  const honest = [...nodes]
-  for (let left = Math.min(liars.most, nodes.length); left > 0 && own.below(4, "liar") > 0; left--) {
-    const [id] = honest.splice(own.below(honest.length, "who"), 1)
-    const habits = new Set(behaviours.filter((behaviour) => own.below(2, behaviour) === 1))
-    const lies = own.fork(id!)
-    found.set(id!, lying(protocol(id!), habits, liars.alter, (n, label) => n <= 1 ? 0 : lies.below(n, label)))
-  }
-  return found
 }
