@@ -107,7 +107,7 @@ export class Evidence extends Context.Tag("synod/Pbft/Evidence")<Evidence, Strea
 
 /**
  * Provides PBFT. Throws a `RangeError` for invalid options: an invalid node id, a node that is not in `nodes`, fewer
- * than 3f + 1 nodes, or a missing key.
+ * than 3f + 1 nodes, or a missing key. Logs a warning if there are fewer than four nodes, which tolerate no liar.
  *
  * @example
  * ```ts
@@ -129,6 +129,7 @@ export const layer = (options: Options): Layer.Layer<Consensus | Evidence, never
   const settings = settingsOf(options)
   return Layer.effectContext(
     Effect.gen(function*() {
+      if (settings.nodes.length < 4) yield* Effect.logWarning(toleratesNoLiar(settings.nodes.length))
       const context = yield* Effect.context<ActorSystem.ActorSystem | Network | Storage>()
       const found = yield* PubSub.sliding<Types.Evidence>({ capacity: 256, replay: 256 })
       return Context.make(
@@ -176,6 +177,10 @@ export const layer = (options: Options): Layer.Layer<Consensus | Evidence, never
 export const layerConfig = (
   options: Config.Config.Wrap<Options>
 ): Layer.Layer<Consensus | Evidence, ConfigError, Network | Storage> => configured(options, layer)
+
+const toleratesNoLiar = (members: number): string =>
+  `pbft: a cluster of ${members} tolerates no liar, so one faulty member can make the others disagree. ` +
+  "To tolerate f liars it needs 3f+1 members, which is at least 4"
 
 const settingsOf = (options: Options): Settings & PbftSettings => {
   const patience = Duration.toMillis(options.patience ?? 1_000)
