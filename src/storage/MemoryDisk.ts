@@ -75,6 +75,12 @@ export interface MemoryDisk {
    * @internal
    */
   readonly copy: () => () => void
+  /**
+   * Creates another disk with a copy of what is durable.
+   *
+   * @internal
+   */
+  readonly clone: (options: Options) => MemoryDisk
 }
 
 interface Pending {
@@ -123,8 +129,9 @@ interface OpenDisk {
  * @since 0.1.0
  * @category constructors
  */
-export const make = (options: Options = {}): MemoryDisk => {
-  const disks = new Map<NodeId, Map<string | undefined, Disk>>()
+export const make = (options: Options = {}): MemoryDisk => holding(new Map(), options)
+
+const holding = (disks: Map<NodeId, Map<string | undefined, Disk>>, options: Options): MemoryDisk => {
   const openOf = (node: NodeId) =>
     [...disks.get(node)?.values() ?? []].flatMap(({ open }) => open === undefined ? [] : [open])
   return {
@@ -183,7 +190,8 @@ export const make = (options: Options = {}): MemoryDisk => {
         disks.clear()
         for (const [node, journals] of copies) disks.set(node, journals)
       }
-    }
+    },
+    clone: (given) => holding(new Map(Array.from(disks, ([node, journals]) => [node, copyOf(journals)])), given)
   }
 }
 

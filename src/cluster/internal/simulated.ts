@@ -24,6 +24,8 @@ export class SimulatedNode extends Context.Tag("synod/internal/SimulatedNode")<
   SimulatedNode,
   {
     readonly name: string
+    /** Whether this is a second process under the name of a node. */
+    readonly isTwin?: boolean | undefined
     readonly network: NetworkService
     readonly storage: StorageService
     /** A simulation cannot wait for `import()`, so the simulator has loaded all algorithms. */

@@ -1,6 +1,7 @@
 /**
  * Runs a distributed application in one deterministic simulation. Each node runs an ordinary Layer, and has its own
- * disk, clock and links. A test can kill, stop, pause and restart nodes, and cut their links, by hand or with a nemesis.
+ * disk, clock and links. A test can kill, stop, pause and restart nodes, cut their links and make them lie, by hand
+ * or with a nemesis.
  *
  * Guarantees: equal seeds give equal runs. A killed node runs no further fiber, timer, microtask or finalizer, sends
  * nothing and writes nothing. Every message is encoded and decoded. A defect inside a node fails the run.
@@ -58,13 +59,15 @@ export type {
   Fault,
   Group,
   Leaks,
+  Lie,
   LinkFaults,
   NemesisOptions,
   Node,
   Options,
   RestartOptions,
   Skew,
-  Status
+  Status,
+  TwinOptions
 } from "./internal/nodes/types.js"
 
 /**

@@ -35,7 +35,7 @@ import type { NodeId } from "../../core/NodeId.js"
 import * as Globals from "./internal/Globals.js"
 import * as Live from "./internal/live/cluster.js"
 import { onRealClock } from "./internal/live/LiveNode.js"
-import type { Direction, EventuallyOptions, LinkFaults, Status } from "./internal/nodes/types.js"
+import type { Direction, EventuallyOptions, Lie, LinkFaults, Status, TwinOptions } from "./internal/nodes/types.js"
 import { valid } from "./internal/nodes/validation.js"
 import { Simulator } from "./internal/Simulator.js"
 import { type ChangeError, TestMembers } from "./internal/TestMembers.js"
@@ -86,6 +86,21 @@ export interface Node<in A> {
   readonly restart: <B = A>(
     options?: { readonly disk?: "same" | "blank" | undefined; readonly layer?: Layer.Layer<B, unknown> | undefined }
   ) => Effect.Effect<Node<B>>
+  /**
+   * Makes the node lie until `heal`: it withholds its messages to other nodes, changes some, or sends some again. Dies
+   * outside the simulator.
+   *
+   * @since 0.8.0
+   */
+  readonly lie: (lie: Lie) => Effect.Effect<void>
+  /**
+   * Starts a *twin*: a second process with the name, the layer and the keys of this node, on a copy of its disk. Some nodes
+   * talk to it instead of the original, until it is killed. It does not wait until the layer is built. Dies outside the
+   * simulator.
+   *
+   * @since 0.8.0
+   */
+  readonly twin: (options?: TwinOptions<Group>) => Effect.Effect<Node<A>>
 }
 
 /**
@@ -110,7 +125,7 @@ export interface TestCluster<Name extends string, A> {
   readonly slow: (from: Group, to: Group, delay: Duration.DurationInput, direction?: Direction) => Effect.Effect<void>
   /** Sets the faults of the links between two groups. */
   readonly setLinks: (from: Group, to: Group, faults: LinkFaults, direction?: Direction) => Effect.Effect<void>
-  /** Ends all that `cut`, `slow` and `setLinks` have done. It restarts no node. */
+  /** Ends all that `cut`, `slow`, `setLinks` and `lie` have done. It restarts no node, and ends no twin. */
   readonly heal: Effect.Effect<void>
   /**
    * Starts a new member on a blank disk, and returns it when it is ready and votes. A single node is restarted first,
@@ -152,11 +167,13 @@ export const make = <const Name extends string, A, E, R>(
   Effect.gen(function*() {
     const { allowsDefect, links, nodes: names } = valid("TestCluster.make", options)
     // both kinds of cluster have the members of this interface, and accept the nodes that they have returned
+    const isSimulation = isSimulated()
     const cluster =
-      (isSimulated() ? yield* Nodes.make({ allowsDefect, links }) : yield* Live.make(links ?? {})) as unknown as Driver
+      (isSimulation ? yield* Nodes.make({ allowsDefect, links }) : yield* Live.make(links ?? {})) as unknown as Driver
     const inner = new Map<Node<never>, Node<unknown>>()
     const named = new Map<string, Node<unknown>>()
     const members = new TestMembers(names, named, eventually)
+    const own = (group: Group) => [group].flat().map((node) => inner.get(node) ?? node)
     const nodeOf = (node: Node<unknown>): Node<unknown> => {
       const result: Node<unknown> = {
         name: node.name,
@@ -168,10 +185,18 @@ export const make = <const Name extends string, A, E, R>(
           Effect.suspend(() => {
             const { disk, layer } = valid("TestCluster restart", given)
             return Effect.as(node.restart({ disk, layer: layer && members.among(layer) }), result)
-          })
+          }),
+        lie: (lie) => isSimulation ? node.lie(lie) : needsSimulator("lie"),
+        twin: (given = {}) =>
+          isSimulation
+            ? Effect.suspend(() => {
+              const { talksTo } = valid("twin", given)
+              return Effect.map(node.twin({ talksTo: talksTo && own(talksTo) }), nodeOf)
+            })
+            : needsSimulator("twin")
       }
       inner.set(result, node)
-      named.set(node.name, result)
+      if (!named.has(node.name)) named.set(node.name, result) // a twin does not replace its original
       return result
     }
     const services = yield* Effect.context<R>()
@@ -180,9 +205,12 @@ export const make = <const Name extends string, A, E, R>(
       Effect.map(cluster.start(name, members.among(layer)), nodeOf)
     const nodes = yield* Effect.forEach(names, (name) => start(name, layerOf(name)))
     yield* Effect.forEach(nodes, (node) => started<E>(node), { concurrency: "unbounded", discard: true })
-    const own = (group: Group) => [group].flat().map((node) => inner.get(node) ?? node)
     const member = (node: Node<never>) => {
-      if (inner.has(node)) return named.get(node.name)!
+      const found = named.get(node?.name)
+      if (found !== undefined && found === node) return found
+      if (inner.has(node)) {
+        throw new RangeError(`the twin of ${node.name} is no member: use its \`kill\` or \`restart\``)
+      }
       throw new RangeError(`expected a node of this cluster, got ${JSON.stringify(node?.name ?? node)}`)
     }
     return {
@@ -229,6 +257,9 @@ interface Driver extends Omit<TestCluster<never, never>, "add" | "nodes" | "remo
 }
 
 const isSimulated = (): boolean => Globals.current() instanceof Simulator
+
+const needsSimulator = (call: string): Effect.Effect<never> =>
+  Effect.dieMessage(`\`${call}\` needs the simulator: run the test with it.sim or Deterministic`)
 
 /** Waits until the layer of a node is built. Its failure becomes that of the test. */
 const started = <E>(node: Node<unknown>): Effect.Effect<void, E> =>

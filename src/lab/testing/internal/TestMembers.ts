@@ -61,7 +61,7 @@ export class TestMembers {
         ...node,
         peers: [...new Set([...this.peers, node.name])],
         joins: this.joins,
-        onStart: (controls) => void this.controls.set(node.name, controls)
+        onStart: node.isTwin === true ? undefined : (controls) => void this.controls.set(node.name, controls)
       }))
     return Layer.provide(layer, Layer.effectContext(settings)) as Layer.Layer<A, E, R>
   }

@@ -12,7 +12,8 @@ const changes = [
   "damage",
   "skew",
   "disk",
-  "link"
+  "link",
+  "lie"
 ] as const
 
 /** The kinds of changes of a node. */

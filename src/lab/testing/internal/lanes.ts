@@ -22,7 +22,8 @@ const kinds: { readonly [What in Entry["what"]]?: Kind } = {
   damage: "fault",
   skew: "fault",
   disk: "fault",
-  link: "partition"
+  link: "partition",
+  lie: "fault"
 }
 
 /** The entries after which a node runs no code, and those after which it runs again. */

@@ -21,24 +21,32 @@ interface Member {
   readonly lines: WeakMap<Member, Line>
 }
 
+/** Bytes that a simulated liar sends in place of a message. The receiver may be unable to decode them. */
+export class RawFrame {
+  constructor(readonly bytes: Uint8Array) {}
+}
+
 /** Returns the reason to drop an encoded message. */
 type Limit = (from: NodeId, to: NodeId, bytes: number) => DropReason | undefined
+
+const lineOf = (from: Member, to: Member, ledger: Ledger.Ledger): Line => {
+  const known = from.lines.get(to)
+  if (known !== undefined) return known
+  const line = new Line(from.channel, from.declaration)
+  const refusal = line.open(to.inbox)
+  if (refusal !== undefined) ledger.differ(from.inbox.options.node, line.channel, refusal)
+  from.lines.set(to, line)
+  return line
+}
+
+const bytesOf = (sender: Member, message: unknown): Uint8Array =>
+  message instanceof RawFrame ? message.bytes : Codec.encodeSync(sender.inbox.options.codec, message)
 
 export const makeMemory = (options: MemoryOptions, limit?: Limit): Effect.Effect<NetworkService> =>
   Effect.map(Ledger.make, (ledger) => {
     const channels = new Map<string, Map<NodeId, Member>>()
     const deliveries = new Deliveries(ledger, options.capacity ?? 65_536, options.schedule)
     const peerSchemas = new PeerSchemas()
-
-    const lineOf = (from: Member, to: Member): Line => {
-      const known = from.lines.get(to)
-      if (known !== undefined) return known
-      const line = new Line(from.channel, from.declaration)
-      const refusal = line.open(to.inbox)
-      if (refusal !== undefined) ledger.differ(from.inbox.options.node, line.channel, refusal)
-      from.lines.set(to, line)
-      return line
-    }
 
     /** Returns the reason if this node dropped the message. */
     const send = (self: Member, to: NodeId, message: unknown): DropReason | undefined => {
@@ -48,11 +56,11 @@ export const makeMemory = (options: MemoryOptions, limit?: Limit): Effect.Effect
         ledger.drop("unreachable")
         return "unreachable"
       }
-      const line = lineOf(self, member)
+      const line = lineOf(self, member, ledger)
       let arriving = message
       if (options.serialise === true || line.isForeign) {
         try {
-          const bytes = Codec.encodeSync(self.inbox.options.codec, message)
+          const bytes = bytesOf(self, message)
           const reason = limit?.(node, to, bytes.length)
           if (reason !== undefined) {
             ledger.drop(reason)
@@ -63,8 +71,9 @@ export const makeMemory = (options: MemoryOptions, limit?: Limit): Effect.Effect
           ledger.bytesReceived += bytes.length
         } catch (error) {
           if (error instanceof Incompatible) return void ledger.incompatible(node, line.channel, error.message)
-          ledger.refuse(node, "unencodable", String(error))
-          return "unencodable"
+          const reason = message instanceof RawFrame ? "malformed" : "unencodable"
+          ledger.refuse(node, reason, String(error))
+          return reason
         }
       }
       ledger.sent++

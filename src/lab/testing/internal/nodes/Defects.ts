@@ -5,7 +5,7 @@ import { PageLost } from "../../../../core/Pages.js"
 import { DiskRefused } from "../../../../node/internal/identity/policy.js"
 import { defectsOf, isAssertion } from "../Failures.js"
 import type { Simulation } from "../Simulator.js"
-import { chainOf, explanation } from "../story.js"
+import { chainOf, explanation, summary } from "../story.js"
 import type { Options } from "./types.js"
 
 class NodeDefect extends Error {
@@ -39,6 +39,8 @@ export class Defects {
   isDiskFaulty = false
   /** Whether the test has given the node a blank disk. */
   hasLostDisk = false
+  /** Whether the node has sent what its code has not, or shares its name. The answers may then break that code. */
+  isByzantine = false
   private suspects: Array<Suspect> = []
   /** A defect passes through many fibers, and is judged once. */
   private readonly judged = new WeakSet<object>()
@@ -95,7 +97,8 @@ export class Defects {
     this.unseen = undefined
   }
 
-  private judge({ defect, millis, source }: Suspect): void {
+  private judge(suspect: Suspect): void {
+    const { defect, millis, source } = suspect
     const { judged, node, options, simulation } = this
     if (isObject(defect)) {
       if (judged.has(defect)) return
@@ -105,6 +108,9 @@ export class Defects {
       if (!isAssertion(defect) && options.allowsDefect?.(defect, node) === true) return
     } catch (thrown) {
       return simulation.fail(thrown)
+    }
+    if (this.isByzantine && !isAssertion(defect) && suspect !== this.unseen) {
+      return simulation.warn(`the liar ${node} has a defect, which is allowed: ${summary(Cause.die(defect))}`)
     }
     const message = `node ${node} at ${millis} ms: ${source}: ${explanation(Cause.die(defect))}`
     simulation.fail(new NodeDefect(message, { cause: defect }))

@@ -62,8 +62,12 @@ export class Disk {
   }
 
   private blank(): MemoryDisk.MemoryDisk {
+    return MemoryDisk.make(this.memoryOptions())
+  }
+
+  private memoryOptions(): MemoryDisk.Options {
     const { choice, options: { disks, maxSyncMillis = 3 } } = this
-    return MemoryDisk.make({
+    return {
       ...disks,
       sync: (sync) => {
         const { user } = this
@@ -77,7 +81,7 @@ export class Disk {
         this.busyUntil = Math.max(this.busyUntil, this.simulation.timers.now + millis)
         this.simulation.timers.after(millis, () => user === undefined ? sync() : user.enter(sync))
       }
-    })
+    }
   }
 
   private blankStates(): StateDisk {
@@ -120,6 +124,13 @@ export class Disk {
     this.memory = this.blank()
     this.states = Object.assign(this.blankStates(), { failure: this.states.failure })
     this.ids.clear()
+  }
+
+  /** Gives a blank disk a copy of what is durable on another. */
+  cloneFrom(original: Disk): void {
+    this.memory = original.memory.clone(this.memoryOptions())
+    this.states.cloneFrom(original.states)
+    for (const id of original.ids) this.ids.add(id)
   }
 
   /** Copies the disk at one moment. Each function puts a part of the copy back, while the node is down. */

@@ -21,7 +21,7 @@ import { MachineClock, type Process } from "../Process.js"
 import type { Simulation } from "../Simulator.js"
 import type { Defects } from "./Defects.js"
 import type { Damage, Disk } from "./Disk.js"
-import type { Event, Leaks, RestartOptions, Skew, Status } from "./types.js"
+import type { Event, Leaks, Lie, RestartOptions, Skew, Status } from "./types.js"
 import type { Wires } from "./Wires.js"
 
 /** A layer, and the services that the test gives to it. */
@@ -70,6 +70,8 @@ export class Machine {
   damage: Damage | undefined
   /** The faults that the test has set. The nemesis restores them after its own. */
   byHand: { skew: Skew; disk: DiskFaults.Faults } = { skew: {}, disk: {} }
+  /** Whether it is a twin, has had one, or has told a lie. */
+  hasLied = false
   private startedAt = 0
   private hasDiskFaults = false
   private isDiskFailing = false
@@ -77,12 +79,13 @@ export class Machine {
   private present: Incarnation | undefined
   private down: NodeDown
 
+  /** `name` is unique in the cluster: `a'` for a twin of `a`. */
   constructor(
     readonly name: NodeId,
     private readonly surroundings: Surroundings,
     readonly disk: Disk,
     readonly defects: Defects,
-    private program: Program
+    public program: Program
   ) {
     this.clock = new MachineClock(surroundings.simulation.timers)
     this.down = new NodeDown({ node: name, reason: "stopped" })
@@ -93,6 +96,11 @@ export class Machine {
     if (present === undefined) return this.down.reason
     if (present.process.state === "paused") return "paused"
     return present.isStopping ? "stopping" : present.runtime === undefined ? "starting" : "running"
+  }
+
+  /** The name under which its program runs. A twin has that of its original. */
+  get id(): NodeId {
+    return this.surroundings.wires.routes.nameOf(this.name)
   }
 
   get process(): Process | undefined {
@@ -137,10 +145,11 @@ export class Machine {
     this.startedAt = this.now
     this.defects.isDiskFaulty = this.isDiskFailing || this.damage !== undefined
     const process = this.disk.user = simulation.spawn(this.name, this.clock)
-    const network = wires.networkOf(process)
+    const network = wires.networkOf(process, this.name)
+    const { disk: { storage }, id } = this
     const own = Context.make(Network, network).pipe(
-      Context.add(SimulatedNode, { name: this.name, network, storage: this.disk.storage, algorithmOf }),
-      Context.add(Storage, this.disk.storage),
+      Context.add(SimulatedNode, { name: id, isTwin: id !== this.name, network, storage, algorithmOf }),
+      Context.add(Storage, storage),
       Context.add(Dispatcher, simulation.turnsOf(process))
     )
     const { layer, runtime } = this.program
@@ -200,7 +209,7 @@ export class Machine {
     this.down = new NodeDown({ node: this.name, reason, failure })
     simulation.terminate(process)
     simulation.within(process, () => {
-      wires.disconnect(process)
+      wires.disconnect(process, this.name)
       this.disk.crash()
     })
     for (const call of calls) {
@@ -280,6 +289,34 @@ export class Machine {
     if (!isFaulty && !this.hasDiskFaults) return
     this.hasDiskFaults = isFaulty
     this.report("disk", isFaulty ? `has disk faults ${JSON.stringify(faults)}` : "has a healthy disk")
+  }
+
+  /** Begins a lie, and returns a function that ends it. */
+  lie(lie: Lie): () => void {
+    const end = this.surroundings.wires.liarAt(this.name).begin(lie)
+    this.hasLied = true
+    this.defects.isByzantine ||= lie !== "silent"
+    this.report("lie", `begins the lie "${lie}"`)
+    return () => {
+      if (end()) this.report("lie", `ends the lie "${lie}"`)
+    }
+  }
+
+  /** Called before the first start of a twin. `side` has the machines that it talks to. */
+  becomeTwin(original: Machine, side: ReadonlyArray<NodeId>): void {
+    this.disk.cloneFrom(original.disk) // the runtime would notice a blank disk under a known name, and hold back
+    for (const machine of [original, this]) {
+      machine.hasLied = true
+      machine.defects.isByzantine = true
+    }
+    this.report("lie", `is a twin of ${this.id}, and talks to [${side.join(", ")}]`)
+  }
+
+  endLies(): void {
+    const liar = this.surroundings.wires.liarAt(this.name)
+    if (!liar.isLying) return
+    liar.endAll()
+    this.report("lie", "ends its lies")
   }
 
   run<A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E | NodeDown> {

@@ -1,21 +1,29 @@
 /**
  * The network between simulated nodes. The memory network encodes each message when it is sent. The links of
  * `FaultInjection` then decide whether and when it arrives. So a message in flight outlives its sender.
+ *
+ * The memory network and the links know machines by their addresses, and programs know only names (see `Routes`).
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import type { Choice } from "../../../../core/Choice.js"
 import type { NodeId } from "../../../../core/NodeId.js"
+import * as Sides from "../../../../edition/Sides.js"
+import { decodeSync, encodeSync } from "../../../../network/Codec.js"
 import * as Grudge from "../../../../network/Grudge.js"
 import * as Links from "../../../../network/internal/faults/links.js"
-import type { Endpoint, JoinOptions, NetworkService } from "../../../../network/Network.js"
+import { RawFrame } from "../../../../network/internal/memory/memory.js"
+import type { DropReason, Endpoint, JoinOptions, NetworkService } from "../../../../network/Network.js"
 import { messageText } from "../messageText.js"
 import type { Process } from "../Process.js"
 import type { Simulation } from "../Simulator.js"
 import type { Timer } from "../Timers.js"
 import type { Buffers } from "./Buffers.js"
+import { Liar } from "./Liar.js"
+import { Routes } from "./Routes.js"
 import type { LinkFaults } from "./types.js"
 
 /** The links from each sender to each receiver. */
@@ -26,6 +34,9 @@ export interface Disturbance {
   readonly pairs: Pairs
   readonly faults: LinkFaults | "cut"
 }
+
+/** An address that no machine has. */
+const nowhere = "" as NodeId
 
 /** The messages on a slow link, and the time at which the last message before them is due. */
 interface Backlog {
@@ -41,13 +52,18 @@ class Receiver<M> {
   /** The bytes of each sender that are on their way to it. */
   private readonly unread = new Map<NodeId, number>()
 
-  constructor(readonly process: Process, readonly options: JoinOptions<M>, private readonly buffers: Buffers) {}
+  constructor(
+    readonly process: Process,
+    readonly address: NodeId,
+    readonly options: JoinOptions<M>,
+    private readonly buffers: Buffers
+  ) {}
 
   /** Takes room in the buffer of a sender. A negative number gives it back. */
   occupy(from: NodeId, bytes: number): void {
     if (!this.isOpen) return
     this.unread.set(from, (this.unread.get(from) ?? 0) + bytes)
-    this.buffers.of(from, this.options.node).add(bytes)
+    this.buffers.of(from, this.address).add(bytes)
   }
 
   close(): void {
@@ -79,6 +95,11 @@ class Receiver<M> {
 }
 
 export class Wires {
+  readonly routes = new Routes()
+  /** For the address of each machine, its lies. */
+  private readonly liars = new Map<NodeId, Liar>()
+  /** What a liar has done to the frame that is being sent, for the trace. */
+  private remark = ""
   private readonly links: Links.State
   private readonly disturbances = new Set<Disturbance>()
   private readonly backlogs = new Map<Links.Link, Backlog>()
@@ -92,17 +113,22 @@ export class Wires {
     private readonly simulation: Simulation,
     private readonly hub: NetworkService,
     private readonly buffers: Buffers,
-    choice: Choice,
+    private readonly choice: Choice,
     private readonly healthy: LinkFaults
   ) {
     this.links = new Links.State(choice, healthy, Grudge.empty)
   }
 
+  liarAt(address: NodeId): Liar {
+    const liar = this.liars.get(address) ?? new Liar(this.choice.fork("lies").fork(address), this.simulation.timers)
+    this.liars.set(address, liar)
+    return liar
+  }
+
   /** Adds a fault, and returns a function that ends it. */
   disturb(disturbance: Disturbance): () => void {
     for (const [from, to] of disturbance.faults === "cut" ? disturbance.pairs : []) {
-      const link = this.links.link(from, to)
-      if (from !== to) this.cuts.set(link, (this.cuts.get(link) ?? 0) + 1)
+      if (from !== to) this.loseInFlight(this.links.link(from, to))
     }
     this.change(() => this.disturbances.add(disturbance))
     return () => this.change(() => this.disturbances.delete(disturbance))
@@ -113,6 +139,10 @@ export class Wires {
     const node = [...this.disturbances][0]?.pairs[0]?.[0]
     this.change(() => this.disturbances.clear())
     return node
+  }
+
+  private loseInFlight(link: Links.Link): void {
+    this.cuts.set(link, (this.cuts.get(link) ?? 0) + 1)
   }
 
   private change(edit: () => void): void {
@@ -162,29 +192,37 @@ export class Wires {
   }
 
   /** Closes the endpoints that a process has left open, as the kernel closes its sockets. */
-  disconnect(process: Process): void {
+  disconnect(process: Process, address: NodeId): void {
+    this.routes.setStatus(address, "down")
     for (const close of this.joined.get(process) ?? []) Effect.runSync(close)
     this.joined.delete(process)
   }
 
   /** Returns the network of a process. */
-  networkOf(process: Process): NetworkService {
+  networkOf(process: Process, address: NodeId): NetworkService {
+    this.routes.setStatus(address, "up")
+    const name = this.routes.nameOf(address)
     const own = new Set<Effect.Effect<void>>()
     this.joined.set(process, own)
     const join = <M>(options: JoinOptions<M>) =>
       Effect.flatMap(Scope.make(), (scope) =>
         Effect.suspend(() => {
-          if (options.node !== process.name) {
-            return Effect.dieMessage(`node ${process.name} joins the network as ${options.node}: use the same name`)
+          if (options.node !== name) {
+            return Effect.dieMessage(`node ${name} joins the network as ${options.node}: use the same name`)
           }
-          const receiver = new Receiver(process, options, this.buffers)
+          const receiver = new Receiver(process, address, options, this.buffers)
           const close: Effect.Effect<void> = Effect.sync(() => {
             receiver.close()
             own.delete(close)
             Effect.runSync(Scope.close(scope, Exit.void))
           })
           // in one step, because a kill may come between any two
-          const joining = this.hub.join<M>({ ...options, receive: (from, sent) => this.carry(from, receiver, sent) })
+          const joining = this.hub.join<M>({
+            ...options,
+            node: address,
+            receive: (from, sent) => this.carry(from, receiver, sent),
+            onDrop: (to, sent, reason) => this.onDrop(receiver, to, sent, reason)
+          })
           return Effect.acquireRelease(
             Effect.suspend(() => {
               own.add(close)
@@ -196,39 +234,98 @@ export class Wires {
     return { ...this.hub, join, maxMessageBytes: this.buffers.maxFrameBytes }
   }
 
-  private endpointOf<M>(endpoint: Endpoint<M>, { pause, process, resume }: Receiver<M>): Endpoint<M> {
-    const { node } = endpoint
+  private endpointOf<M>(endpoint: Endpoint<M>, receiver: Receiver<M>): Endpoint<M> {
+    const { address, options, pause, process, resume } = receiver
+    const liar = this.liarAt(address)
+    const addressOf = (name: NodeId) => this.routes.addressOf(address, name) ?? nowhere
     const wakers = new WeakMap<() => void, () => void>()
     return {
       ...endpoint,
-      // the timers of the hub belong to no node
+      node: options.node,
       send: (to, message) => {
         this.simulation.noticeCaller(process)
-        const send = () => this.simulation.within(undefined, () => endpoint.send(to, message))
+        // the timers of the hub belong to no node
+        const send = () =>
+          this.simulation.within(undefined, () => {
+            const target = addressOf(to)
+            if (target === nowhere) options.onDrop?.(to, message, "unreachable")
+            else if (liar.isLying && target !== address) this.sendLying(endpoint, receiver, target, message)
+            else endpoint.send(target, message)
+          })
         if (process.state === "paused") process.enter(send)
         else process.emit(send)
       },
       isBusy: (to, onDrain) => {
-        const { drains, isBusy } = this.buffers.of(node, to)
+        const { drains, isBusy } = this.buffers.of(address, addressOf(to))
         if (!isBusy) return false
         const wake = wakers.get(onDrain) ?? (() => void this.simulation.timers.after(0, () => process.enter(onDrain)))
         wakers.set(onDrain, wake)
         drains.add(wake)
         return true
       },
-      reachable: (to) => !this.links.isCut(node, to) && endpoint.reachable(to),
-      isReachedBy: (from) => !this.links.isCut(from, node) && endpoint.reachable(from),
+      reachable: (to) => !this.links.isCut(address, addressOf(to)) && endpoint.reachable(addressOf(to)),
+      isReachedBy: (from) => !this.links.isCut(addressOf(from), address) && endpoint.reachable(addressOf(from)),
+      peer: (name) => endpoint.peer?.(this.routes.addressOf(address, name) ?? name),
       pause,
       resume
     }
   }
 
+  /** Sends a message of a liar: as it is, garbled or not at all, and perhaps again later. */
+  private sendLying<M>(
+    endpoint: Endpoint<M>,
+    { address, options, process }: Receiver<M>,
+    to: NodeId,
+    message: M
+  ): void {
+    const { routes, simulation } = this
+    const liar = this.liarAt(address)
+    const send = (target: NodeId, bytes: Uint8Array, remark: string) => {
+      if (liar.withholds()) return this.noteLost(address, target, () => `${messageText(message)} (withheld)`)
+      this.remark = remark
+      endpoint.send(target, new RawFrame(bytes) as M) // the hub takes it in place of any message
+      this.remark = ""
+    }
+    const encoded = Either.try(() => encodeSync(options.codec, message))
+    if (Either.isLeft(encoded)) return endpoint.send(to, message) // the hub refuses it
+
+    const frame = Sides.right(encoded)
+    const garbled = liar.garble(frame, (bytes) => Either.isRight(Either.try(() => decodeSync(options.codec, bytes))))
+    send(to, garbled ?? frame, garbled === undefined ? "" : " (garbled)")
+    liar.replay(frame, (choice) =>
+      process.enter(() =>
+        simulation.within(undefined, () => {
+          const isPeer = (one: NodeId) =>
+            one !== address && routes.addressOf(address, routes.nameOf(one)) === one && endpoint.reachable(one)
+          const targets = [to, ...this.liars.keys()].filter(isPeer)
+          if (targets.length > 0) send(targets[choice.below(targets.length, "receiver")]!, frame, " (replayed)")
+        })
+      ))
+  }
+
+  /**
+   * Called when the hub drops a message. On TCP, a frame that cannot be decoded closes its connection when it arrives,
+   * which loses the frames behind it.
+   */
+  private onDrop<M>({ address, options }: Receiver<M>, to: NodeId, message: M, reason: DropReason): void {
+    if (!(message instanceof RawFrame)) return options.onDrop?.(this.routes.nameOf(to), message, reason)
+    if (reason !== "malformed" || this.links.isCut(address, to)) return
+    const link = this.links.link(address, to)
+    this.noteLost(address, to, () => "a frame that cannot be decoded (garbled)")
+    this.delay(link, () => this.loseInFlight(link))
+  }
+
+  private noteLost(from: NodeId, to: NodeId, text: () => string): void {
+    const sent = this.simulation.note(from, "send", () => `to ${to}: ${text()}`)
+    this.simulation.note(to, "loss", () => `from ${from}: ${text()}`, sent)
+  }
+
   /** Takes a message from the hub, and delivers it after the delay of its link. */
   private carry<M>(from: NodeId, receiver: Receiver<M>, message: M): void {
-    const { links, simulation } = this
+    const { links, remark, simulation } = this
     const { timers } = simulation
-    const { channel = "main", node: to, receive } = receiver.options
-    const text = () => `${messageText(message)} on ${channel}`
+    const { address: to, options: { channel = "main", receive } } = receiver
+    const text = () => `${messageText(message)} on ${channel}${remark}`
     const sent = simulation.note(from, "send", () => `to ${to}: ${text()}`)
     const lose = () => void simulation.note(to, "loss", () => `from ${from}: ${text()}`, sent)
     const bytes = this.buffers.lastBytes
@@ -236,7 +333,7 @@ export class Wires {
       receiver.occupy(from, -bytes)
       simulation.note(to, "receive", () => `from ${from}: ${text()}`, sent)
       try {
-        receive(from, message)
+        receive(this.routes.nameOf(from), message)
       } catch (error) { // if the test allows it, the next message still arrives, as in every network
         receiver.process.onDefect(Cause.die(error), `the receiver of ${channel} has thrown`)
         simulation.note(to, "log", () => `the receiver of ${channel} has thrown: ${String(error)}`)

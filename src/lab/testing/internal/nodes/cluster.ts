@@ -6,6 +6,7 @@ import * as Inspectable from "effect/Inspectable"
 import * as Layer from "effect/Layer"
 import type * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
+import type { Choice } from "../../../../core/Choice.js"
 import * as NodeId from "../../../../core/NodeId.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import { makeMemory } from "../../../../network/internal/memory/memory.js"
@@ -16,7 +17,8 @@ import { Defects } from "./Defects.js"
 import { Disk, type DiskOptions } from "./Disk.js"
 import { Machine, type Program, type Surroundings } from "./Machine.js"
 import { type Disturb, nemesis } from "./nemesis.js"
-import type { Cluster, Direction, Event, Group, LinkFaults, Node } from "./types.js"
+import type { Routes } from "./Routes.js"
+import type { Cluster, Direction, Event, Group, LinkFaults, Node, TwinOptions } from "./types.js"
 import { isPendingEffect, valid } from "./validation.js"
 import { type Disturbance, Wires } from "./Wires.js"
 
@@ -38,9 +40,15 @@ export const machineOf = (node: Node<never>): Machine => {
   return machine
 }
 
-const nodeOf = <A>(machine: Machine): Node<A> => {
+/** What the machines of a cluster cannot do by themselves. */
+interface Owner {
+  readonly simulation: Simulation
+  readonly startTwin: (original: Machine, options: TwinOptions) => Machine
+}
+
+const nodeOf = <A>(machine: Machine, owner: Owner): Node<A> => {
   const node: Node<unknown> = {
-    name: machine.name,
+    name: machine.id,
     status: Effect.sync(() => {
       if (machine.status === "failed") machine.defects.seeFailure()
       return machine.status
@@ -58,7 +66,12 @@ const nodeOf = <A>(machine: Machine): Node<A> => {
       }),
     skew: (skew) => Effect.sync(() => machine.skew(machine.byHand.skew = valid("skew", skew))),
     setDiskFaults: (faults) =>
-      Effect.sync(() => machine.setDiskFaults(machine.byHand.disk = valid("setDiskFaults", faults)))
+      Effect.sync(() => machine.setDiskFaults(machine.byHand.disk = valid("setDiskFaults", faults))),
+    lie: (lie) =>
+      owner.simulation.search === undefined
+        ? Effect.sync(() => void machine.lie(valid("lie", lie)))
+        : Effect.dieMessage("a lie needs a seed: use it with it.sim or Deterministic"),
+    twin: (options = {}) => Effect.sync(() => nodeOf(owner.startTwin(machine, valid("twin", options)), owner))
   }
   machinesOfNodes.set(node, machine)
   return node
@@ -86,6 +99,27 @@ const disturber = ({ report, wires }: Surroundings): Disturb => (from, to, fault
     end()
     tell(`this fault of ${links} ends`)
   }
+}
+
+/** `add` adds a machine to `machines`. */
+const twinStarter = (
+  machines: ReadonlyMap<string, Machine>,
+  routes: Routes,
+  choice: Choice,
+  add: (name: NodeId.NodeId, program: Program) => Machine
+): Owner["startTwin"] =>
+(original, { talksTo }) => {
+  let address = original.id
+  while (machines.has(address)) address = NodeId.make(`${address}'`)
+  const side = talksTo === undefined
+    ? routes.drawSide(original.id, Array.from(machines.values(), ({ name }) => name), choice.fork(address))
+    : membersOf(machines, talksTo).map(({ name }) => name)
+  routes.addTwin(address, original.id, side)
+
+  const twin = add(address, original.program)
+  twin.becomeTwin(original, side)
+  twin.restart()
+  return twin
 }
 
 const runIfEffect = (result: unknown): void => void (isPendingEffect(result) && Effect.runFork(result))
@@ -121,6 +155,13 @@ export const make = (simulation: Simulation, options: DiskOptions): Effect.Effec
         }
         disturb(senders, receivers, faults(), valid("direction", direction).oneWay === true)
       })
+    const add = (name: NodeId.NodeId, program: Program): Machine => {
+      const disk = new Disk(simulation, options, choice.fork("disks").fork(name))
+      const machine = new Machine(name, surroundings, disk, new Defects(name, simulation, options), program)
+      machines.set(name, machine)
+      return machine
+    }
+    const owner: Owner = { simulation, startTwin: twinStarter(machines, wires.routes, choice.fork("twins"), add) }
     let nemeses = 0
 
     yield* Effect.addFinalizer(() =>
@@ -134,12 +175,9 @@ export const make = (simulation: Simulation, options: DiskOptions): Effect.Effec
         Effect.map(programOf(layer), (program) => {
           valid("start", layer)
           if (machines.has(name)) throw new RangeError(`the cluster already has a node ${name}: use its \`restart\``)
-          const disk = new Disk(simulation, options, choice.fork("disks").fork(name))
-          const id = NodeId.make(name)
-          const machine = new Machine(id, surroundings, disk, new Defects(id, simulation, options), program)
-          machines.set(name, machine)
+          const machine = add(NodeId.make(name), program)
           machine.restart()
-          return nodeOf<A>(machine)
+          return nodeOf<A>(machine, owner)
         }),
       cut: (from, to, direction) => setLinks(from, to, () => "cut", direction),
       slow: (from, to, delay, direction) =>
@@ -155,6 +193,7 @@ export const make = (simulation: Simulation, options: DiskOptions): Effect.Effec
         if (healed !== undefined) report({ node: healed, kind: "link", text: "all links are healed" })
         for (const machine of machines.values()) {
           machine.byHand = { skew: {}, disk: {} }
+          machine.endLies()
           machine.skew({})
           machine.setDiskFaults({})
           if (machine.status === "paused") machine.resume()

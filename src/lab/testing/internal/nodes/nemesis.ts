@@ -9,6 +9,7 @@ import type * as Scope from "effect/Scope"
 import type { Choice } from "../../../../core/Choice.js"
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { Warnings } from "../Warnings.js"
+import { lies } from "./Liar.js"
 import type { Machine } from "./Machine.js"
 import type { Fault, NemesisOptions } from "./types.js"
 import type { Disturbance } from "./Wires.js"
@@ -145,15 +146,26 @@ const episodes: { readonly [F in Fault]: (stage: Stage) => Episode } = {
         if (status === "paused") quietly(victim, () => victim.pause())
       }
     }
-  }
+  },
+  "silent": ({ victim }) => ({ end: victim.lie("silent") }),
+  "garble": ({ victim }) => ({ end: victim.lie("garble") }),
+  "replay": ({ victim }) => ({ end: victim.lie("replay") })
 }
 
 const allFaults = Object.keys(episodes) as ReadonlyArray<Fault> // the type of the table lists them
 const ofLinks: ReadonlySet<Fault> = new Set(["partition", "slow-link", "lossy-link"])
 const destructive: ReadonlySet<Fault> = new Set(["wipe", "damage"])
+const ofLiars: ReadonlySet<Fault> = new Set(lies)
+const usualFaults = allFaults.filter((fault) => !ofLiars.has(fault))
+
+/** Returns the machines that may lie: all of them, or after `maxLiars` only those that have lied before. */
+const mayLie = (machines: ReadonlyArray<Machine>, maxLiars: number): ReadonlyArray<Machine> => {
+  const liars = machines.filter(({ hasLied }) => hasLied)
+  return new Set(liars.map(({ id }) => id)).size + 1 > maxLiars ? liars : machines
+}
 
 const settingsOf = (options: NemesisOptions) => {
-  const { faults = allFaults, maxDrift = 0, maxLostDisks = 0 } = options
+  const { faults = usualFaults, maxDrift = 0, maxLiars = 1, maxLostDisks = 0 } = options
   const duration = Duration.toMillis(options.duration)
   const interval = Math.round(Duration.toMillis(options.interval ?? 500))
   const maxSkew = Duration.toMillis(options.maxSkew ?? 60_000)
@@ -165,7 +177,7 @@ const settingsOf = (options: NemesisOptions) => {
     ? "wipe and damage need a maxLostDisks of at least 1"
     : undefined
   if (problem !== undefined) throw new RangeError(`nemesis: ${problem}`)
-  return { duration, faults, interval, maxDrift, maxLostDisks, maxSkew }
+  return { duration, faults, interval, maxDrift, maxLiars, maxLostDisks, maxSkew }
 }
 
 /** Runs a nemesis, and returns its faults. */
@@ -177,7 +189,7 @@ export const nemesis = (
   warnings: Warnings | undefined
 ): Effect.Effect<ReadonlyArray<Fault>> =>
   Effect.scoped(Effect.gen(function*() {
-    const { duration, faults, interval, maxDrift, maxLostDisks, maxSkew } = settingsOf(options)
+    const { duration, faults, interval, maxDrift, maxLiars, maxLostDisks, maxSkew } = settingsOf(options)
     const drawn: Array<Fault> = []
     const count = (fault: string, hasHappened: boolean) =>
       warnings?.unless(
@@ -192,7 +204,8 @@ export const nemesis = (
     const strike = (choice: Choice): Effect.Effect<unknown, never, Scope.Scope> => {
       const fault = faults[choice.below(1 + faults.length, "fault") - 1]
       const machines = machinesOf()
-      const free = machines.filter((machine) => isUp(machine) && !busy.has(machine))
+      const candidates = fault !== undefined && ofLiars.has(fault) ? mayLie(machines, maxLiars) : machines
+      const free = candidates.filter((machine) => isUp(machine) && !busy.has(machine))
       if (fault === undefined || (ofLinks.has(fault) ? machines.length < 2 : free.length === 0)) return Effect.void
       if (destructive.has(fault) && drawn.filter((earlier) => destructive.has(earlier)).length + 1 > maxLostDisks) {
         return Effect.void

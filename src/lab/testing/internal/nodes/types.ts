@@ -54,10 +54,11 @@ export interface Options {
  * @category models
  */
 export interface Event {
+  /** The name of the node, or `a'` for a twin of `a`. */
   readonly node: NodeId
   /**
    * `start`, `ready` (the layer is built), `fail` (the layer has failed), `stop` (the stop has ended), `kill`, `pause`,
-   * `resume`, `wipe` and `damage` (before the `start` on that disk), `skew`, `disk` or `link`.
+   * `resume`, `wipe` and `damage` (before the `start` on that disk), `skew`, `disk`, `link` or `lie`.
    */
   readonly kind: Change
   readonly text: string
@@ -115,6 +116,31 @@ export interface Skew {
 }
 
 /**
+ * What a lying node does to the encoded messages that it sends to other nodes. The seed decides each case.
+ *
+ * - `silent` withholds all of them. Its connections stay open.
+ * - `garble` changes a byte in half of them, and does not sign them again. Most still decode, to another value. One
+ *   that does not is dropped with the messages behind it, as on TCP.
+ * - `replay` sends half of them again, up to half a minute later, to the same node or another one.
+ *
+ * @since 0.8.0
+ * @category models
+ */
+export type Lie = "silent" | "garble" | "replay"
+
+/**
+ * @since 0.8.0
+ * @category models
+ */
+export interface TwinOptions<G = Group> {
+  /**
+   * The nodes that exchange messages with the twin instead of the original. It may include twins of other nodes. By
+   * default the seed splits the other nodes between the two.
+   */
+  readonly talksTo?: G | undefined
+}
+
+/**
  * A machine with a disk, a clock, and at most one process. The process runs a layer that provides `A`.
  *
  * @since 0.3.0
@@ -155,6 +181,23 @@ export interface Node<in A> {
   readonly skew: (skew: Skew) => Effect.Effect<void>
   /** Replaces the faults of the disk: failures and delays. They remain after a restart. */
   readonly setDiskFaults: (faults: DiskFaults.Faults) => Effect.Effect<void>
+  /**
+   * Makes the node lie until `heal`, in addition to its earlier lies, and also after a restart. After `garble` or
+   * `replay`, a defect inside this node only prints a warning.
+   *
+   * @since 0.8.0
+   */
+  readonly lie: (lie: Lie) => Effect.Effect<void>
+  /**
+   * Starts a *twin*: a second machine with the name and the layer of this node, and so with its keys. Its disk begins
+   * as a copy of what this node has synced. The two then contradict each other without knowing it. It does not wait until the layer is built.
+   *
+   * The twin has its own links and faults, and traces call it `a'`. `heal` does not end it. While it is down, all nodes
+   * talk to the original. A defect inside either of the two only prints a warning.
+   *
+   * @since 0.8.0
+   */
+  readonly twin: (options?: TwinOptions) => Effect.Effect<Node<A>>
 }
 
 /**
@@ -183,6 +226,7 @@ export interface Direction {
  * - `partition` cuts the links between two groups, in one or both directions. `slow-link` delays their messages, and
  *   `lossy-link` loses some.
  * - `slow-disk` delays the writes of a node. `failing-disk` makes them fail, and restarts the node at the end.
+ * - `silent`, `garble` and `replay` make a node lie. The nemesis draws them only if `faults` names them.
  *
  * @since 0.3.0
  * @category models
@@ -200,6 +244,7 @@ export type Fault =
   | "skew"
   | "slow-disk"
   | "failing-disk"
+  | Lie
 
 /**
  * @since 0.3.0
@@ -210,12 +255,18 @@ export interface NemesisOptions {
   readonly duration: Duration.DurationInput
   /** The nodes that it disturbs. A function is called before each fault. Defaults to all nodes of the cluster. */
   readonly nodes?: ReadonlyArray<Node<never>> | (() => ReadonlyArray<Node<never>>) | undefined
-  /** The faults that it draws. Defaults to all. */
+  /** The faults that it draws. Defaults to all but the lies. */
   readonly faults?: ReadonlyArray<Fault> | undefined
   /** The mean time between two faults. A fault lasts up to four times as long. Defaults to 500 ms. */
   readonly interval?: Duration.DurationInput | undefined
   /** The maximum number of faults `wipe` and `damage` together. Defaults to 0. */
   readonly maxLostDisks?: number | undefined
+  /**
+   * How many of its nodes may ever lie, including those that the test has given a lie or a twin. Defaults to 1.
+   *
+   * @since 0.8.0
+   */
+  readonly maxLiars?: number | undefined
   /**
    * Called before each fault, which happens only if this returns true. `node` is undefined for faults of links and for
    * `kill-all`.
@@ -250,7 +301,7 @@ export interface Cluster {
   /** Sets the faults of the links between two groups. */
   readonly setLinks: (from: Group, to: Group, faults: LinkFaults, direction?: Direction) => Effect.Effect<void>
   /**
-   * Ends all faults of links, clocks and disks, and resumes all paused nodes. It restarts no node. The messages on a
+   * Ends all lies and all faults of links, clocks and disks, and resumes all paused nodes. It restarts no node. The messages on a
    * slow link then arrive with the healthy delay, in their order.
    */
   readonly heal: Effect.Effect<void>

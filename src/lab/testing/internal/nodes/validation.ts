@@ -8,6 +8,7 @@ import * as ParseResult from "effect/ParseResult"
 import * as Schema from "effect/Schema"
 import { isNodeId } from "../../../../core/NodeId.js"
 import * as Sides from "../../../../edition/Sides.js"
+import { lies } from "./Liar.js"
 
 const { optional, Struct, TaggedStruct } = Schema
 
@@ -117,6 +118,10 @@ const schemas = {
     failure: optional(Struct({ code: oneOf("ENOSPC", "EDQUOT", "EIO", "EROFS"), probability: optional(probability) })),
     delay: optional(Struct({ min: millis, max: millis }).pipe(Schema.filter(ascending("min", "max"))))
   }),
+  "lie": oneOf(...lies),
+  "twin": Struct({
+    talksTo: optional(satisfying("a node, or an array of at least one", (group) => [group].flat().length > 0))
+  }),
   "setLinks": links,
   "slow": finiteDuration,
   "direction": Struct({ oneWay: optional(Schema.Boolean) }),
@@ -129,6 +134,7 @@ const schemas = {
     faults: optional(satisfying("an array of at least one fault", (all) => Array.isArray(all) && all.length > 0)),
     interval: optional(duration("a finite duration of at least 1 ms", (value) => value >= 1 && isMillis(value))),
     maxLostDisks: optional(number("a number of at least 0", (count) => count >= 0)),
+    maxLiars: optional(number("a number of at least 1", (count) => count >= 1)),
     allows: optional(callback),
     maxSkew: optional(finiteDuration),
     maxDrift: optional(number("a number of at least 0 and less than 1", (drift) => drift >= 0 && drift < 1))

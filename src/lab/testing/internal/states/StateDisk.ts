@@ -79,14 +79,24 @@ export class StateDisk {
 
   /** Copies the durable commits. Returns a function that puts the copy back, once, while the node is down. */
   copy(): () => void {
-    const copies = Array.from(
-      this.paths,
-      ([path, file]) => [path, file && Object.assign(new MemoryFile(), { commits: file.commits.slice(0, 1) })] as const
-    )
+    const copies = this.durableFiles()
     return () => {
       this.erase()
       for (const [path, file] of copies) this.paths.set(path, file)
     }
+  }
+
+  /** Gives a blank disk a copy of the durable commits of another. */
+  cloneFrom(original: StateDisk): void {
+    for (const [path, file] of original.durableFiles()) this.paths.set(path, file)
+    for (const [folder, salt] of original.salts) this.salts.set(folder, salt)
+  }
+
+  private durableFiles() {
+    return Array.from(
+      this.paths,
+      ([path, file]) => [path, file && Object.assign(new MemoryFile(), { commits: file.commits.slice(0, 1) })] as const
+    )
   }
 
   /** Flips a bit of a row or of its checksum, or removes one of them. Returns false if there is no row. */
