@@ -188,6 +188,9 @@ export const actorOf = (fiber: AnyFiber): Cell | undefined => {
   return cell !== undefined && cell.fiber === fiber ? cell : undefined
 }
 
+/** Returns the actor whose handler runs in this fiber, or has forked it. */
+export const ownerOf = (fiber: AnyFiber): Cell | undefined => serviceOf(fiber, CurrentActor)
+
 /**
  * Follows the chain of waiting actors from the asked one. Returns the chain if it leads back to the asker, which means
  * a deadlock.

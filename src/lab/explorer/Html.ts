@@ -82,8 +82,9 @@ ${details(trace, place)}
 
 const header = (trace: Trace): string => {
   const { finding, steps, title } = trace
-  const isBad = steps.some(({ claims }) => claims.some(({ holds, isInvariant }) => isInvariant && !holds)) &&
+  const isViolated = steps.some(({ claims }) => claims.some(({ holds, isInvariant }) => isInvariant && !holds)) &&
     finding?.includes("violated") === true
+  const isBad = isViolated || trace.failsAt !== undefined
   const end = continuation(trace)
   return `<header class="top">
 <h1>${escape(title)}</h1>

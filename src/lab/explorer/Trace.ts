@@ -154,6 +154,12 @@ export interface Trace {
   readonly operations: ReadonlyArray<Operation>
   /** For an infinite run: the step to whose state it returns. If this is the last step, the run stays there. */
   readonly loop: number | undefined
+  /**
+   * The step at which the run fails. Its page opens there, and not at the start.
+   *
+   * @since 0.8.0
+   */
+  readonly failsAt?: number | undefined
 }
 
 /**

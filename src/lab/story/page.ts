@@ -4,8 +4,11 @@ import { documentOf, timeline } from "../explorer/internal/page/frame.js"
 import { geometryOf, wrapped } from "../explorer/internal/page/geometry.js"
 import { cut, element, escape } from "../explorer/internal/page/markup.js"
 import type { Band, Kind, Message, Step, Trace } from "../explorer/Trace.js"
+import { drawingOf } from "./drawing.js"
+import { isCrashOf } from "./excerpt.js"
+import { markOf } from "./marks.js"
 import { type Scene, scenesOf } from "./scenes.js"
-import { timeOf } from "./text.js"
+import { joined, timeOf } from "./text.js"
 import { plain } from "./values.js"
 
 interface Heading {
@@ -32,6 +35,9 @@ header p { white-space: pre-wrap; overflow-wrap: anywhere; }
 #steps .label span { display: block; }
 #steps .detail { color: var(--soft); padding-left: 2ch; }
 #steps .unusual { background: var(--gone); }
+#steps .change { all: unset; display: block; color: var(--mark); font-weight: 600; padding-left: 2ch; }
+#steps .failure { background: var(--gone); color: var(--bad); }
+#steps .failure .label { font-weight: 700; }
 #steps li:target { background: var(--choice); }
 #cursor { display: none; }
 #diagram { cursor: default; }
@@ -45,28 +51,34 @@ export const pageOfScenes = (
   scenes: ReadonlyArray<Scene>,
   { failure, folded = [], hasTimes = false, omissions = [], title }: Options
 ): string => {
-  const trace = traceOf(scenes, title)
+  const ending = failure === "" ? [] : [spans(wrapped(`FAILS: ${plain(failure.trim().split("\n")[0]!)}`, columns))]
+  const drawn = traceOf(scenes, title)
+  const trace = { ...drawn, steps: [...drawn.steps, ...ending.map(() => stepOf("crash"))] }
   const labels = [
     [],
     ...scenes.map((scene) => [
-      ...wrapped(`${hasTimes ? `[${timeOf(scene)}] ` : ""}${`${scene.who} ${scene.text}`.trim()}`, columns).map((
-        line
-      ) => element("span", {}, escape(line))),
-      ...scene.details.flatMap((detail) => wrapped(detail, columns - 2)).map((line) =>
-        element("span", { class: "detail" }, escape(line))
-      )
-    ])
+      ...spans(wrapped(`${hasTimes ? `[${timeOf(scene)}] ` : ""}${`${scene.who} ${scene.text}`.trim()}`, columns)),
+      ...detailsOf(scene)
+    ]),
+    ...ending
   ]
+  const crash = scenes.findIndex((scene) => isCrashOf(failure, scene))
+  const focus = crash >= 0 ? crash + 1 : ending.length > 0 ? labels.length - 1 : undefined
   const geometry = geometryOf(trace, (step) => labels[step]!.length + 0.5)
   const rows = labels.map((lines, i) =>
     element(
       "li",
       {
         id: i,
-        class: scenes[i - 1]?.isUnusual === true ? "unusual" : undefined,
+        class: i > scenes.length ? "failure" : scenes[i - 1]?.isUnusual === true ? "unusual" : undefined,
         style: `height: ${geometry.heightOf(i)}px`
       },
-      i === 0 ? "" : `<a href="#${i}"><span class="number">${i}</span><span class="label">${lines.join("")}</span></a>`
+      i === 0 ? "" : element(
+        "a",
+        // a browser scrolls to it, also without a script
+        { href: `#${i}`, autofocus: i === focus ? "" : undefined },
+        `<span class="number">${i > scenes.length ? "" : i}</span><span class="label">${lines.join("")}</span>`
+      )
     )
   )
   const paragraphs = (name: string, lines: ReadonlyArray<string>) =>
@@ -88,9 +100,25 @@ export const pageOfScenes = (
   )
 }
 
+const spans = (lines: ReadonlyArray<string>, name?: string): ReadonlyArray<string> =>
+  lines.map((line) => element("span", { class: name }, escape(line)))
+
+/** Plain actors take many small steps, so their details share lines. */
+const detailsOf = ({ details, isRemark, record }: Scene): ReadonlyArray<string> => {
+  const wrap = (texts: ReadonlyArray<string>) => texts.flatMap((text) => wrapped(text, columns - 2))
+  const mark = isRemark === true ? undefined : markOf(record)
+  if (mark === undefined) return spans(wrap(details), "detail")
+  const { changes = [] } = mark
+  return [
+    ...spans(wrap(joined(changes, columns - 4)), "change"),
+    ...spans(wrap(joined(details.slice(changes.length), columns - 4)), "detail")
+  ]
+}
+
+const stepOf = (kind: Kind, lane?: string): Step => ({ kind, lane, label: "", headline: "", state: [], claims: [] })
+
 const traceOf = (scenes: ReadonlyArray<Scene>, title: string): Trace => {
   const numbers = new Map(scenes.map(({ record }, i) => [record, i + 1]))
-  const stepOf = (kind: Kind, lane?: string): Step => ({ kind, lane, label: "", headline: "", state: [], claims: [] })
   const steps = [stepOf("start"), ...scenes.map((scene) => stepOf(kindOf(scene), laneOf(scene)))]
   const messages = scenes.flatMap((scene, i): ReadonlyArray<Message> => {
     const { cause, record, who } = scene
@@ -107,24 +135,43 @@ const traceOf = (scenes: ReadonlyArray<Scene>, title: string): Trace => {
     const from = cause === undefined ? scene.from : laneOf(cause)
     return from === undefined ? [] : arrow(from, who, record.tag, cause && numbers.get(cause.record))
   })
-  const bands = scenes.flatMap(({ record, text, who }, i): ReadonlyArray<Band> =>
-    record._tag === "Note" && record.kind === "fault"
+  const bands = scenes.flatMap(({ isRemark, record, text, who }, i): ReadonlyArray<Band> =>
+    isRemark !== true && record._tag === "Note" && record.kind === "fault"
       ? [{ kind: "partition", label: cut(`${who} ${text}`, 50), from: i + 1, until: i + 1 }]
       : []
   )
   const actors = scenes.flatMap(({ record, who }) =>
     record._tag === "Note" && typeof record.who === "string" ? [] : [who]
   )
-  const lanes = [callers, ...new Set(actors), ...steps.some(({ lane }) => lane === jobs) ? [jobs] : []]
-  return { title, finding: undefined, lanes, steps, messages, bands, operations: [], loop: undefined }
+  const drawing = drawingOf(scenes)
+  const lanes = [
+    ...actors.length > 0 || drawing.lanes.length === 0 ? [callers] : [],
+    ...drawing.lanes,
+    ...new Set(actors),
+    ...steps.some(({ lane }) => lane === jobs) ? [jobs] : []
+  ]
+  return {
+    title,
+    finding: undefined,
+    lanes,
+    steps,
+    messages: [...messages, ...drawing.messages],
+    bands: [...bands, ...drawing.bands],
+    operations: drawing.operations,
+    loop: undefined
+  }
 }
 
-const laneOf = ({ record, who }: Scene): string | undefined => {
+const laneOf = ({ isRemark, record, who }: Scene): string | undefined => {
+  if (isRemark === true) return undefined
+  if (markOf(record) !== undefined) return markOf(record)!.lane
   if (record._tag !== "Note") return record._tag === "Job" ? jobs : who
   return typeof record.who !== "string" ? who : record.kind === "call" ? callers : undefined
 }
 
-const kindOf = ({ isRead, record }: Scene): Kind => {
+const kindOf = ({ isRead, isRemark, record }: Scene): Kind => {
+  if (isRemark === true) return "tick"
+  if (markOf(record) !== undefined) return markOf(record)!.kind
   if (record._tag === "Job") {
     return record.status === "started"
       ? "request"

@@ -1,5 +1,6 @@
 /** Puts records into words. Both the text and the page show these scenes. */
 import type { JobRecord, JournalRecord, NoteRecord, StepRecord } from "../../durable/internal/journal/Journal.js"
+import { markOf } from "./marks.js"
 import { atMost, changesOf, plain, show } from "./values.js"
 
 export interface Scene {
@@ -16,6 +17,8 @@ export interface Scene {
   readonly isUnusual: boolean
   /** Whether it has changed nothing. */
   readonly isRead?: boolean
+  /** Whether it stands for scenes that are left out. */
+  readonly isRemark?: boolean
 }
 
 const maxEffects = 6
@@ -54,8 +57,9 @@ const deedsOf = ({ deeds = [] }: JournalRecord): ReadonlyArray<string> => deeds.
 const sceneOfNote = (record: NoteRecord): Scene => ({
   record,
   who: nameOf(record.who),
-  text: plain(record.text, 300) + (record.value === undefined ? "" : ` ${show(record.value)}`),
-  details: deedsOf(record),
+  text: plain(record.text, markOf(record) === undefined ? 300 : 600) +
+    (record.value === undefined ? "" : ` ${show(record.value)}`),
+  details: [...markOf(record)?.changes ?? [], ...deedsOf(record)],
   isUnusual: record.kind === "dead letter" || record.isUnusual === true
 })
 

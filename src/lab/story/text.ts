@@ -19,14 +19,17 @@ export const linesOfScenes = (scenes: ReadonlyArray<Scene>, hasTimes: boolean): 
     const number = `${String(i + 1).padStart(String(scenes.length).length)}. `
     return [
       `${number}${hasTimes ? `[${timeOf(scene)}] ` : ""}${`${scene.who} ${scene.text}`.trim()}`,
-      ...joined(scene.details).map((line) => " ".repeat(number.length + 2) + line)
+      ...joined(scene.details, width).map((line) => " ".repeat(number.length + 2) + line)
     ]
   })
 
-const joined = (details: ReadonlyArray<string>): ReadonlyArray<string> => {
+/** Puts short details on one line. */
+export const joined = (details: ReadonlyArray<string>, columns: number): ReadonlyArray<string> => {
   const lines: Array<string> = []
   for (const detail of details) {
-    lines.push(lines.length > 0 && lines.at(-1)!.length + detail.length < width ? `${lines.pop()}; ${detail}` : detail)
+    lines.push(
+      lines.length > 0 && lines.at(-1)!.length + detail.length < columns ? `${lines.pop()}; ${detail}` : detail
+    )
   }
   return lines
 }

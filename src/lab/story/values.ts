@@ -1,11 +1,30 @@
 /** Shows the values of an application as its author writes them: on one line, bounded, and without its secrets. */
+import * as Fiber from "effect/Fiber"
 import * as Redacted from "effect/Redacted"
 import { Buffer } from "node:buffer"
+import { TypeId as RefTypeId } from "../../actor/internal/types.js"
 import { difference } from "../explorer/Difference.js"
 import { type Value, view } from "../explorer/Value.js"
 
 const maxDepth = 32
 const maxChanges = 8
+
+/** The most parts of a value that are read to show it, or to compare it. */
+const maxShown = 2_000
+const maxCompared = 1_000_000
+
+/** A copy of a value as it is now. It has at most a given number of parts. */
+export interface Snapshot {
+  readonly tree: Value
+  readonly size: number
+  readonly isWhole: boolean
+}
+
+export const snapshotOf = (value: unknown, most: number): Snapshot => {
+  const budget = { left: most }
+  const tree = treeOf(value, [], budget)
+  return { tree, size: most - Math.max(0, budget.left), isWhole: budget.left >= 0 }
+}
 
 /** Escapes what could end a line, command a terminal or reorder a text, and cuts the text at `most` characters. */
 export const plain = (text: string, most = 200): string =>
@@ -15,17 +34,18 @@ export const plain = (text: string, most = 200): string =>
   )
 
 /** Returns a text of about `room` characters at most, such as `Paid { payment: "p1" }`. */
-export const show = (value: unknown, room = 100): string => print(treeOf(value), room)
+export const show = (value: unknown, room = 100): string => print(snapshotOf(value, maxShown + room).tree, room)
 
 /** Returns a text for each part of a state that differs. */
-export const changesOf = (before: unknown, after: unknown): ReadonlyArray<string> => {
-  const all = before === after ? [] : difference(treeOf(before), treeOf(after), "")
-  return atMost(all, maxChanges, "changes", (change) => {
+export const changesOf = (before: unknown, after: unknown): ReadonlyArray<string> =>
+  before === after ? [] : changesBetween(snapshotOf(before, maxCompared).tree, snapshotOf(after, maxCompared).tree)
+
+export const changesBetween = (before: Value, after: Value): ReadonlyArray<string> =>
+  atMost(difference(before, after, ""), maxChanges, "changes", (change) => {
     const path = plain(/^(\[|$)/.test(change.path) ? `state${change.path}` : change.path, 80)
     const [old, now] = apart(change.before, change.after).map((one) => one === undefined ? undefined : print(one, 80))
     return `${path}: ${old === undefined ? `added ${now}` : now === undefined ? `removed ${old}` : `${old} → ${now}`}`
   })
-}
 
 /** Describes the first items, and counts the others. */
 export const atMost = <A>(items: ReadonlyArray<A>, most: number, what: string, describe: (item: A) => string) =>
@@ -43,15 +63,18 @@ const apart = (a: Value | undefined, b: Value | undefined): ReadonlyArray<Value 
 
 const leaf = (text: string): Value => ({ "#unserializable": text })
 
+const unread = leaf("…")
+
 /** Unlike `Value.of`, it looks into classes, and keeps the order of fields. */
-const treeOf = (value: unknown, parents: ReadonlyArray<object> = []): Value => {
+const treeOf = (value: unknown, parents: ReadonlyArray<object>, budget: { left: number }): Value => {
+  if (--budget.left < 0) return unread
   if (typeof value === "string") return value
   if (typeof value === "function") return leaf("a function")
   if (typeof value !== "object" || value === null) return leaf(typeof value === "bigint" ? `${value}n` : String(value))
   if (parents.length >= maxDepth || parents.includes(value)) return leaf("…")
   const path = [...parents, value]
   try {
-    return treeOfObject(value, (part) => treeOf(part, path))
+    return treeOfObject(value, (part) => treeOf(part, path, budget))
   } catch {
     return leaf("a value that cannot be shown")
   }
@@ -60,6 +83,9 @@ const treeOf = (value: unknown, parents: ReadonlyArray<object> = []): Value => {
 const treeOfObject = (value: object, of: (part: unknown) => Value): Value => {
   if (Redacted.isRedacted(value)) return leaf("<redacted>")
   if (Array.isArray(value)) return Array.from(value, of)
+  if (Fiber.isFiber(value)) return leaf("a fiber")
+  // the text of a ref ends with its incarnation, a long random number
+  if (RefTypeId in value) return leaf(String(value).replace(/#\d+$/, ""))
   if (value instanceof Uint8Array) return leaf(`0x${Buffer.from(value).toString("hex")}`)
   // the data types of Effect describe themselves
   const json: unknown = "toJSON" in value && typeof value.toJSON === "function" ? value.toJSON() : value
@@ -73,13 +99,20 @@ const treeOfObject = (value: object, of: (part: unknown) => Value): Value => {
   const tag: unknown = Reflect.get(value, "_tag") ?? (value instanceof Error ? value.name : undefined)
   const hasText = value instanceof Error && Object.hasOwn(value, "message") && value.message !== ""
   const source = kind === "Option" || value instanceof Error ? value : json
-  const fields = Object.entries({ _tag: tag, ...hasText && { message: value.message }, ...source })
+  const fields = Object.entries({ _tag: tag, ...hasText && { message: value.message }, ...dataOf(source) })
     .filter(([name, part]) =>
       part !== undefined && !name.startsWith("~effect/") && (name !== "_id" || kind === undefined)
     )
     .map(([name, part]) => [name, of(part)] as const)
   return fields.some(([name]) => name.startsWith("#")) ? { "#map": fields } : Object.fromEntries(fields)
 }
+
+/** Returns the fields of an object. It calls no getter, because that could change a run. */
+const dataOf = (value: object): object =>
+  Object.fromEntries(
+    Object.entries(Object.getOwnPropertyDescriptors(value)).filter(([, { enumerable }]) => enumerable)
+      .map(([name, field]) => [name, field.value])
+  )
 
 const print = (value: Value, room: number): string => {
   const most = Math.max(room, 40)

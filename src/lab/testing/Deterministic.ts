@@ -77,6 +77,13 @@ export interface Schedule {
   readonly stall?: { readonly chance: number; readonly upTo: Duration.DurationInput }
   /** The maximum number of turns. A longer run fails with `TurnLimit`. Defaults to 200,000, or 5,000,000 with `Nodes`. */
   readonly maxTurns?: number
+  /**
+   * Whether the report and the page of a run with actors also show Synod's own actors and frames, and the turns of
+   * fibers. It does not change the run. Defaults to false.
+   *
+   * @since 0.8.0
+   */
+  readonly internals?: boolean
 }
 
 /**
@@ -108,6 +115,7 @@ const setupOf = (options: RunOptions, choice: Choice): Setup => ({
   order: orderOf(options, choice),
   stallMillis: options.stall === undefined ? 0 : Math.ceil(Duration.toMillis(options.stall.upTo)),
   maxTurns: options.maxTurns,
+  internals: options.internals,
   isTold: options.trace === true
 })
 
@@ -261,7 +269,8 @@ export const check = <A, E>(
  * Returns a run as an HTML page without further files. It has a lane for each node, or without nodes for each actor and
  * fiber. It shows all faults, the messages around the last ones, and the end of the run. A `Report` needs the option `trace`.
  *
- * A run with durable actors has a lane for each of those that matter instead, and no messages between nodes.
+ * A run with actors has a lane for each actor and caller instead, and none of Synod's own frames. The page of a failed
+ * run opens at its failure.
  *
  * @example
  * ```ts

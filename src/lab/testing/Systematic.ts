@@ -61,6 +61,12 @@ export interface Options {
   readonly maxRuns?: number | undefined
   /** The maximum number of turns in one run, as in `Deterministic.Schedule`. */
   readonly maxTurns?: number | undefined
+  /**
+   * Whether a failure also shows what Synod does for itself, as in `Deterministic.Schedule`.
+   *
+   * @since 0.8.0
+   */
+  readonly internals?: boolean | undefined
 }
 
 /**
@@ -138,10 +144,10 @@ export const explore = <A, E>(
   program: Effect.Effect<A, E, Scope.Scope>,
   options: Options = {}
 ): Effect.Effect<Coverage, FailingOrder | NonDeterminism> => {
-  const { maxDelays = Number.POSITIVE_INFINITY, maxRuns = 20_000, maxTurns } = options
+  const { internals, maxDelays = Number.POSITIVE_INFINITY, maxRuns = 20_000, maxTurns } = options
   const run = (delays: ReadonlyArray<Turn>, isTold: boolean, warnings?: Warnings) => {
     const order = new Deliveries(delays)
-    const setup = { seed: 1, choice: Choice.benign, order, stallMillis: 0, maxTurns, isTold, warnings }
+    const setup = { seed: 1, choice: Choice.benign, order, stallMillis: 0, maxTurns, isTold, internals, warnings }
     return Effect.map(perform(program, setup), (report) => ({ ...report, order }))
   }
   const search = Effect.gen(function*() {

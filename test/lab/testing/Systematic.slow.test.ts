@@ -94,8 +94,8 @@ describe("a systematic search", () => {
     expect(await Effect.runPromise(Deterministic.check(shop, { from: 7, seeds: 50 }))).toBe(50)
     const found = await Effect.runPromise(Effect.flip(Systematic.explore(shop)))
     if (found._tag !== "FailingOrder") throw found
-    expect(found.message).toMatch(/\/warehouse: receives Item \{ id: 'ship' \}.*shipped before it was paid/s)
-    expect(Deterministic.toHtml(found)).toContain("title=\"/billing\"")
+    expect(found.message).toMatch(/warehouse handles Item \{ id: "ship" \}.*"paid".*shipped before it was paid/s)
+    expect(Deterministic.toHtml(found)).toContain("title=\"billing\"")
   })
 
   it("orders the messages between nodes", async () => {

@@ -23,7 +23,6 @@ import * as Prng from "../../../core/Prng.js"
 import { Journal } from "../../../durable/internal/journal/Journal.js"
 import * as Clocks from "../../../edition/Clocks.js"
 import * as Fibers from "../../../edition/Fibers.js"
-import { Chronicle } from "../../story/Chronicle.js"
 import { Deadlock, Escape, type SimulationError, TurnLimit } from "../SimulationError.js"
 import { Coordinators, isIndirect } from "./Coordinators.js"
 import { assertionIn, defectsOf, errorsOf, Failures, isAssertion } from "./Failures.js"
@@ -52,6 +51,8 @@ export interface Setup {
   readonly maxTurns: number | undefined
   /** Whether to record a trace. */
   readonly isTold: boolean
+  /** Whether the story of the trace also tells Synod's own actors, frames and turns. */
+  readonly internals?: boolean | undefined
   readonly warnings?: Warnings | undefined
 }
 
@@ -128,7 +129,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   /** A program that never spins can raise it, so that a crowded instant takes no time. */
   patience = patience
   /** Only a run with a trace pays for it. */
-  private readonly narration: Narration | undefined
+  readonly narration: Narration | undefined
   private strideMillis = 0
   private readonly fibers = new Roster()
   private readonly coordinators = new Coordinators()
@@ -187,7 +188,8 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     this.narration = setup.isTold
       ? new Narration(
         this.transcript.entries,
-        new Chronicle(() => ({ time: this.timers.now, node: this.process?.name }))
+        () => ({ time: this.timers.now, node: this.process?.name }),
+        { internals: setup.internals === true }
       )
       : undefined
     this.search = setup.order.search
@@ -198,6 +200,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   start(program: Effect.Effect<A, E, Scope.Scope>): void {
     watchFibers()
     Globals.enter(this)
+    this.narration?.begin(this)
     // an operator that provides it would change the schedule
     const services = this.narration === undefined ? Context.empty() : Context.make(Journal, this.narration.chronicle)
     const fiber = start(this, this.inside(program), this.prng.next(), this.logger, services)
@@ -210,6 +213,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   /** Stops the run without a result. */
   abandon(): void {
     this.isOver = true
+    this.narration?.end()
     for (const process of this.processes) process.end()
   }
 

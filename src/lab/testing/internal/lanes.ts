@@ -98,6 +98,7 @@ export const traceOf = (entries: ReadonlyArray<Entry>, title: string, finding: s
     messages: all,
     bands: [...bands, ...halted.values()],
     operations: [],
-    loop: undefined
+    loop: undefined,
+    failsAt: finding === undefined ? undefined : steps.length - 1
   }
 }

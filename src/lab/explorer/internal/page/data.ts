@@ -15,6 +15,8 @@ const side = 300
 export interface Data {
   /** For a place in a state space: the numbers of its choices, one per step. The page then opens at the last step. */
   readonly path: ReadonlyArray<number> | null
+  /** The step at which the page opens otherwise. */
+  readonly first: number
   readonly pool: ReadonlyArray<Node>
   readonly steps: ReadonlyArray<{
     readonly label: string
@@ -32,6 +34,7 @@ export const dataOf = (trace: Trace, path?: ReadonlyArray<number> | undefined): 
   const shown = (value: Value | undefined): string | null => value === undefined ? null : cut(text(value), side)
   return {
     path: path ?? null,
+    first: trace.failsAt ?? 0,
     pool: pool.nodes,
     steps: trace.steps.map(({ claims, label, state }, i) => ({
       label: cut(label, limit),

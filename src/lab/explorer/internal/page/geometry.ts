@@ -31,6 +31,7 @@ export interface Geometry {
   readonly lanesWidth: number
   readonly gap: number
   readonly laneX: (lane: string) => number | undefined
+  /** Those without a lane. The operations of the others are drawn on their lanes. */
   readonly clients: ReadonlyArray<string>
   readonly clientX: (client: string) => number
   /** The middle of a step's row. */
@@ -45,7 +46,7 @@ export const geometryOf = (
   { lanes, operations, steps }: Trace,
   linesOf = (step: number) => wrapped(steps[step]!.label, labelColumns).length
 ): Geometry => {
-  const clients = [...new Set(operations.map(({ client }) => client))]
+  const clients = [...new Set(operations.map(({ client }) => client))].filter((client) => !lanes.includes(client))
   // the value of the last variable is shown to its right
   const columns = steps.some(({ kind }) => kind === "action") ? lanes.length : lanes.length - 1
   const longestName = lanes.reduce((most, lane) => Math.max(most, lane.length * nameWidth), 0)
@@ -79,7 +80,7 @@ export const geometryOf = (
     gap,
     laneX: (lane) => positions.get(lane),
     clients,
-    clientX: (client) => lanesWidth + clients.indexOf(client) * clientWidth + 16,
+    clientX: (client) => positions.get(client) ?? lanesWidth + clients.indexOf(client) * clientWidth + 16,
     y: (step) => (tops[step] ?? tops.at(-1)!) + heightOf(step) / 2,
     heightOf,
     assigned

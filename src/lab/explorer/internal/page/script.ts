@@ -157,7 +157,7 @@ const reveal = (step) => {
 
 const fromHash = () => {
   const step = location.hash === "" ? NaN : Number(location.hash.slice(1))
-  return Number.isSafeInteger(step) ? step : data.path === null ? 0 : last
+  return Number.isSafeInteger(step) ? step : data.path === null ? data.first : last
 }
 
 const moves = {

@@ -325,7 +325,8 @@ export class Wires {
     const { links, remark, simulation } = this
     const { timers } = simulation
     const { address: to, options: { channel = "main", receive } } = receiver
-    const text = () => `${messageText(message)} on ${channel}${remark}`
+    const told = simulation.narration?.carry(from, to, channel, message)
+    const text = () => `${told ?? messageText(message)} on ${channel}${remark}`
     const sent = simulation.note(from, "send", () => `to ${to}: ${text()}`)
     const lose = () => void simulation.note(to, "loss", () => `from ${from}: ${text()}`, sent)
     const bytes = this.buffers.lastBytes

@@ -74,12 +74,14 @@ const schemas = {
     preemption: optional(probability),
     stall: optional(Struct({ chance: probability, upTo: finiteDuration })),
     reduceFor: optional(duration("a duration of at least 0, such as 50 or \"2 seconds\"", (value) => value >= 0)),
+    internals: optional(Schema.Boolean),
     onFailure: optional(callback),
     maxTurns: optional(positive)
   }),
   "explore": Struct({
     maxDelays: optional(number("a number of at least 0", (count) => count >= 0)),
     maxRuns: optional(number("a number of at least 1", (count) => count >= 1)),
+    internals: optional(Schema.Boolean),
     maxTurns: optional(positive)
   }),
   "Nodes.make": Struct({

@@ -1,0 +1,487 @@
+/**
+ * Writes what the plain actors of one run do into its chronicle: each message that they handle, with its sender, the
+ * change of state and the answer; their crashes and restarts; and the calls from outside. `hooks.ts` calls it.
+ *
+ * A step is one note. If its handler waits while something else happens, it continues in another note.
+ */
+import * as Cause from "effect/Cause"
+import type * as Exit from "effect/Exit"
+import { ActorTerminated, AskTimeout } from "../../../../actor/ActorError.js"
+import type { DeadLetterReason } from "../../../../actor/DeadLetters.js"
+import type { Address } from "../../../../actor/DeathWatch.js"
+import { ownerOf } from "../../../../actor/internal/actorFiber.js"
+import type { Cell, System } from "../../../../actor/internal/Cell.js"
+import { Declared } from "../../../../actor/internal/DeclaredFailures.js"
+import { Ask, Note } from "../../../../actor/internal/Envelope.js"
+import { type AnyFiber, RemoteAsker } from "../../../../actor/internal/fiber.js"
+import { textOf } from "../../../../actor/internal/remote/addressCodec.js"
+import { RemoteRef } from "../../../../actor/internal/remote/RemoteRef.js"
+import type { Tagged } from "../../../../actor/internal/types.js"
+import * as Fibers from "../../../../edition/Fibers.js"
+import { Crash } from "../../../../node/internal/Incarnation.js"
+import type { Chronicle } from "../../../story/Chronicle.js"
+import type { Arrow, Call, Mark, PlainNote } from "../../../story/marks.js"
+import { changesBetween, plain, show, type Snapshot, snapshotOf } from "../../../story/values.js"
+import { Callers } from "./Callers.js"
+import { type Cargo, Post, type Receiver, type Send } from "./Post.js"
+import { errorOf, losses, messageOf, type Place, placeOf, resultOf } from "./words.js"
+
+/** A note whose details may still grow. */
+interface Line {
+  readonly mark: Mark
+  readonly details: Array<string>
+}
+
+interface Actor {
+  readonly cell: Cell
+  readonly place: Place
+  /** Whether Synod has started it for itself. The values of such an actor are not shown. */
+  readonly isInternal: boolean
+  step: Step | undefined
+  /** The asks that it has begun to handle, and has not answered or forwarded. */
+  readonly owed: Map<Ask, Send | undefined>
+  /** The details of its restart, until its `initial` has returned a state. */
+  restart: Array<string> | undefined
+  lastCrash: Cause.Cause<unknown> | undefined
+}
+
+/** A handler that has begun. */
+interface Step {
+  readonly message: Tagged
+  readonly text: string
+  readonly send: Send | undefined
+  readonly before: Snapshot | undefined
+}
+
+const maxDetails = 16
+
+/** What the details of a note may weigh in the chronicle. */
+const bytes = 500
+
+/** The most parts of a state that are compared. After `maxParts` in one run it is fewer, so that a long run ends. */
+const stateParts = { usual: 5_000, late: 200 }
+const maxParts = 2_000_000
+
+/** The most names of actors, and the most open asks of one actor, that it remembers. */
+const maxRemembered = 20_000
+
+export class Observer {
+  /** Whether anything was sent to an actor of the user. */
+  hasSteps = false
+  hasCrashes = false
+  readonly post = new Post()
+  /** The channels of the protocols that Synod's own actors run. */
+  readonly channels = new Set<string>()
+  private readonly actors = new WeakMap<object, Actor>()
+  private readonly callers = new Callers()
+  /** The lanes of the actors that have handled a message. */
+  private readonly lanes = new Set<string>()
+  private readonly busy = new Set<Actor>()
+  /** The calls that have no result yet. */
+  private readonly calls = new Map<Ask, Send>()
+  /** The actor whose code is on the stack. Effect 4 may run another fiber on top of it. */
+  private running: { readonly actor: Actor; readonly fiber: AnyFiber | undefined } | undefined
+  /** The line to which an actor can still add, because nothing else has happened since. */
+  private latest: { readonly actor: Actor; readonly line: Line; readonly time: number } | undefined
+  private marks = 0
+  private parts = 0
+
+  constructor(
+    private readonly chronicle: Chronicle,
+    private readonly here: () => { readonly time: number; readonly node: string | undefined },
+    private readonly options: { readonly internals: boolean }
+  ) {}
+
+  // ---- lives
+
+  /** Returns whether the actor is to be observed. */
+  onSpawn(cell: Cell): boolean {
+    const isProtocol = cell.definition.messages.includes(Crash)
+    if (isProtocol) this.channels.add(decodeURIComponent(cell.name.split(":").at(-2)!))
+    const isInternal = isProtocol || cell.definition.messages.length === 0
+    if (isInternal && !this.options.internals) return false
+    const place = placeOf(cell)
+    const actor = {
+      cell,
+      place,
+      isInternal,
+      step: undefined,
+      owed: new Map(),
+      restart: undefined,
+      lastCrash: undefined
+    }
+    this.actors.set(cell, actor)
+    return true
+  }
+
+  knows(cell: Cell): boolean {
+    return this.actors.has(cell)
+  }
+
+  /** Runs `initial`. It returns an Effect if the state comes later. */
+  start<A>(cell: Cell, initial: () => A | undefined): A | undefined {
+    const actor = this.actors.get(cell)
+    if (actor === undefined) return initial()
+    if (cell.instance > 1 || this.lanes.has(actor.place.lane)) {
+      const text = cell.instance > 1 ? "RESTARTS" : "starts anew"
+      actor.lastCrash = undefined
+      actor.restart = this.lineOf(actor, text, { kind: "restart" }, "unusual").details
+    }
+    const rest = this.run(actor, initial)
+    if (rest === undefined) this.showRestart(actor)
+    return rest
+  }
+
+  private showRestart(actor: Actor): void {
+    if (!actor.isInternal) actor.restart?.push(`its state is ${show(actor.cell.state)}`)
+    actor.restart = undefined
+  }
+
+  /** Called when a handler or `initial` has crashed or is interrupted. The runtime may report one cause twice. */
+  onFailure(cell: Cell, cause: Cause.Cause<unknown>): void {
+    const actor = this.actors.get(cell)!
+    if (Cause.isInterruptedOnly(cause)) return this.endStep(actor, "UNFINISHED: its handler is interrupted")
+    const isTold = actor.step === undefined && actor.lastCrash !== undefined &&
+      Cause.squash(actor.lastCrash) === Cause.squash(cause)
+    actor.lastCrash = cause
+    actor.restart = undefined
+    if (isTold) return
+    this.hasCrashes = true
+    const where = actor.step === undefined ? "outside of a handler" : `in ${actor.step.text}`
+    this.endStep(actor)
+    this.lineOf(actor, `CRASHES ${where}: ${errorOf(cause)}`, { kind: "crash", error: messageOf(cause) }, "unusual")
+    this.latest = undefined
+  }
+
+  onTerminated(cell: Cell): void {
+    const actor = this.actors.get(cell)
+    if (actor === undefined || cell.system.closing || !this.lanes.has(actor.place.lane)) return
+    this.lineOf(actor, "terminates", { kind: "drop" })
+  }
+
+  /** Called for anything else that the story tells, such as a fault. */
+  onOther(): void {
+    this.latest = undefined
+  }
+
+  onNodeEnd(node: string): void {
+    this.post.forget(node)
+    for (const actor of this.busy) {
+      if (actor.place.node === plain(node, 60)) this.endStep(actor, "UNFINISHED: its node goes down")
+    }
+  }
+
+  /** Adds a line of the log to the step that has logged it. Returns false if no actor runs. */
+  onLog(text: string): boolean {
+    const actor = this.present()
+    if (actor !== undefined) add(this.continued(actor), `logs: ${text}`)
+    return actor !== undefined
+  }
+
+  /** Marks what has not ended with the run. */
+  conclude(): void {
+    for (const send of this.post.open) send.remark("NEVER HANDLED")
+    for (const [ask, send] of this.calls) if (ask.pending && !this.post.open.has(send)) send.remark("NEVER ANSWERED")
+    for (const actor of this.busy) this.endStep(actor, "UNFINISHED: the run ends")
+    this.post.open.clear()
+    this.calls.clear()
+  }
+
+  // ---- steps
+
+  /** Takes an entry from the mailbox. `real` returns an Effect if the handler has not ended. */
+  handle<A>(cell: Cell, entry: Tagged, real: () => A | undefined): A | undefined {
+    const actor = this.actors.get(cell)!
+    const rest = this.run(actor, real)
+    if (rest === undefined) this.endStep(actor)
+    if (entry instanceof Ask && !entry.isWanted() && !actor.owed.has(entry)) {
+      const send = this.post.take(cell, entry.message, ({ ask }) => ask === entry)
+      if (send !== undefined) this.lose(send, "its caller has stopped waiting")
+    }
+    return rest
+  }
+
+  onHandler(cell: Cell, message: Tagged): void {
+    const actor = this.actors.get(cell)!
+    if (!this.isShown(message)) return
+    const { current } = cell
+    const ask = current instanceof Ask && current.message === message ? current : undefined
+    const isNote = current instanceof Note && current.message === message
+    const send = isNote ? undefined : this.post.take(cell, message, (one) => one.ask === ask)
+    if (ask !== undefined) actor.owed.set(ask, send)
+    if (actor.owed.size > maxRemembered) actor.owed.delete(actor.owed.keys().next().value!)
+    if (this.lanes.size < maxRemembered) this.lanes.add(actor.place.lane)
+    this.hasSteps ||= !actor.isInternal
+    this.showRestart(actor)
+
+    const text = actor.isInternal ? plain(message._tag) : show(message)
+    const origin = isNote ? " from its timer, watch or pipe" : originOf(send, actor.place)
+    const arrow = send && arrowOf(send)
+    this.lineOf(actor, `handles ${text}${origin}`, { kind: isNote ? "timer" : "deliver", arrow })
+    actor.step = { message, text, send, before: this.snapshot(actor) }
+    this.busy.add(actor)
+  }
+
+  /** Takes the result of the Effect of a handler. */
+  settle(cell: Cell, value: unknown, real: () => void): void {
+    const actor = this.actors.get(cell)!
+    const isDropped = value instanceof Declared && !(cell.current instanceof Ask)
+    this.run(actor, real)
+    this.endStep(actor, isDropped ? `fails with ${show(value.error)}` : undefined)
+  }
+
+  private endStep(actor: Actor, remark?: string): void {
+    const { cell, step } = actor
+    if (step === undefined) return
+    const after = this.snapshot(actor)
+    const changes = step.before === undefined || after === undefined ? [] : changesOf(step.before, after)
+    const stashed = cell.extras?.stash.at(-1)
+    const isStashed = (stashed instanceof Ask ? stashed.message : stashed) === step.message
+    if (isStashed && step.send !== undefined) this.post.add(cell, step.message, step.send)
+    const ends = [...isStashed ? ["stashes it"] : [], ...remark === undefined ? [] : [remark]]
+    if (changes.length + ends.length > 0) {
+      const line = this.continued(actor)
+      for (const end of ends) line.details.push(end)
+      line.mark.changes = changes
+    }
+    actor.step = undefined
+    this.busy.delete(actor)
+    if (this.latest?.actor === actor) this.latest = undefined
+  }
+
+  private snapshot({ cell, isInternal }: Actor): Snapshot | undefined {
+    if (isInternal) return undefined
+    const snapshot = snapshotOf(cell.state, this.parts < maxParts ? stateParts.usual : stateParts.late)
+    this.parts += snapshot.size
+    return snapshot
+  }
+
+  // ---- messages
+
+  onOffer(to: Receiver, message: Tagged): Send | undefined {
+    const send = this.send(to, message, undefined)
+    if (send !== undefined) send.isOffered = true
+    return send
+  }
+
+  onTell(to: Receiver, message: Tagged): void {
+    const offered = this.post.waiting(to, message).findLast(({ isOffered }) => isOffered === true)
+    if (offered === undefined) this.send(to, message, undefined)
+    else offered.isOffered = false
+  }
+
+  onAsk(to: Receiver, ask: Ask): void {
+    const sender = this.present()
+    const isCopy = this.post.originalOf(ask.message) !== undefined
+    const send = this.send(to, ask.message, ask)
+    if (send === undefined && !isCopy) return
+    const isCall = !isCopy && !(ask.asker instanceof RemoteAsker)
+    if (isCall && this.calls.size < maxRemembered) this.calls.set(ask, send!)
+    const { resume } = ask
+    ask.resume = (exit) => {
+      this.calls.delete(ask)
+      this.onAnswer(to, ask, send, exit)
+      if (isCall) this.onResult(sender, send!, resultOf(ask.message, exit), exit._tag)
+      resume(exit)
+    }
+  }
+
+  /** Records a message that is sent, or the arrival of its copy. */
+  private send(to: Receiver, message: Tagged, ask: Ask | undefined): Send | undefined {
+    if (!this.isShown(message) || this.actors.get(to)?.isInternal === true) return undefined
+    const original = this.post.originalOf(message)
+    if (original === "unknown") return undefined
+    const send = original ?? this.sendFromHere(to, message, ask)
+    if (ask !== undefined && !(to instanceof RemoteRef)) send.ask = ask
+    this.post.add(to, message, send)
+    return send
+  }
+
+  private sendFromHere(to: Receiver, message: Tagged, ask: Ask | undefined): Send {
+    this.hasSteps = true
+    const actor = this.present()
+    const text = show(message)
+    const { lane } = placeOf(to)
+    if (actor === undefined) {
+      const call = ask && { request: plain(message._tag, 40) }
+      const words = ask === undefined ? `sends ${text} to ${lane}` : `asks ${lane} for ${text}`
+      const place = this.caller()
+      const { details, mark } = this.note(place, `${on(place)}${words}`, { kind: "request", call })
+      return { message, text, to, origin: mark, asker: undefined, remark: (remark) => details.push(remark) }
+    }
+
+    const forwarded = ask?.asker instanceof RemoteAsker
+      ? [...actor.owed].find(([one]) => one.message === message && one.isForwarded)
+      : undefined
+    if (forwarded !== undefined) actor.owed.delete(forwarded[0])
+    const first = forwarded?.[1]
+    const words = ask === undefined || forwarded !== undefined
+      ? `${forwarded === undefined ? "sends" : "forwards"} ${text} to ${lane}`
+      : `asks ${lane} for ${text}`
+    const line = this.continued(actor)
+    const remark = add(line, words)
+    return { message, text, to, origin: line.mark, asker: first && (first.asker ?? first.origin.lane), remark, first }
+  }
+
+  /** Tells the end of an ask in the step of the actor that has answered it. */
+  private onAnswer(to: Receiver, ask: Ask, send: Send | undefined, exit: Exit.Exit<unknown, unknown>): void {
+    const actor = this.actors.get(to)
+    if (actor?.owed.delete(ask) !== true || ask.isForwarded) return
+    if (exit._tag === "Failure" && isUnanswered(to.address, exit.cause)) return
+    const result = resultOf(ask.message, exit)
+    const asker = send?.asker ?? send?.origin.lane
+    const isCurrent = actor.step?.message === ask.message && actor.step.send === send
+    const request = `${send?.text ?? show(ask.message)}${asker === undefined ? "" : ` of ${asker}`}`
+    const line = this.continued(actor)
+    add(line, isCurrent ? `answers ${result}` : `answers ${request} with ${result}`)
+    for (let one = send; one !== undefined; one = one.first) one.answer = line.mark
+  }
+
+  private onResult(sender: Actor | undefined, send: Send, result: string, outcome: "Success" | "Failure"): void {
+    const { answer, origin } = send
+    const arrow = answer && { from: answer.lane, origin: answer.id, content: "" }
+    const text = `gets ${result} for ${send.text}`
+    // the step that answers goes on after this note
+    const { latest } = this
+    const rank = outcome === "Failure" && answer === undefined ? "unusual" : "usual"
+    const line = this.note(origin, text, { kind: rank === "unusual" ? "drop" : "durable", arrow }, rank)
+    if (origin.call !== undefined) {
+      origin.call.end = { id: line.mark.id, reply: outcome === "Success" ? result : "error" }
+    }
+    if (latest?.actor === this.present() && latest?.actor !== sender) this.latest = latest
+    else if (sender !== undefined) this.latest = { actor: sender, line, time: this.here().time }
+  }
+
+  onDeadLetter(system: System, to: { readonly address: Address }, given: unknown, reason: DeadLetterReason): void {
+    const message = given as Tagged // or an encoded one, which has a tag too
+    const actor = this.actors.get(to)
+    if (reason === "poison" || system.closing || actor?.isInternal === true) return
+    if (reason === "answered-twice") {
+      if (actor !== undefined) add(this.continued(actor), `answers ${show(message)} AGAIN, which has no effect`)
+      return
+    }
+    const receiver = actor?.cell ?? (to instanceof RemoteRef ? to : undefined)
+    const send = receiver && this.post.take(receiver, message, () => true)
+    for (const one of send === undefined ? this.post.refused(message) : [send]) this.lose(one, losses[reason])
+  }
+
+  /** Called when the network loses a frame. */
+  onLoss({ isAnswer, sends }: Cargo): void {
+    for (const send of sends) {
+      if (!isAnswer) this.lose(send, "the network loses it")
+      else {
+        const { answer, origin, text } = send
+        const arrow = answer && { from: answer.lane, origin: answer.id, content: "", isLost: true }
+        this.note(origin, `NEVER GETS the answer to ${text}: the network loses it`, { kind: "drop", arrow }, "unusual")
+      }
+    }
+  }
+
+  private lose(send: Send, reason: string): void {
+    this.post.open.delete(send)
+    const place = placeOf(send.to)
+    const { latest } = this
+    const arrow = { ...arrowOf(send), isLost: true }
+    this.note(place, `NEVER GETS ${send.text}${originOf(send, place)}: ${reason}`, { kind: "drop", arrow }, "unusual")
+    if (latest?.actor === this.present()) this.latest = latest
+  }
+
+  /** Streams, topics and threads have messages of their own. */
+  private isShown({ _tag }: Tagged): boolean {
+    return typeof _tag === "string" && !_tag.startsWith("synod/")
+  }
+
+  // ---- who runs, and where it is written
+
+  private run<A>(actor: Actor, code: () => A): A {
+    const outer = this.running
+    this.running = { actor, fiber: Fibers.current() }
+    try {
+      return code()
+    } finally {
+      this.running = outer
+    }
+  }
+
+  /** Returns the actor whose handler runs now, or a fiber that it has forked. */
+  private present(): Actor | undefined {
+    const fiber = Fibers.current()
+    if (this.running !== undefined && this.running.fiber === fiber) return this.running.actor
+    const cell = fiber && ownerOf(fiber)
+    return cell && this.actors.get(cell)
+  }
+
+  private caller(): Place {
+    const { node } = this.here()
+    return { lane: this.callers.nameOf(Fibers.current()), node: node && plain(node, 60), role: "caller" }
+  }
+
+  /** Returns the line to which an actor adds what it does now. */
+  private continued(actor: Actor): Line {
+    const { latest } = this
+    if (latest?.actor === actor && latest.time === this.here().time) return latest.line
+    const text = actor.step === undefined ? "acts in the background" : `continues with ${actor.step.text}`
+    return this.lineOf(actor, text, { kind: "ignore" })
+  }
+
+  private lineOf(actor: Actor, text: string, look: Look, rank: Rank = "usual"): Line {
+    const line = this.note(actor.place, text, look, rank)
+    this.latest = { actor, line, time: this.here().time }
+    return line
+  }
+
+  /** Adds a note to the chronicle. `text` continues the name of its lane. */
+  note({ lane, node, role }: Place, text: string, look: Look, rank: Rank = "usual"): Line {
+    const mark: Mark = { id: ++this.marks, lane, node, role, ...look }
+    const deeds: Array<string> = []
+    const isUnusual = rank === "unusual"
+    const note: PlainNote = { _tag: "Note", time: 0, kind: "call", who: lane, text, deeds, isUnusual, bytes, mark }
+    this.chronicle.add(note)
+    this.latest = undefined
+    return { mark, details: deeds }
+  }
+}
+
+type Rank = "usual" | "unusual"
+
+interface Look {
+  readonly kind: Mark["kind"]
+  readonly arrow?: Arrow | undefined
+  readonly call?: Call | undefined
+  readonly error?: string
+}
+
+/** Adds a detail to a line, if it has room. Returns a function that adds a remark to that detail. */
+const add = ({ details }: Line, text: string): (remark: string) => void => {
+  if (details.length === maxDetails) details.push("and more")
+  if (details.length > maxDetails) return () => {}
+  const index = details.push(plain(text, 300)) - 1
+  return (remark) => {
+    details[index] += ` (${remark})`
+  }
+}
+
+const changesOf = (before: Snapshot, after: Snapshot): ReadonlyArray<string> => [
+  ...changesBetween(before.tree, after.tree),
+  ...before.isWhole && after.isWhole ? [] : ["its state is too large to compare all of it"]
+]
+
+/** Whether the runtime has ended an ask to this actor. A handler may also fail with the error of an ask of its own. */
+const isUnanswered = (asked: Address, cause: Cause.Cause<unknown>): boolean => {
+  const error = Cause.squash(cause)
+  return (error instanceof ActorTerminated || error instanceof AskTimeout) && textOf(error.address) === textOf(asked)
+}
+
+const on = ({ node }: Place): string => node === undefined ? "" : `on ${node} `
+
+const originOf = (send: Send | undefined, { lane }: Place): string => {
+  if (send === undefined) return ""
+  const sender = send.origin.lane === lane ? "itself" : send.origin.lane
+  return send.asker === undefined ? ` from ${sender}` : ` from ${send.asker}, forwarded by ${sender}`
+}
+
+const arrowOf = ({ origin, text }: Send): Arrow => ({
+  from: origin.lane,
+  origin: origin.id,
+  content: origin.call === undefined ? text : ""
+})

@@ -1,0 +1,135 @@
+/**
+ * Reports what plain actors do to the observer of the present run. It replaces methods of the actor runtime while a run
+ * with a trace lasts, so that other runs and production pay nothing. No hook adds an operation to a fiber.
+ */
+import type * as Cause from "effect/Cause"
+import * as Exit from "effect/Exit"
+import type { Cell } from "../../../../actor/internal/Cell.js"
+import type { Ask } from "../../../../actor/internal/Envelope.js"
+import type { Table } from "../../../../actor/internal/Handlers.js"
+import { Arrivals } from "../../../../actor/internal/remote/Arrivals.js"
+import type { Link } from "../../../../actor/internal/remote/Link.js"
+import type { Written } from "../../../../actor/internal/remote/messageCodec.js"
+import { RemoteRef } from "../../../../actor/internal/remote/RemoteRef.js"
+import { SystemImpl } from "../../../../actor/internal/SystemImpl.js"
+import type { Tagged } from "../../../../actor/internal/types.js"
+import * as Globals from "../Globals.js"
+import type { Observer } from "./Observer.js"
+import type { Receiver } from "./Post.js"
+
+const observers = new WeakMap<Globals.World, Observer>()
+
+const current = (): Observer | undefined => {
+  const world = Globals.current()
+  return world && observers.get(world)
+}
+
+/** Reports the actors of a run to `observer`, until the returned function is called. */
+export const observe = (world: Globals.World, observer: Observer): () => void => {
+  observers.set(world, observer)
+  return install()
+}
+
+type Method<This, Args extends Array<unknown>, A = unknown> = (this: This, ...args: Args) => A
+
+/** Calls `hook` before a method. */
+const before = <This, Args extends Array<unknown>>(
+  target: object,
+  name: string,
+  hook: (observer: Observer, self: This, ...args: Args) => void
+): () => void =>
+  Globals.replace<Method<This, Args>>(target, name, (real) =>
+    function(...args) {
+      const observer = current()
+      if (observer !== undefined) hook(observer, this, ...args)
+      return real.apply(this, args)
+    })
+
+/** Calls `hook` with the result of a method. */
+const after = <This, Args extends Array<unknown>, A>(
+  target: object,
+  name: string,
+  hook: (observer: Observer, self: This, result: A, ...args: Args) => void
+): () => void =>
+  Globals.replace<Method<This, Args, A>>(target, name, (real) =>
+    function(...args) {
+      const result = real.apply(this, args)
+      const observer = current()
+      if (observer !== undefined) hook(observer, this, result, ...args)
+      return result
+    })
+
+const install = Globals.shared(() => {
+  const system = SystemImpl.prototype
+  return [
+    after(system, "makeCell", (observer, _: SystemImpl, cell: Cell) => {
+      if (observer.onSpawn(cell)) watchCell(cell)
+    }),
+    Globals.replace<SystemImpl["tableOf"]>(system, "tableOf", (real) =>
+      function(this: SystemImpl, cell) {
+        const table = real.call(this, cell)
+        return current()?.knows(cell) === true ? watchedTable(cell, table) : table
+      }),
+    Globals.replace<SystemImpl["begin"]>(system, "begin", (real) =>
+      function(this: SystemImpl, cell) {
+        const observer = current()
+        return observer === undefined ? real.call(this, cell) : observer.start(cell, () => real.call(this, cell))
+      }),
+    before(system, "deadLetter", (observer, self: SystemImpl, ...letter: Parameters<SystemImpl["deadLetter"]>) => {
+      observer.onDeadLetter(self, ...letter)
+    }),
+    before(system, "ended", (observer, _: SystemImpl, cell: Cell) => observer.onTerminated(cell)),
+    ...watchSends(RemoteRef.prototype),
+    after(Arrivals.prototype, "decode", onDecoded)
+  ]
+})
+
+const onDecoded = (
+  observer: Observer,
+  { link }: { readonly link: Link },
+  message: object,
+  ...[cell, _class, written, _origin, start]: [Cell, unknown, Written, unknown, number]
+): void => observer.post.arrive(link, cell, written, start, message)
+
+const watchSends = (target: object): ReadonlyArray<() => void> => [
+  before(target, "tell", (observer, to: Receiver, message: Tagged) => observer.onTell(to, message)),
+  before(target, "ask", (observer, to: Receiver, ask: Ask) => observer.onAsk(to, ask)),
+  Globals.replace<Method<Receiver, [Tagged]>>(target, "offer", (real) =>
+    function(message) {
+      const send = current()?.onOffer(this, message)
+      const wait = real.call(this, message)
+      if (send !== undefined && (wait === undefined || this instanceof RemoteRef)) send.isOffered = false
+      return wait
+    })
+]
+
+/** It changes the cell and not its class, whose methods a systematic search replaces for longer than one run. */
+const watchCell = (cell: Cell): void => {
+  watchSends(cell)
+  Globals.replace<Method<Cell, [Tagged]>>(cell, "handle", (real) => (entry) => {
+    const observer = current()
+    if (observer === undefined) return real.call(cell, entry)
+    return observer.handle(cell, entry, () => real.call(cell, entry))
+  })
+  Globals.replace<Cell["settle"]>(cell, "settle", (real) => (value) => {
+    const observer = current()
+    if (observer === undefined) real.call(cell, value)
+    else observer.settle(cell, value, () => real.call(cell, value))
+  })
+  before(cell, "resumesAfter", (observer, _: Cell, cause: Cause.Cause<unknown>) => observer.onFailure(cell, cause))
+  before(cell, "onExit", (observer, _: Cell, exit: Exit.Exit<unknown, unknown>) => {
+    if (Exit.isFailure(exit)) observer.onFailure(cell, exit.cause)
+  })
+}
+
+/** Other actors may share `table`, so it stays as it is. */
+const watchedTable = (cell: Cell, table: Table): Table => {
+  const find: Table["find"] = (tag) => {
+    const handler = table.find(tag)
+    return handler && ((state, message) => {
+      current()?.onHandler(cell, message as Tagged) // a handler is found by the tag of its message
+      return handler(state, message)
+    })
+  }
+  return { find } as Table // cells call nothing else
+}

@@ -1,0 +1,55 @@
+/** The words for the actors, results and errors of a run. */
+import * as Cause from "effect/Cause"
+import type * as Exit from "effect/Exit"
+import type { DeadLetterReason } from "../../../../actor/DeadLetters.js"
+import { streamMark } from "../../../../actor/internal/Envelope.js"
+import { RemoteRef } from "../../../../actor/internal/remote/RemoteRef.js"
+import type { Tagged } from "../../../../actor/internal/types.js"
+import type { Mark } from "../../../story/marks.js"
+import { plain, show } from "../../../story/values.js"
+import { currentProcess } from "../Process.js"
+import { refIn } from "../scheduling.js"
+import type { Receiver } from "./Post.js"
+
+export type Place = Pick<Mark, "lane" | "node" | "role">
+
+/** A system without a network is called "local", on whichever node it runs. */
+export const placeOf = (actor: Receiver): Place => {
+  const { address } = actor
+  const process = actor instanceof RemoteRef ? undefined : refIn(actor.inherited, currentProcess)
+  const given = address.node === "local" ? process?.name : address.node
+  const node = given && plain(given, 60)
+  const name = plain(address.path.slice(1), 100)
+  return { lane: node === undefined ? name : `${name} on ${node}`, node, role: "actor" }
+}
+
+export const resultOf = (request: Tagged, exit: Exit.Exit<unknown, unknown>): string => {
+  if (exit._tag === "Failure") return `the error ${errorOf(exit.cause)}`
+  return streamMark in request ? "a stream" : show(exit.value)
+}
+
+export const errorOf = (cause: Cause.Cause<unknown>): string => {
+  const error = Cause.squash(cause)
+  const message = messageOf(cause)
+  return error instanceof Error && message !== "" ? plain(`${error.name}: ${message}`) : show(error)
+}
+
+/** Returns the first line of the message of an error, or an empty text. */
+export const messageOf = (cause: Cause.Cause<unknown>): string => {
+  const error = Cause.squash(cause)
+  try {
+    return error instanceof Error ? String(error.message).slice(0, 1_000).trim().split("\n")[0]! : ""
+  } catch {
+    return "" // its getter has thrown
+  }
+}
+
+export const losses: { readonly [Reason in DeadLetterReason]: string } = {
+  "terminated": "the actor has terminated",
+  "overflow": "the mailbox or the buffer of the link is full",
+  "poison": "its handler has crashed",
+  "undecodable": "the actor has no handler for it, or its Schema does not fit",
+  "unreachable": "the node is unreachable",
+  "stash-lost": "the actor has terminated with it in its stash",
+  "answered-twice": "it has its answer already"
+}
