@@ -6,6 +6,7 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import process from "node:process"
+import { defaultStrategy } from "synod/lab/testing/internal/Order"
 import { searching } from "synod/lab/testing/internal/perform"
 import { simulate } from "synod/lab/testing/internal/simulate"
 import { fromEnvironment, it as checking, replayLine, type Sim } from "synod/lab/testing/Vitest"
@@ -28,7 +29,8 @@ const sim: Sim = (name, options, program) =>
     if (failure === undefined) return
     // the public search reduces the schedule, and throws the report
     const again = { ...schedule, page, from: failure.seed, seeds: 1 }
-    await simulate(name, again, program, (seed) => `replay: ${replayLine(seed, task.file.name, name)}`)
+    await simulate(name, again, program, (seed) =>
+      `replay: ${replayLine(seed, task.file.name, name, schedule.strategy ?? defaultStrategy)}`)
     throw new Error(`seed ${failure.seed} failed, and passed when it ran again`, { cause: failure.cause })
   })
 

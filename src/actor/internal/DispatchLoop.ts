@@ -29,6 +29,11 @@ export interface Runnable {
  */
 const chunk = 64
 
+/** Settings with which a simulation can replace the dispatcher of each actor system. */
+export interface ReplaceableTurns extends Turns {
+  readonly makeLoop?: () => DispatchLoop
+}
+
 export class DispatchLoop {
   /** The number of messages that may still be handled in this turn of the event loop. */
   private budget: number

@@ -17,7 +17,6 @@ import * as Standstill from "../../time/Standstill.js"
 import { AskTimeout, SpawnError } from "../ActorError.js"
 import type { DeadLetter, DeadLetterReason } from "../DeadLetters.js"
 import type { Address, Terminated } from "../DeathWatch.js"
-import type { Turns } from "../Dispatcher.js"
 import * as Mailbox from "../Mailbox.js"
 import * as Supervision from "../Supervision.js"
 import { startFiber } from "./actorFiber.js"
@@ -25,7 +24,7 @@ import { type Cell, type CellOptions, Starter } from "./Cell.js"
 import { CellImpl } from "./CellImpl.js"
 import { Children } from "./Children.js"
 import { Deadlines } from "./Deadlines.js"
-import { DispatchLoop } from "./DispatchLoop.js"
+import { DispatchLoop, type ReplaceableTurns } from "./DispatchLoop.js"
 import type { Ask } from "./Envelope.js"
 import { type AnyFiber, canWait, type FiberClass, fork, Inheritance, interruptAll, type References } from "./fiber.js"
 import { shared, Table } from "./Handlers.js"
@@ -137,11 +136,11 @@ export class SystemImpl implements RemoteSystem {
     clock: Clock.Clock,
     private readonly inherited: References,
     readonly FiberClass: FiberClass,
-    turns: Turns,
+    turns: ReplaceableTurns,
     readonly isTraced: boolean
   ) {
     this.now = stopwatch(clock)
-    this.dispatch = new DispatchLoop(turns)
+    this.dispatch = turns.makeLoop?.() ?? new DispatchLoop(turns)
     this.pace = new Pace(turns)
     this.receptionist = new Listings(this.pace)
   }

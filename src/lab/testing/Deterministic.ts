@@ -39,6 +39,7 @@ import * as Choices from "../../core/Choice.js"
 import * as Tapes from "../../core/Tape.js"
 import * as Html from "../explorer/Html.js"
 import { traceOf } from "./internal/lanes.js"
+import { mixed } from "./internal/mixed/portfolio.js"
 import { Narration } from "./internal/Narration.js"
 import { valid, warnOfIgnored } from "./internal/nodes/validation.js"
 import * as Order from "./internal/Order.js"
@@ -46,6 +47,7 @@ import { perform, type Report, searching } from "./internal/perform.js"
 import { shrink } from "./internal/shrink.js"
 import type { Setup } from "./internal/Simulator.js"
 import { story, summary } from "./internal/story.js"
+import { Tally } from "./internal/Tally.js"
 import type { Entry } from "./internal/Transcript.js"
 import { warn, Warnings } from "./internal/Warnings.js"
 import { NonDeterminism } from "./SimulationError.js"
@@ -58,15 +60,18 @@ import { NonDeterminism } from "./SimulationError.js"
  */
 export interface Schedule {
   /**
-   * How the next fiber is chosen. `random` chooses any ready fiber. `pct` always chooses the fiber with the highest
-   * random priority, and changes the priorities at `depth - 1` turns. It finds bugs that require one fiber to be much
-   * slower than the others. Defaults to `random`.
+   * How the order of events is chosen. Defaults to `mixed`.
+   *
+   * - `mixed` lets each seed pick a strategy. Most seeds keep some fibers, actors, requests or links slow, and aim the
+   *   faults of a nemesis at messages and writes.
+   * - `random` chooses any ready fiber. It was the default up to 0.7.0, and gives each seed the run that it had there.
+   * - `pct` always chooses the fiber with the highest random priority, and changes the priorities at `depth - 1` turns.
    */
-  readonly strategy?: "random" | "pct"
+  readonly strategy?: "mixed" | "random" | "pct"
   /** For `pct`: the number of events that must happen in a certain order to cause the bug. Defaults to 3. */
   readonly depth?: number
   /**
-   * For `random`: the probability from 0 to 1 that a turn may end between two operations, as Effect ends it after 2,048
+   * For `mixed` and `random`: the probability from 0 to 1 that a turn may end between two operations, as Effect ends it after 2,048
    * operations. One run in five has no such turns; the others differ in how early turns end. Defaults to 1.
    */
   readonly preemption?: number
@@ -103,8 +108,8 @@ export type { Entry } from "./internal/Transcript.js"
 /** @since 0.1.0 */
 export type { Report } from "./internal/perform.js"
 
-const orderOf = ({ depth = 3, strategy = "random" }: Schedule, choice: Choice): Order.Order =>
-  strategy === "random" ? Order.random(choice) : Order.pct(choice, depth)
+const orderOf = ({ depth = 3, strategy = Order.defaultStrategy }: Schedule, choice: Choice): Order.Order =>
+  strategy === "mixed" ? mixed(choice) : strategy === "random" ? Order.random(choice) : Order.pct(choice, depth)
 
 const choiceOf = ({ preemption = 1, seed = 1, stall }: RunOptions): Choice =>
   Choices.random(seed, { preempt: preemption, stall: stall?.chance ?? 0 })
@@ -148,8 +153,11 @@ export const run = <A, E>(
     return once(program, options)
   })
 
-const once = <A, E>(program: Effect.Effect<A, E, Scope.Scope>, options: RunOptions, warnings?: Warnings) =>
-  perform(program, { ...setupOf(options, choiceOf(options)), warnings })
+const once = <A, E>(
+  program: Effect.Effect<A, E, Scope.Scope>,
+  options: RunOptions,
+  observers?: Pick<Setup, "tally" | "warnings">
+) => perform(program, { ...setupOf(options, choiceOf(options)), ...observers })
 
 /**
  * @since 0.1.0
@@ -173,6 +181,13 @@ export interface CheckOptions extends Schedule {
    * @since 0.3.0
    */
   readonly onFailure?: (seed: number, failure: Cause.Cause<unknown>) => void
+  /**
+   * Called when all seeds have passed, with one line that says what they have tried, and which kinds of faults never
+   * happened. By default the line is printed to the console.
+   *
+   * @since 0.8.0
+   */
+  readonly onSuccess?: (summary: string) => void
 }
 
 /**
@@ -240,11 +255,12 @@ export const check = <A, E>(
   options: CheckOptions = {}
 ): Effect.Effect<number, Counterexample | NonDeterminism> =>
   searching(Effect.gen(function*() {
-    const { from = 1, onFailure = printSeed, seeds = 100 } = valid("check", options, "ignore")
+    const { from = 1, onFailure = printSeed, onSuccess = printSummary, seeds = 100 } = valid("check", options, "ignore")
     warnOfIgnored(options)
     const warnings = new Warnings()
+    const tally = new Tally()
     for (let seed = from; seed < from + seeds; seed++) {
-      const { exit, hash, turns } = yield* once(program, { ...options, seed }, warnings)
+      const { exit, hash, turns } = yield* once(program, { ...options, seed }, { tally, warnings })
       const runs = seed - from + 1
       if (Exit.isFailure(exit)) {
         try {
@@ -262,6 +278,7 @@ export const check = <A, E>(
       }
     }
     yield* warnings.conclude
+    onSuccess(tally.line(from, options.strategy ?? Order.defaultStrategy))
     return seeds
   }))
 
@@ -300,6 +317,9 @@ const kindOf = (cause: Cause.Cause<unknown>): unknown => {
   const failure = Cause.squash(cause)
   return failure instanceof Error ? failure.name : failure
 }
+
+// oxlint-disable-next-line no-console -- a test runner names the test beside such a line, or hides it on request
+const printSummary = (line: string): void => console.error(line)
 
 const printSeed = (seed: number, failure: Cause.Cause<unknown>): void =>
   void process.stderr.write(`fails under seed ${seed}: ${summary(failure)}\n`)

@@ -11,6 +11,7 @@ import type * as ActorCheck from "../applications/ActorCheck.js"
 import { checkAsPromise } from "../applications/internal/check.js"
 import type { WithServices } from "../applications/internal/types.js"
 import type * as Deterministic from "./Deterministic.js"
+import { defaultStrategy } from "./internal/Order.js"
 import { simulate, writePage } from "./internal/simulate.js"
 
 /**
@@ -62,17 +63,30 @@ const given = (environment: Environment, name: string): number | undefined => {
   return value
 }
 
+const strategies = ["mixed", "random", "pct"] as const
+
+const withStrategy = (options: SimOptions, name: string | undefined): SimOptions => {
+  if (name === undefined || name === "") return options
+  const strategy = strategies.find((known) => known === name)
+  if (strategy === undefined) {
+    throw new RangeError(`SYNOD_STRATEGY must be one of ${strategies.join(", ")}, got ${name}`)
+  }
+  return { ...options, strategy }
+}
+
 /**
- * Returns `options` with the seeds from the environment. `SYNOD_SEED=14` runs only seed 14, and `SYNOD_SEEDS=1000` runs
- * 1,000 seeds. Throws a `RangeError` if a value is not an integer.
+ * Returns `options` with the seeds and the strategy from the environment. `SYNOD_SEED=14` runs only seed 14,
+ * `SYNOD_SEEDS=1000` runs 1,000 seeds, and `SYNOD_STRATEGY=random` sets the strategy. Throws a `RangeError` if a value
+ * is invalid.
  *
  * @since 0.1.0
  * @category accessors
  */
 export const fromEnvironment = (options: SimOptions, environment: Environment = process.env): SimOptions => {
   const [seed, seeds] = [given(environment, "SYNOD_SEED"), given(environment, "SYNOD_SEEDS")]
-  if (seed !== undefined) return { ...options, from: seed, seeds: 1 }
-  return seeds === undefined ? options : { ...options, seeds }
+  const chosen = withStrategy(options, environment["SYNOD_STRATEGY"])
+  if (seed !== undefined) return { ...chosen, from: seed, seeds: 1 }
+  return seeds === undefined ? chosen : { ...chosen, seeds }
 }
 
 /** Quotes a test name for the shell, and as the regular expression that vitest expects. */
@@ -81,13 +95,14 @@ const quoted = (name: string): string => `"${name.replaceAll(/^-|[^\w ,:-]/g, ".
 const testLine = (file: string, name: string): string => `npx vitest run ${shellWord(file)} -t ${quoted(name)}`
 
 /**
- * Returns the shell command that runs a failed test again with the seed that failed.
+ * Returns the shell command that runs a failed test again with the seed that failed, and with its strategy if one is
+ * given.
  *
  * @since 0.1.0
  * @category accessors
  */
-export const replayLine = (seed: number, file: string, name: string): string =>
-  `SYNOD_SEED=${seed} ${testLine(file, name)}`
+export const replayLine = (seed: number, file: string, name: string, strategy?: SimOptions["strategy"]): string =>
+  `SYNOD_SEED=${seed} ${strategy === undefined ? "" : `SYNOD_STRATEGY=${strategy} `}${testLine(file, name)}`
 
 /** All tests share `SYNOD_PAGE`, so each also gets a file of its own beside it. */
 const pagesOf = ({ id, name }: { readonly id: string; readonly name: string }): ReadonlyArray<string> | undefined => {
@@ -105,7 +120,9 @@ const sim: Sim = (name, options, program) =>
     const { page = pagesOf(task), ...given } = fromEnvironment(options)
     // this waits for the worker's open calls to vitest, which would time out during a seed of more than a minute
     await annotate("a simulation")
-    await simulate(name, { ...given, page }, program, (seed) => `replay: ${replayLine(seed, task.file.name, name)}`)
+    const replay = (seed: number) =>
+      `replay: ${replayLine(seed, task.file.name, name, given.strategy ?? defaultStrategy)}`
+    await simulate(name, { ...given, page }, program, replay)
   })
 
 const check: Check = <R, P>(name: string, options: ActorCheck.Options<R, P> & Pick<SimOptions, "page">) =>

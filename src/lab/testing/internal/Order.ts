@@ -3,6 +3,7 @@
  * waited longest, for as long as Effect itself would let it run.
  */
 import type * as Fiber from "effect/Fiber"
+import type { CellImpl } from "../../../actor/internal/CellImpl.js"
 import type { References } from "../../../actor/internal/fiber.js"
 import type { Ring } from "../../../actor/internal/Ring.js"
 import type { Choice } from "../../../core/Choice.js"
@@ -10,11 +11,15 @@ import type { Process } from "./Process.js"
 import { paces } from "./scheduling.js"
 import type { Entry, Transcript } from "./Transcript.js"
 
-/** A ready task: a fiber, or the dispatcher of an actor system. */
+/** A ready task: a fiber, the dispatcher of an actor system, or the next message of one actor. */
 export interface Task {
   readonly run: () => void
   readonly fiber: Fiber.RuntimeFiber<unknown, unknown> | undefined
   readonly process: Process | undefined
+  readonly actor?: CellImpl
+  /** What an order with ranks has noted: the rank, and the turn at which it first saw the task. */
+  rank?: number
+  readySince?: number
 }
 
 export interface Order {
@@ -26,9 +31,20 @@ export interface Order {
    * Returns that number for a fiber that continues on the stack of other code, as in Effect 4. With 0 it becomes a ready
    * task instead. Defaults to `quota`.
    */
-  readonly nestedQuota?: () => number
+  readonly nestedQuota?: (fiber: Fiber.RuntimeFiber<unknown, unknown>) => number
   /** Only for a systematic search. */
   readonly search?: Search
+  /** Only for the members of the strategy `mixed` that rank their tasks. */
+  readonly steering?: Steering
+}
+
+/** The further functions of an order that holds tasks back on purpose. */
+export interface Steering {
+  readonly name: string
+  /** Whether it decides the next turn. Each message of an actor then is a task of its own. */
+  readonly isActive: boolean
+  /** Called when no task is ready, before the next timers fire. */
+  readonly onIdle: () => void
 }
 
 /** The further functions of an order that chooses among deliveries. */
@@ -63,16 +79,18 @@ export interface Stage {
   readonly record: (who: string | undefined, what: Entry["what"], text: () => string, sent?: number) => number
 }
 
+export const defaultStrategy = "random"
+
 /** The number of operations after which Effect makes a fiber yield. */
 export const stock = 2_048
 
 const operations = (cut: number): number => cut === 0 ? stock : cut + 1
 
 /** The next task is one of this number of tasks that have waited longest. */
-const window = 64
+export const window = 64
 
 /** Chooses any ready task, and sometimes ends its turn between two operations. */
-export const random = (choice: Choice): Order => {
+export const random = (choice: Choice): Required<Pick<Order, "next" | "quota" | "nestedQuota">> => {
   const [order, preemption] = [choice.fork("order"), choice.fork("preemption")]
   const pace = paces[preemption.below(paces.length, "pace")]!
   const quota = () => operations(preemption.below(1 + pace, "preempt"))
@@ -99,7 +117,7 @@ export const oneCut = (turn: number, operations: number): Choice => {
   return choice
 }
 
-const ranks = 1_024
+export const ranks = 1_024
 const pctPace = 32
 
 /**

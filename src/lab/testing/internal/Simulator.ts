@@ -17,6 +17,7 @@ import * as Logger from "effect/Logger"
 import type * as Scope from "effect/Scope"
 import { Dispatcher, eventLoop, type Turns } from "../../../actor/Dispatcher.js"
 import { actorOf } from "../../../actor/internal/actorFiber.js"
+import type { ReplaceableTurns } from "../../../actor/internal/DispatchLoop.js"
 import { Ring } from "../../../actor/internal/Ring.js"
 import type { Choice } from "../../../core/Choice.js"
 import * as Prng from "../../../core/Prng.js"
@@ -28,14 +29,17 @@ import { Coordinators, isIndirect } from "./Coordinators.js"
 import { assertionIn, defectsOf, errorsOf, Failures, isAssertion } from "./Failures.js"
 import * as Globals from "./Globals.js"
 import { Jobs } from "./Jobs.js"
+import { ActorTasks } from "./mixed/ActorTasks.js"
+import { Moments } from "./mixed/Moments.js"
 import { Narration } from "./Narration.js"
 import { isPendingEffect } from "./nodes/validation.js"
-import { type Order, type Search, type Stage, stock, type Task } from "./Order.js"
+import { type Order, type Search, type Stage, type Steering, stock, type Task } from "./Order.js"
 import { currentProcess, type MachineClock, Process } from "./Process.js"
 import { collectRejections } from "./rejections.js"
 import { Roster } from "./Roster.js"
 import { type Driver, isDriven, isYield, refIn, start, watchFibers } from "./scheduling.js"
 import { explanation } from "./story.js"
+import type { FaultKind, Tally } from "./Tally.js"
 import { type Cancellable, Timers } from "./Timers.js"
 import { type Entry, Transcript } from "./Transcript.js"
 import type { Warnings } from "./Warnings.js"
@@ -54,6 +58,7 @@ export interface Setup {
   /** Whether the story of the trace also tells Synod's own actors, frames and turns. */
   readonly internals?: boolean | undefined
   readonly warnings?: Warnings | undefined
+  readonly tally?: Tally | undefined
 }
 
 /**
@@ -118,12 +123,16 @@ const harmless = new Set(["Timeout", "Immediate", "TTYWrap", "WriteWrap", "PipeW
 
 export class Simulator<A, E> implements Driver, Globals.World, Stage {
   readonly search: Search | undefined
+  readonly steering: Steering | undefined
   readonly transcript = new Transcript()
   readonly timers = new Timers()
   readonly ready = new Ring<Task>()
   /** The fibers whose failure goes to a caller. Effect logs it as unhandled even so. */
   readonly awaited = new WeakSet<object>()
   readonly failures = new Failures()
+  readonly moments = new Moments(this)
+  /** The kinds of faults that have happened. */
+  readonly faults = new Set<FaultKind>()
   readonly warnings: Warnings | undefined
   turns = 0
   /** A program that never spins can raise it, so that a crowded instant takes no time. */
@@ -154,6 +163,8 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   /** The count of fibers before the last operation of a turn. */
   private fibersBeforeCut = 0
   private instant = 0
+  /** The turns that `random` may not have needed. They do not count towards `maxTurns`. */
+  private extraTurns = 0
   private stirs = false
   /** How often in a row the run has waited for microtasks, and the process of the last reaction to a promise. */
   private rounds = 0
@@ -192,6 +203,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
         { internals: setup.internals === true }
       )
       : undefined
+    this.steering = setup.order.steering
     this.search = setup.order.search
     this.search?.attach(this)
   }
@@ -295,7 +307,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     const { search, setup: { order, stallMillis } } = this
     if (stallMillis > 0 || Globals.current() !== this) return this.nestedTurn(fiber, 0, run)
     if (search !== undefined) return search.nest(fiber, (quota) => this.nestedTurn(fiber, quota, run))
-    return this.nestedTurn(fiber, (order.nestedQuota ?? order.quota)(), run)
+    return this.nestedTurn(fiber, order.nestedQuota?.(fiber) ?? order.quota(), run)
   }
 
   private nestedTurn<B>(fiber: Fiber.RuntimeFiber<unknown, unknown>, quota: number, run: () => B): B {
@@ -375,13 +387,22 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     this.admitted = undefined
   }
 
-  turnsOf(process: Process | undefined): Turns {
-    const settings = turns(this.setup.choice, (run) => {
+  turnsOf(process: Process | undefined): ReplaceableTurns {
+    const { search, setup, steering } = this
+    const add = (task: Task) => {
       this.noticeCaller(process)
-      this.schedule({ run, fiber: undefined, process })
-    })
-    // a search takes the ready actors from the dispatcher, so only a timer can tell that all of them have run
-    return this.search === undefined ? settings : { ...settings, later: (turn) => void this.after(0, turn, turn) }
+      this.schedule(task)
+    }
+    const settings = turns(setup.choice, (run) => add({ run, fiber: undefined, process }))
+    // a search or a steering takes the ready actors from the dispatcher, so only a timer can tell that all have run
+    if (search !== undefined) return { ...settings, later: (turn) => void this.after(0, turn, turn) }
+    // with a task for each message, actors would stall more often than the test allows
+    if (steering === undefined || setup.stallMillis > 0) return settings
+    return {
+      ...settings,
+      later: (turn) => void this.timers.after(0, turn),
+      makeLoop: () => new ActorTasks(settings, steering, (run, actor) => add({ run, fiber: undefined, process, actor }))
+    }
   }
 
   leaksOf(process: Process): { readonly fibers: ReadonlyArray<string>; readonly timers: ReadonlyArray<string> } {
@@ -399,6 +420,12 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     } finally {
       this.switchTo(before)
     }
+  }
+
+  /** Runs a function as code of the test, before the next turn. */
+  interject(run: () => void): void {
+    this.stirs = true
+    Globals.microtask(() => this.within(undefined, run))
   }
 
   private switchTo(process: Process | undefined): void {
@@ -536,7 +563,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     try {
       for (;;) {
         if (this.isOver) return Globals.enter(undefined)
-        if (++this.turns > this.maxTurns) return this.end(Exit.fail(this.limit()))
+        if (++this.turns - this.extraTurns > this.maxTurns) return this.end(Exit.fail(this.limit()))
         if (this.stirs) {
           this.stirs = false
           if (++this.rounds === Math.min(maxRounds, this.maxTurns >> 1)) this.warnOfLoop()
@@ -550,6 +577,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
         if (this.ready.length > 0 && this.instant < this.patience) this.turn()
         else {
           this.instant = 0
+          if (this.ready.length === 0) this.steering?.onIdle()
           // a crowded instant must not skip to a distant timeout, and a fiber that spins must still reach it
           this.strideMillis = this.ready.length === 0 ? 0 : 1 + 2 * this.strideMillis
           if (!this.timers.advance(this.strideMillis || Infinity) && this.ready.length === 0) return this.standStill()
@@ -575,8 +603,10 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   }
 
   private turn(): void {
-    this.instant++
+    const isSteered = this.steering?.isActive === true
     const task = this.setup.order.next(this.ready)
+    if (!isSteered) this.instant++
+    else if (this.ready.length > 0 || task?.actor !== undefined) this.extraTurns++
     if (task === undefined || this.coordinators.hold(task) || this.stall(task)) return
     const { fiber, process } = task
     if (process?.isRunning === false) return process.enter(() => this.ready.push(task))
@@ -587,6 +617,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     this.admitted = this.owner = fiber
     this.tell(fiber, "turn", runs)
     task.run()
+    if (task.actor !== undefined && process !== undefined) this.moments.add("handle", process.name)
     this.owner = undefined
     this.switchTo(undefined)
     if (fiber === undefined) return
@@ -711,6 +742,8 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     const cause = Exit.isFailure(exit) ? exit.cause : Cause.empty
     // a search gives up a run with an empty cause, and its test had no chance to see what it expects
     if (Exit.isSuccess(exit) || !Cause.isEmpty(cause)) this.judge(cause)
+    const { clusters, faults, steering, turns } = this
+    this.setup.tally?.add({ member: steering?.name, turns, hasNodes: clusters > 0, faults })
     this.abandon()
     this.onEnd(this.defect === undefined ? exit : Exit.failCause(Cause.sequential(this.defect, cause)))
   }

@@ -39,6 +39,8 @@ export const simulate = async <A, E>(
   const timer = timeout > 0 && timeout < 2 ** 31 ? setTimeout(() => search.abort(), timeout) : undefined
   const check = Deterministic.check(program, {
     reduceFor: timer === undefined ? 10_000 : Math.min(10_000, timeout / 4),
+    // oxlint-disable-next-line no-console -- vitest names the test beside such a line, and obeys `silent`
+    onSuccess: (line) => console.log(line),
     ...given,
     onFailure: (seed, failure) => {
       clearTimeout(timer)

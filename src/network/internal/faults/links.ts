@@ -160,10 +160,13 @@ export class Link {
     return bytes
   }
 
-  /** The arrival time of a message that is sent at `now`. Messages arrive in order unless one is reordered. */
-  dueAt(state: State, now: number): number {
+  /**
+   * The arrival time of a message that is sent at `now`. Messages arrive in order unless one is reordered. `millis`
+   * replaces the drawn delay.
+   */
+  dueAt(state: State, now: number, millis?: number): number {
     const { delay, reordering } = this.faults ?? state.faults
-    const due = now + (delay === undefined ? 0 : draw(this.delay, delay))
+    const due = now + (millis ?? (delay === undefined ? 0 : draw(this.delay, delay)))
     if (happens(this.reordering, reordering?.probability, "reorder")) {
       state.stats.reordered++
       return due + 1 + this.reordering.below(reordering?.within ?? 50, "hold")

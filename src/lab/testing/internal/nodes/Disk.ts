@@ -5,6 +5,7 @@ import type { NodeId } from "../../../../core/NodeId.js"
 import * as DiskFaults from "../../../../storage/DiskFaults.js"
 import * as MemoryDisk from "../../../../storage/MemoryDisk.js"
 import type { Journal, StorageService } from "../../../../storage/Storage.js"
+import { delayAt, type Speed } from "../mixed/speeds.js"
 import type { Process } from "../Process.js"
 import type { Simulation } from "../Simulator.js"
 import { StateDisk, type StateDiskOptions } from "../states/StateDisk.js"
@@ -37,7 +38,8 @@ export class Disk {
   constructor(
     private readonly simulation: Simulation,
     private readonly options: DiskOptions,
-    private readonly choice: Choice
+    private readonly choice: Choice,
+    private readonly speed: Speed
   ) {
     this.memory = this.blank()
     this.states = this.blankStates()
@@ -77,7 +79,10 @@ export class Disk {
           return search.transmit(`the disk of ${user.name}`, "sync", () => user.enter(sync))
         }
         const { max, min } = this.delay ?? { min: 0, max: maxSyncMillis }
-        const millis = this.stallMillis + Math.ceil(min) + choice.below(1 + Math.floor(max - min), "sync")
+        const spread = Math.floor(max - min)
+        const extra = delayAt(this.speed, { min: 0, max: spread }) ?? choice.below(1 + spread, "sync")
+        const millis = this.stallMillis + Math.ceil(min) + extra
+        if (user !== undefined) this.simulation.moments.add("write", user.name)
         this.busyUntil = Math.max(this.busyUntil, this.simulation.timers.now + millis)
         this.simulation.timers.after(millis, () => user === undefined ? sync() : user.enter(sync))
       }

@@ -18,6 +18,7 @@ import * as Links from "../../../../network/internal/faults/links.js"
 import { RawFrame } from "../../../../network/internal/memory/memory.js"
 import type { DropReason, Endpoint, JoinOptions, NetworkService } from "../../../../network/Network.js"
 import { messageText } from "../messageText.js"
+import { delayAt, type Speed, type Speeds } from "../mixed/speeds.js"
 import type { Process } from "../Process.js"
 import type { Simulation } from "../Simulator.js"
 import type { Timer } from "../Timers.js"
@@ -103,6 +104,7 @@ export class Wires {
   private readonly links: Links.State
   private readonly disturbances = new Set<Disturbance>()
   private readonly backlogs = new Map<Links.Link, Backlog>()
+  private readonly speeds = new Map<Links.Link, Speed>()
   /** How often each link has been cut. */
   private readonly cuts = new Map<Links.Link, number>()
   /** Closes the endpoints of a process. */
@@ -114,9 +116,16 @@ export class Wires {
     private readonly hub: NetworkService,
     private readonly buffers: Buffers,
     private readonly choice: Choice,
-    private readonly healthy: LinkFaults
+    private readonly healthy: LinkFaults,
+    private readonly speedOf: Speeds
   ) {
     this.links = new Links.State(choice, healthy, Grudge.empty)
+    simulation.atEnd(() => {
+      const { duplicated, lost, reordered } = this.links.stats
+      if (lost > 0) simulation.faults.add("loss")
+      if (duplicated > 0) simulation.faults.add("duplication")
+      if (reordered > 0) simulation.faults.add("reordering")
+    })
   }
 
   liarAt(address: NodeId): Liar {
@@ -174,11 +183,20 @@ export class Wires {
     }
   }
 
+  /** Returns the delay that the speed of a link gives. Only a uniform delay has bounds for that. */
+  private delayBySpeed(link: Links.Link): number | undefined {
+    const { delay } = link.faults ?? this.healthy
+    if (delay?._tag !== "Uniform") return undefined
+    const speed = this.speeds.get(link) ?? this.speedOf(link.from, link.to)
+    this.speeds.set(link, speed)
+    return delayAt(speed, delay)
+  }
+
   /** Calls `arrive` after the delay of a link. */
   private delay(link: Links.Link, arrive: () => void): void {
     const { search, timers } = this.simulation
     const { lastDue } = link
-    const millis = link.dueAt(this.links, timers.now) - timers.now
+    const millis = link.dueAt(this.links, timers.now, this.delayBySpeed(link)) - timers.now
     if (search !== undefined && millis === 0) return arrive()
     if (search !== undefined) search.hasSlowLink = true
     if (!this.isSlow(link)) return void timers.after(millis, arrive)
@@ -328,11 +346,13 @@ export class Wires {
     const told = simulation.narration?.carry(from, to, channel, message)
     const text = () => `${told ?? messageText(message)} on ${channel}${remark}`
     const sent = simulation.note(from, "send", () => `to ${to}: ${text()}`)
+    simulation.moments.add("send", from)
     const lose = () => void simulation.note(to, "loss", () => `from ${from}: ${text()}`, sent)
     const bytes = this.buffers.lastBytes
     const deliver = () => {
       receiver.occupy(from, -bytes)
       simulation.note(to, "receive", () => `from ${from}: ${text()}`, sent)
+      simulation.moments.add("receive", to)
       try {
         receive(this.routes.nameOf(from), message)
       } catch (error) { // if the test allows it, the next message still arrives, as in every network

@@ -11,7 +11,9 @@ import * as NodeId from "../../../../core/NodeId.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import { makeMemory } from "../../../../network/internal/memory/memory.js"
 import { Network } from "../../../../network/Network.js"
+import { byChance, drawSpeeds } from "../mixed/speeds.js"
 import type { Simulation } from "../Simulator.js"
+import { isFaultKind } from "../Tally.js"
 import { Buffers } from "./Buffers.js"
 import { Defects } from "./Defects.js"
 import { Disk, type DiskOptions } from "./Disk.js"
@@ -86,7 +88,9 @@ const membersOf = (cluster: ReadonlyMap<string, Machine>, group: Group): Readonl
     return machine
   })
 
-const disturber = ({ report, wires }: Surroundings): Disturb => (from, to, faults, isOneWay) => {
+const disturber = ({ report, simulation, wires }: Surroundings): Disturb => (from, to, faults, isOneWay) => {
+  if (faults === "cut") simulation.faults.add("partition")
+  else if (faults.delay !== undefined) simulation.faults.add("slow-link")
   const forward = from.flatMap((sender) => to.map((receiver) => [sender, receiver] as const))
   const end = wires.disturb({
     faults,
@@ -133,10 +137,12 @@ export const make = (simulation: Simulation, options: DiskOptions): Effect.Effec
     const buffers = new Buffers(given.network, simulation.warn)
     const memory = makeMemory({ serialise: true, schedule: (deliver) => deliver() }, buffers.refusal)
     const hub = Context.get(yield* Layer.build(Layer.effect(Network, memory)), Network)
-    const wires = new Wires(simulation, hub, buffers, choice, links)
+    const speedOf = simulation.steering === undefined ? byChance : drawSpeeds(choice.fork("speeds"))
+    const wires = new Wires(simulation, hub, buffers, choice, links, speedOf)
     const report = (event: Event): void => {
       if (!surroundings.isOpen) return
       simulation.note(event.node, event.kind, () => event.text)
+      if (isFaultKind(event.kind)) simulation.faults.add(event.kind)
       try {
         if (onEvent !== undefined) simulation.within(undefined, () => runIfEffect(onEvent(event)))
       } catch (defect) { // the caller may be a fiber that nobody joins
@@ -156,7 +162,7 @@ export const make = (simulation: Simulation, options: DiskOptions): Effect.Effec
         disturb(senders, receivers, faults(), valid("direction", direction).oneWay === true)
       })
     const add = (name: NodeId.NodeId, program: Program): Machine => {
-      const disk = new Disk(simulation, options, choice.fork("disks").fork(name))
+      const disk = new Disk(simulation, options, choice.fork("disks").fork(name), speedOf(name))
       const machine = new Machine(name, surroundings, disk, new Defects(name, simulation, options), program)
       machines.set(name, machine)
       return machine
@@ -212,7 +218,7 @@ export const make = (simulation: Simulation, options: DiskOptions): Effect.Effec
             nodes === undefined
               ? [...machines.values()]
               : membersOf(machines, typeof nodes === "function" ? nodes() : nodes)
-          return nemesis(options, targets, choice.fork("nemesis").fork(`${nemeses++}`), disturb, simulation.warnings)
+          return nemesis(options, targets, choice.fork("nemesis").fork(`${nemeses++}`), disturb, simulation)
         }),
       choice: choice.fork("test")
     }

@@ -1,14 +1,17 @@
 /**
  * Draws faults from the seed. Each fault is an episode in a fiber of its own, whose finalizer ends the fault. In each
  * step, the outcome 0 means no fault, so that reducing a schedule also removes faults.
+ *
+ * Most seeds of the strategy `mixed` aim their faults: each one comes right after a `Moment`, and hits the node that had it.
  */
 import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
-import type { Choice } from "../../../../core/Choice.js"
+import { chance, type Choice } from "../../../../core/Choice.js"
 import type { NodeId } from "../../../../core/NodeId.js"
-import type { Warnings } from "../Warnings.js"
+import type { Moments } from "../mixed/Moments.js"
+import type { Simulation } from "../Simulator.js"
 import { lies } from "./Liar.js"
 import type { Machine } from "./Machine.js"
 import type { Fault, NemesisOptions } from "./types.js"
@@ -29,6 +32,8 @@ interface Stage {
   readonly machines: ReadonlyArray<Machine>
   /** One of the machines that are up and have no other fault of their process. */
   readonly victim: Machine
+  /** The machine at which the fault is aimed. */
+  readonly target: Machine | undefined
   /** The duration of the fault in milliseconds. */
   readonly millis: number
   readonly maxSkew: number
@@ -67,11 +72,13 @@ const kill = (machine: Machine, disk?: "blank"): Episode => {
   return { end: unlessOverruled(machine, () => machine.restart(disk)) }
 }
 
-const links = ({ choice, disturb, machines }: Stage, faults: Disturbance["faults"]): Episode => {
+const links = ({ choice, disturb, machines, target }: Stage, faults: Disturbance["faults"]): Episode => {
   const names = machines.map(({ name }) => name)
   const take = (count: number) =>
     Array.from({ length: count }, () => names.splice(choice.below(names.length, "node"), 1)[0]!)
-  const from = take(1 + choice.below(names.length - 1, "senders"))
+  const from = target === undefined
+    ? take(1 + choice.below(names.length - 1, "senders"))
+    : names.splice(machines.indexOf(target), 1)
   // the nodes of neither group stay connected to both
   const to = take(names.length - (choice.below(4, "bridge") === 3 ? choice.below(names.length, "bridges") : 0))
   return { end: disturb(from, to, faults, choice.below(3, "direction") === 2) }
@@ -180,13 +187,59 @@ const settingsOf = (options: NemesisOptions) => {
   return { duration, faults, interval, maxDrift, maxLiars, maxLostDisks, maxSkew }
 }
 
+/** Aimed faults are more often those whose moment matters most, if the nemesis has them. Undefined keeps the drawn one. */
+const favourites = [undefined, undefined, "kill", "kill", "partition"] as const
+
+/** Half of the aimed faults end within this time, while the messages from before them still matter. */
+const briefMillis = 20
+
+const drawFault = (choice: Choice, faults: ReadonlyArray<Fault>, target: Machine | undefined): Fault | undefined => {
+  const drawn = faults[choice.below(1 + faults.length, "fault") - 1]
+  if (drawn === undefined || target === undefined) return drawn
+  const favourite = favourites[choice.fork("aim").below(favourites.length, "favourite")]
+  return favourite !== undefined && faults.includes(favourite) ? favourite : drawn
+}
+
+const drawLength = (choice: Choice, interval: number, target: Machine | undefined): number => {
+  const millis = choice.below(4 * interval, "length")
+  return 1 + (target !== undefined && chance(choice.fork("aim"), "brief") ? millis % briefMillis : millis)
+}
+
+type Strike = (target?: Machine) => Effect.Effect<unknown, never, Scope.Scope>
+
+/** Takes `millis`, and strikes once: right after a moment of one of the machines, or else at the end. */
+const strikeAimed = (
+  moments: Moments,
+  choice: Choice,
+  millis: number,
+  machines: ReadonlyArray<Machine>,
+  strike: Strike
+): Effect.Effect<void, never, Scope.Scope> => {
+  const end = moments.now + millis
+  let cancel: (() => void) | undefined
+  const struck = Effect.async<unknown, never, Scope.Scope>((resume) => {
+    // the fault begins in the callback, because this fiber may have to wait for its turn
+    cancel = moments.aim(choice, millis, machines.map(({ name }) => name), (node) => {
+      try {
+        resume(strike(machines.find(({ name }) => name === node)))
+      } catch (defect) {
+        resume(Effect.die(defect))
+      }
+    })
+  })
+  return Effect.flatMap(
+    Effect.ensuring(struck, Effect.sync(() => cancel?.())),
+    () => moments.now < end ? Effect.sleep(end - moments.now) : Effect.void
+  )
+}
+
 /** Runs a nemesis, and returns its faults. */
 export const nemesis = (
   options: NemesisOptions,
   machinesOf: () => ReadonlyArray<Machine>,
   source: Choice,
   disturb: Disturb,
-  warnings: Warnings | undefined
+  { moments, steering, warnings }: Simulation
 ): Effect.Effect<ReadonlyArray<Fault>> =>
   Effect.scoped(Effect.gen(function*() {
     const { duration, faults, interval, maxDrift, maxLiars, maxLostDisks, maxSkew } = settingsOf(options)
@@ -201,9 +254,10 @@ export const nemesis = (
     const busy = new Set<Machine>()
     yield* Effect.addFinalizer(() => Effect.sync(() => active.forEach((_, end) => end())))
 
-    const strike = (choice: Choice): Effect.Effect<unknown, never, Scope.Scope> => {
-      const fault = faults[choice.below(1 + faults.length, "fault") - 1]
+    const strikeOf = (choice: Choice): Strike => (aim) => {
       const machines = machinesOf()
+      const target = machines.find((machine) => machine === aim)
+      const fault = drawFault(choice, faults, target)
       const candidates = fault !== undefined && ofLiars.has(fault) ? mayLie(machines, maxLiars) : machines
       const free = candidates.filter((machine) => isUp(machine) && !busy.has(machine))
       if (fault === undefined || (ofLinks.has(fault) ? machines.length < 2 : free.length === 0)) return Effect.void
@@ -211,10 +265,11 @@ export const nemesis = (
         return Effect.void
       }
       const isOfOne = !ofLinks.has(fault) && fault !== "kill-all"
-      const victim = isOfOne ? free[choice.below(free.length, "victim")]! : machines[0]!
+      const other = isOfOne ? free[choice.below(free.length, "victim")]! : machines[0]!
+      const victim = free.find((machine) => machine === target) ?? other
       if (options.allows !== undefined && !options.allows(fault, isOfOne ? victim.name : undefined)) return Effect.void
-      const millis = 1 + choice.below(4 * interval, "length")
-      const episode = episodes[fault]({ choice, disturb, machines, victim, millis, maxSkew, maxDrift })
+      const millis = drawLength(choice, interval, target)
+      const episode = episodes[fault]({ choice, disturb, machines, victim, target, millis, maxSkew, maxDrift })
       const end = () => {
         if (!active.delete(end)) return
         if (isOfOne) busy.delete(victim)
@@ -229,11 +284,16 @@ export const nemesis = (
 
     // each step has its own stream, so that it draws the same fault at the same time when earlier ones are removed
     const pauses = source.fork("pauses")
+    const isAimed = steering !== undefined && source.fork("aims").below(4, "aims") > 0
     for (let step = 0, left = duration; left > 0; step++) {
       const pause = Math.min(left, 1 + (interval + pauses.below(2 * interval, "pause")) % (2 * interval))
-      yield* Effect.sleep(pause)
+      const choice = source.fork(`${step}`)
       left -= pause
-      if (left > 0) yield* Effect.suspend(() => strike(source.fork(`${step}`)))
+      // an aimed fault may come this much before the end of its pause
+      const lead = isAimed && left > 0 ? choice.fork("aim").below(pause, "lead") : 0
+      yield* Effect.sleep(pause - lead)
+      if (lead > 0) yield* strikeAimed(moments, choice.fork("aim"), lead, machinesOf(), strikeOf(choice))
+      else if (left > 0) yield* Effect.suspend(strikeOf(choice))
     }
     for (const [end, { completion }] of active) if (completion === undefined) end()
     for (const { completion } of active.values()) yield* completion ?? Effect.void

@@ -8,6 +8,7 @@ import * as ParseResult from "effect/ParseResult"
 import * as Schema from "effect/Schema"
 import { isNodeId } from "../../../../core/NodeId.js"
 import * as Sides from "../../../../edition/Sides.js"
+import { defaultStrategy } from "../Order.js"
 import { lies } from "./Liar.js"
 
 const { optional, Struct, TaggedStruct } = Schema
@@ -69,13 +70,14 @@ const schemas = {
   "check": Struct({
     seeds: optional(positive),
     from: optional(number("a safe integer", Number.isSafeInteger)),
-    strategy: optional(oneOf("random", "pct")),
+    strategy: optional(oneOf("mixed", "random", "pct")),
     depth: optional(positive),
     preemption: optional(probability),
     stall: optional(Struct({ chance: probability, upTo: finiteDuration })),
     reduceFor: optional(duration("a duration of at least 0, such as 50 or \"2 seconds\"", (value) => value >= 0)),
     internals: optional(Schema.Boolean),
     onFailure: optional(callback),
+    onSuccess: optional(callback),
     maxTurns: optional(positive)
   }),
   "explore": Struct({
@@ -164,7 +166,7 @@ export const isPendingEffect = (value: unknown): value is Effect.Effect<unknown,
 
 /** Names the options of `check` that have no effect. Released programs may pass them, so they are not refused. */
 export const warnOfIgnored = (options: { readonly strategy?: string }, own: ReadonlyArray<string> = []): void => {
-  const { strategy = "random" } = options
+  const { strategy = defaultStrategy } = options
   const unused = strategy === "pct" ? "preemption" : "depth"
   const used = [...own, ...Object.keys(schemas.check.fields)].filter((name) => name !== unused)
   const known = new Set([...used, "timeout", "page"]) // a program may pass the options of `it.sim`
