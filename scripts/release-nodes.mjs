@@ -46,7 +46,7 @@ const withoutZeros = (bytes) => {
 }
 
 await bundle(application, "writer.mjs", ["writeNodes"])
-await node(["writer.mjs"], application, 300_000)
+await node(["writer.mjs"], application, 600_000)
 const data = join(application, "data")
 const files = readdirSync(data, { recursive: true }).filter((name) => statSync(join(data, name)).isFile()).sort()
 const contents = files.map((name) => {

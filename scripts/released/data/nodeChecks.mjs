@@ -23,9 +23,9 @@ export const stopAll = (nodes) => Promise.all(nodes.map(({ stop }) => stop()))
 
 const list = (stream) => Effect.map(Effect.timeout(Stream.runCollect(stream), patience), (all) => [...all])
 
-const typesOfWorkflows = ["WorkflowExecution", "WorkflowQueue", "WorkflowRateLimit"]
+const typesOfServices = ["WorkflowExecution", "WorkflowQueue", "WorkflowRateLimit", "leap-day"]
 
-const withoutWorkflows = (stream) => list(Stream.filter(stream, ({ type }) => !typesOfWorkflows.includes(type)))
+const withoutServices = (stream) => list(Stream.filter(stream, ({ type }) => !typesOfServices.includes(type)))
 
 const sum = (numbers) => numbers.reduce((a, b) => a + b, 0)
 
@@ -57,7 +57,7 @@ export const hasOrders = async ({ DurableActor, DurableActors, Order, add, place
 export const repair = async ({ DurableActors, entries, ledger, run }, options = {}) => {
   deepStrictEqual((await run(Effect.flip(entries))).reason, "Paused")
   deepStrictEqual(await run(Effect.flatMap(ledger, DurableActors.resume)), true)
-  const letters = await run(withoutWorkflows(DurableActors.deadLetters))
+  const letters = await run(withoutServices(DurableActors.deadLetters))
   deepStrictEqual(letters.map(({ id, tag }) => `${id} ${tag}`).sort(), ["early Fragile", "late Fragile"])
   for (const { key } of letters) deepStrictEqual(await run(DurableActors.resend(key, options)), true)
 }
@@ -68,9 +68,9 @@ export const hasFinished = async ({ DurableActors, entries, run, show }, { jobKe
     await reaches(async () => (await run(show(id))).notes, [`charged ${jobKeys[id]}`, "reminded", "resent"])
   }
   await reaches(async () => (await run(entries)).toSorted((a, b) => a - b), Object.values(orders).map(sum))
-  const reminders = await run(withoutWorkflows(DurableActors.reminders))
+  const reminders = await run(withoutServices(DurableActors.reminders))
   deepStrictEqual(reminders.map(({ id, name }) => `${id} ${name}`).sort(), ["early far", "late far"])
-  deepStrictEqual(await run(withoutWorkflows(DurableActors.deadLetters)), [])
+  deepStrictEqual(await run(withoutServices(DurableActors.deadLetters)), [])
 }
 
 /**

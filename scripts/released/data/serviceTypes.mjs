@@ -35,6 +35,7 @@ const walletsOf = ({ Actor, DurableActor }, hang) => {
     Paid: (balance, { bonus }) => balance + bonus
   }))
   return {
+    Pay,
     Wallet,
     change: (id, cents) => Effect.flatMap(DurableActor.ref(Wallet, id), DurableActor.ask(new Change({ cents }))),
     move: (from, to, cents, key) => DurableActor.transaction(parts(from, to, cents), { key }),
@@ -113,6 +114,24 @@ const shipmentsOf = (modules, { change }, author) => {
   }
 }
 
+/** A cron task that adds 1 to a wallet on each leap day, and tickets that publish an event and delete themselves. */
+const choresOf = ({ Actor, DurableActor }, { change }) => {
+  class Close extends Actor.Request("Close", { success: Schema.Int }) {}
+  const declaration = { messages: [Close], state: Schema.Int, events: Schema.String, initial: () => 0 }
+  const Ticket = DurableActor.make("Ticket", declaration).on((self) => ({
+    Close: (state) => {
+      const number = self.publish("closed")
+      self.delete()
+      return Actor.reply(number, state)
+    }
+  }))
+  return {
+    choreTypes: [Ticket, DurableActor.cron("leap-day", "0 0 29 2 *", change("payout leap day", 1))],
+    /** Returns the number of its event. */
+    closeTicket: Effect.flatMap(DurableActor.ref(Ticket, "ticket"), DurableActor.ask(new Close()))
+  }
+}
+
 const Books = Context.GenericTag("Books")
 
 /** Atomic commit, with a store on the disk of each node and a replicated one. */
@@ -152,10 +171,10 @@ const booksOf = ({ TransactionalStore, TwoPhaseCommit }, hang) => {
 /**
  * `modules` are those of `synod/cluster`. If they include `ActorWorkflows` and those of `@effect/workflow`, the node runs
  * workflows. With `ActorQueues`, `ActorRateLimits` and `RateLimiter` too, it also runs shipments. The writer leaves work
- * unfinished with `hang`, which gets the id of a wallet or an execution, or the name of a phase of atomic commit. The other
- * options are those of nodeTypes.mjs.
+ * unfinished with `hang`, which gets the id of a wallet or an execution, or the name of a phase of atomic commit.
+ * `hasChores` adds the cron task and the tickets. The other options are those of nodeTypes.mjs.
  */
-export const applicationOf = (modules, { author = "reader", hang = () => Effect.void, ...options } = {}) => {
+export const applicationOf = (modules, { author = "reader", hang = () => Effect.void, hasChores, ...options } = {}) => {
   const { ActorNode, ClusterNode, DistributedLock, KeyValue, ReplicatedStateMachine } = modules
   class Journal extends ReplicatedStateMachine.Tag()("journal", {
     command: Schema.String,
@@ -165,6 +184,7 @@ export const applicationOf = (modules, { author = "reader", hang = () => Effect.
     apply: (lines, line) => [[...lines, line], lines.length + 1]
   }) {}
   const wallets = walletsOf(modules, hang)
+  const { choreTypes = [], ...chores } = hasChores ? choresOf(modules, wallets) : {}
   const { commit, ...books } = booksOf(modules, hang)
   const { engine, payouts, ...workflows } = modules.Workflow ? payoutsOf(modules, wallets, author, hang) : {}
   const { shipments = Layer.empty, stores = [], ...shipping } = engine && modules.ActorQueues
@@ -173,9 +193,9 @@ export const applicationOf = (modules, { author = "reader", hang = () => Effect.
 
   // a reader waits for the lease of the lock that the writer held, and must not lose its own on a busy machine
   const locks = DistributedLock.layer({ lease: author === "writer" ? "2 seconds" : timeout })
-  const layerOf = (types, { hasOnlyActors = false, ...settings }) => {
-    const all = [...types, wallets.Wallet, ...engine ? [engine, ...stores] : []]
-    const actors = ActorNode.layer(all, { timeout, transactionTimeout: timeout })
+  const layerOf = (types, { hasOnlyActors = false, moreTypes = [], services = Layer.empty, ...settings }) => {
+    const all = [...types, ...choreTypes, ...moreTypes, wallets.Wallet, ...engine ? [engine, ...stores] : []]
+    const actors = Layer.provide(ActorNode.layer(all, { timeout, transactionTimeout: timeout }), services)
     const others = hasOnlyActors ? [] : [KeyValue.layer, Journal.layer, locks, ...settings.postgresUrl ? [] : [commit]]
     return Layer.provideMerge(
       Layer.mergeAll(payouts ? Layer.provideMerge(Layer.merge(payouts, shipments), actors) : actors, ...others),
@@ -186,6 +206,7 @@ export const applicationOf = (modules, { author = "reader", hang = () => Effect.
   return {
     ...Orders.applicationOf(modules, { ...options, layerOf }),
     ...wallets,
+    ...chores,
     ...books,
     ...workflows,
     ...shipping,

@@ -3,7 +3,7 @@
 // the backup have a key-value store, a state machine and locks. The folders also have a held lock, and atomic commit with a
 // decided and an undecided transaction. The code of the released version also runs in one cluster with the present code.
 // From 0.6.0 on, the stores also have a queue, a permit, a rate limit and a failed compensation, and there is a backup of
-// all services.
+// all services. From 0.7.0 on, they have an overdue cron task and a deleted actor, and PostgreSQL has a row in the SQL inbox.
 import { Effect, Option, Redacted } from "effect"
 import { deepStrictEqual, ok } from "node:assert"
 import { execFileSync } from "node:child_process"
@@ -33,7 +33,8 @@ import { dataOf, matches, needsPostgres, plain, readJson, withPostgres } from ".
 
 const releases = [
   { name: "0.5.0", commit: "6224560", storesLocks: true },
-  { name: "0.6.0", commit: "2c06835", hasShipments: true, hasWholeBackup: true }
+  { name: "0.6.0", commit: "2c06835", hasShipments: true, hasWholeBackup: true },
+  { name: "0.7.0", commit: "95b108a", hasShipments: true, hasWholeBackup: true, hasChores: true, hasInbox: true }
 ]
 const rounds = Object.keys(orders)
 
@@ -44,7 +45,7 @@ const isEffect3 = readJson("node_modules/effect/package.json").version.startsWit
 const versionOf = async (release, synod) => {
   const ofEffect3 = isEffect3 && { ...await import("@effect/workflow"), ...await import("@effect/experimental") }
   const modules = { ...ofEffect3, ...synod }
-  return { release, ...modules, ...applicationOf(modules) }
+  return { release, ...modules, ...applicationOf(modules, { hasChores: release.hasChores }) }
 }
 
 const present = async (release) =>
@@ -121,6 +122,14 @@ const finishShipments = async ({ ActorWorkflows, change, run, ship, takeToken })
   deepStrictEqual(await run(takeToken), 7)
 }
 
+/** The cron task makes up for the last leap day, and the deleted actor continues the numbers of its events. */
+const finishChores = async ({ change, closeTicket, run }, { isRestored }) => {
+  await reaches(() => run(change("payout leap day", 0)), 101)
+  const number = await run(closeTicket)
+  // a restore skips the numbers that lost events may have had
+  ok(isRestored ? number > 2 : number === 2, `the event has the number ${number}`)
+}
+
 const hasActors = async (node, recorded) => {
   await hasOrders(node)
   await hasFinished(node, recorded)
@@ -174,6 +183,7 @@ const finish = async (nodes, recorded) => {
   await endsOpenTransactions(nodes[0])
   await hasActors(nodes[0], recorded)
   if (isEffect3 && nodes[0].release.hasShipments) await finishShipments(nodes[0])
+  if (nodes[0].release.hasChores) await finishChores(nodes[0], recorded)
 }
 
 const open = async (test, release, settings, recorded) => {
@@ -217,7 +227,7 @@ const readFolders = (release) => {
     const data = path("restored")
     const { omitted } = await restore("actors", path("single.actors"), data)
     for (const name of ["journal", "key-value", "locks"]) ok(omitted.includes(name), String(omitted))
-    await open(test, release, { data, hasOnlyActors: true }, recorded.single)
+    await open(test, release, { data, hasOnlyActors: true }, { ...recorded.single, isRestored: true })
   })
 
   if (!release.hasWholeBackup) return
@@ -225,11 +235,21 @@ const readFolders = (release) => {
     const { path, recorded } = dataOf(release.commit)
     const data = path("restored")
     await restore("admin", path("single.backup"), data)
-    const node = await open(test, release, { data }, recorded.single)
+    const node = await open(test, release, { data }, { ...recorded.single, isRestored: true })
     await servicesOf(recorded.single)([node])
     const { invoices, revenue } = await node.run(patiently(node.books([...rounds, "decided"])))
     deepStrictEqual([...invoices, revenue].map(Option.getOrNull), ["10", "10", null, "20"])
   })
+}
+
+/** The row that has waited in the SQL inbox takes effect. */
+const readInbox = async (test, release, url) => {
+  const { PgClient } = await import("@effect/sql-pg")
+  const SqlInbox = await import("synod/durable/SqlInbox")
+  const settings = { ...onPostgres(url, "new"), moreTypes: [SqlInbox.actor()], services: PgClient.layer({ url }) }
+  const node = start(test, await present(release), settings)
+  await reaches(() => node.run(node.change("payout inbox", 0)), 1_093)
+  await node.stop()
 }
 
 const readPostgres = (release, test) => {
@@ -241,6 +261,7 @@ const readPostgres = (release, test) => {
     await servicesOf(recorded.postgres)([...nodes, nodes[0]])
     await counter()(nodes)
     await stopAll(nodes)
+    if (release.hasInbox) await readInbox(test, release, url)
     const query = "SELECT json_object_agg(id, state) FROM synod_actors.actor_states_exact WHERE id NOT LIKE 'payout %'"
     const exact = execFileSync(join(Postgres.binaries(), "psql"), ["-XAtc", query, Redacted.value(url)])
     deepStrictEqual(JSON.parse(exact), balances)

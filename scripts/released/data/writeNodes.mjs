@@ -1,5 +1,6 @@
 // Writes the data that services.mjs opens into the folder `data`. scripts/release-nodes.mjs runs it.
 import { RateLimiter } from "@effect/experimental"
+import { PgClient } from "@effect/sql-pg"
 import * as Workflows from "@effect/workflow"
 import { Effect, Redacted, Stream } from "effect"
 import { deepStrictEqual } from "node:assert"
@@ -12,6 +13,7 @@ import { ActorArchive } from "synod/durable"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorRateLimits from "synod/durable/ActorRateLimits"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
+import * as SqlInbox from "synod/durable/SqlInbox"
 import * as Postgres from "../../../benchmarks/suites/commit/postgres.js"
 import { members, named, orders } from "./nodeTypes.mjs"
 import { applicationOf } from "./serviceTypes.mjs"
@@ -40,10 +42,10 @@ const fill = async (settings, whileRunning = () => {}, backup = Effect.void) => 
   const hang = (place) => Effect.suspend(() => traps.has(place) ? (sprung.add(place), Effect.never) : Effect.void)
   const application = applicationOf(
     { ...Workflows, ...Synod, ActorQueues, ActorRateLimits, ActorWorkflows, RateLimiter },
-    { author: "writer", hang, isBroken: true, onCharge }
+    { author: "writer", hang, hasChores: true, isBroken: true, onCharge }
   )
   const { add, bill, change, fragile, ledger, move, note, pay, payOut, place, start, token } = application
-  const { refund, ship, takeToken } = application
+  const { closeTicket, refund, ship, takeToken } = application
 
   function* writeOrder(id, round) {
     // the sends to a paused actor stay in the store
@@ -107,6 +109,8 @@ const fill = async (settings, whileRunning = () => {}, backup = Effect.void) => 
       nodes.map(({ run }) => run(until(Effect.map(Synod.ClusterNode.health, ({ isReady }) => isReady))))
     )
     await nodes[0].run(Effect.gen(function*() {
+      // the events of a deleted actor remain for a minute, and then a tombstone replaces its row
+      if (id === "early") yield* Effect.zipRight(closeTicket, Effect.sleep("65 seconds"))
       yield* writeOrder(id, round)
       yield* writeServices(id)
       if (id === "late") yield* leaveOpen()
@@ -133,12 +137,21 @@ const onRaft = async () => {
   return fill(members.map((id) => ({ ...named, id, peers, data: join("raft", id) })), () => crashed("raft"))
 }
 
+const leaveInInbox = (url) => {
+  const { Pay, Wallet } = applicationOf(Synod)
+  const send = SqlInbox.send(Wallet, "payout inbox", new Pay({ to: "payout payee" }))
+  return Effect.runPromise(
+    Effect.provide(Effect.zipRight(SqlInbox.migrate, send), PgClient.layer({ url: Redacted.make(url) }))
+  )
+}
+
 /** The host stops in order, and removes its address. Otherwise a reader would connect to whoever has that port by then. */
 const onPostgres = async () => {
   const { host, port, stop, username } = await Postgres.start()
   try {
     const url = `postgres://${username}@${host}:${port}/postgres`
     const written = await fill([{ ...named, id: "writer", postgresUrl: Redacted.make(url), listen: "127.0.0.1:0" }])
+    await leaveInInbox(url)
     const dump = execFileSync(join(Postgres.binaries(), "pg_dump"), ["--no-owner", url], { encoding: "utf8" })
     // older versions of psql do not know these lines
     writeFileSync(join("data", "postgres.sql"), dump.replaceAll(/^\\(un)?restrict .*\n/gm, ""))
