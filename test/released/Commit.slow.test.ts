@@ -14,7 +14,8 @@ const folder = fileURLToPath(new URL("../../build/released/commit", import.meta.
 mkdirSync(folder, { recursive: true })
 const releases: Record<string, typeof present> = {
   "0.5.0": await import(/* @vite-ignore */ unpackDurable("6224560", folder)),
-  "0.6.0": await import(/* @vite-ignore */ unpackDurable("2c06835", folder))
+  "0.6.0": await import(/* @vite-ignore */ unpackDurable("2c06835", folder)),
+  "0.7.0": await import(/* @vite-ignore */ unpackDurable("95b108a", folder))
 }
 
 const nodeOf = (synod: typeof present) => Layer.provideMerge(books(synod), synod.ClusterNode.layer())

@@ -17,6 +17,7 @@ const versions = {
   "0.4.0": await import(/* @vite-ignore */ unpackGateway("385f6c4", folder)),
   "0.5.0": await import(/* @vite-ignore */ unpackGateway("6224560", folder)),
   "0.6.0": await import(/* @vite-ignore */ unpackGateway("2c06835", folder)),
+  "0.7.0": await import(/* @vite-ignore */ unpackGateway("95b108a", folder)),
   present: {
     ...Actor,
     ...DurableActor,
@@ -27,9 +28,11 @@ const versions = {
   }
 }
 
+const hasPresence = (version) => version === versions.present || version === versions["0.7.0"]
+
 const declare = (version) => {
   const { Request, expose, make, reply } = version
-  const presence = version === versions.present && { presence: Schema.String }
+  const presence = hasPresence(version) && { presence: Schema.String }
   const { Int, String: Text } = Schema
   class Write extends Request("Write", { payload: { text: Text }, success: Int, failure: Text }) {}
   class Read extends Request("Read", { success: Text }) {}
@@ -56,7 +59,7 @@ const serve = async (version) => {
   return { cut, url: `http://127.0.0.1:${server.address().port}/actors` }
 }
 
-const pairs = ["0.4.0", "0.5.0", "0.6.0"].flatMap((released) => [[released, "present"], ["present", released]])
+const pairs = ["0.4.0", "0.5.0", "0.6.0", "0.7.0"].flatMap((released) => [[released, "present"], ["present", released]])
 
 it.each(pairs)("a %s client uses a %s gateway", async (own, other) => {
   const [{ cut, url }, { Pads, Read, Write }] = [await serve(versions[other]), declare(versions[own])]
@@ -66,7 +69,7 @@ it.each(pairs)("a %s client uses a %s gateway", async (own, other) => {
     const write = (text, options?) => client.ask(Pads, id, new Write({ text }), options)
     const [store, numbers] = [client.watch(Pads, id, new Read()), []]
     store.subscribe(() => {})
-    // a released gateway refuses presence, and serves all else on the same socket
+    // a gateway before 0.7.0 refuses presence, and serves all else on the same socket
     const here = client.presence?.(Pads, id)
     here?.subscribe(() => {})
     here?.set("typing")
@@ -84,9 +87,9 @@ it.each(pairs)("a %s client uses a %s gateway", async (own, other) => {
     const burst = await Promise.all(["x", "y", "z"].map((text) => write(text)))
     expect(own === "0.4.0" ? burst.toSorted() : burst).toEqual([7, 8, 9])
     if (here === undefined) continue
-    await expect.poll(here.getSnapshot, { timeout: 120_000 }).toMatchObject({
-      entries: [],
-      error: { reason: "NotExposed", detail: "presence needs a gateway of Synod 0.7.0 or later" }
-    })
+    const error = { reason: "NotExposed", detail: "presence needs a gateway of Synod 0.7.0 or later" }
+    await expect.poll(here.getSnapshot, { timeout: 120_000 }).toMatchObject(
+      hasPresence(versions[other]) ? { entries: [{ user: "ann", value: "typing" }] } : { entries: [], error }
+    )
   }
 })

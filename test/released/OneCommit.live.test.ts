@@ -1,11 +1,11 @@
-/** Hosts of 0.5.0 on PostgreSQL come to commit their transactions at once, and those of 0.6.0 keep doing so. */
+/** Hosts of 0.5.0 on PostgreSQL come to commit their transactions at once, and later ones keep doing so. */
 import { Effect, ManagedRuntime } from "effect"
 import { Client } from "pg"
 import { expect, it, onTestFinished } from "vitest"
 import { binaries, start } from "../../benchmarks/suites/commit/postgres.js"
 import { makeLoad, oneCommit, type Program, programs } from "./transfers.js"
 
-it.skipIf(binaries() === undefined).each([["0.5.0", "6224560"], ["0.6.0", "2c06835"]])(
+it.skipIf(binaries() === undefined).each([["0.5.0", "6224560"], ["0.6.0", "2c06835"], ["0.7.0", "95b108a"]])(
   "hosts of %s upgrade one by one under transactions, then commit them at once, and can still go back",
   async (_, commit) => {
     const { now, old } = await programs("one-commit-postgres", true, commit)

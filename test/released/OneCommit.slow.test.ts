@@ -1,4 +1,4 @@
-/** A Raft cluster of 0.5.0 comes to commit its transactions at once, and one of 0.6.0 keeps doing so. */
+/** A Raft cluster of 0.5.0 comes to commit its transactions at once, and a later one keeps doing so. */
 import { Cause, Effect } from "effect"
 import { ActorStore } from "synod/durable"
 import { Nodes } from "synod/testing"
@@ -7,7 +7,6 @@ import { simulated } from "../actor-store/support.js"
 import { chain, makeLoad, oneCommit, type Program, programs } from "./transfers.js"
 
 const { now, old } = await programs("one-commit-raft")
-const { old: previous } = await programs("one-commit-raft", false, "2c06835")
 const peers = ["a", "b", "c"]
 
 const clusterOf = (first: Program) =>
@@ -61,15 +60,17 @@ it.sequential(
     }))
 )
 
-it.sequential(
-  "a cluster of 0.6.0 upgrades node by node under transactions, and can go back at any time",
-  () =>
-    simulated(Effect.gen(function*() {
+it.sequential.each([["0.6.0", "2c06835"], ["0.7.0", "95b108a"]])(
+  "a cluster of %s upgrades node by node under transactions, and can go back at any time",
+  async (_, commit) => {
+    const { old: previous } = await programs("one-commit-raft", false, commit)
+    await simulated(Effect.gen(function*() {
       const { deploy, during, paths } = yield* clusterOf(previous)
       for (const i of [0, 1, 2]) yield* during(deploy(i, now, i === 1 ? "blank" : undefined))
       expect(yield* Effect.delay(paths, "11 minutes")).toEqual(oneCommit)
       for (const i of [0, 1, 2]) yield* during(deploy(i, previous))
     }))
+  }
 )
 
 it.sequential(

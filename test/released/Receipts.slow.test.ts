@@ -15,6 +15,7 @@ const folder = fileURLToPath(new URL("../../build/released/receipts", import.met
 mkdirSync(folder, { recursive: true })
 const released = await import(/* @vite-ignore */ unpackDurable("6224560", folder))
 const previous = await import(/* @vite-ignore */ unpackDurable("2c06835", folder))
+const latest = await import(/* @vite-ignore */ unpackDurable("95b108a", folder))
 
 const programOf = ({ Actor, DurableActor, DurableActors }, { lacks = "", ...options } = {}) => {
   class Add extends Actor.Request("Add", { payload: { amount: Schema.Int }, success: Schema.Int }) {}
@@ -127,7 +128,7 @@ const damage = ofKeys((read, keys) =>
 const withoutReleases = (keys, read) =>
   Effect.map(read, (rows) => rows.map((row, i) => keys[i].key.startsWith("release/") ? undefined : row))
 
-const owners = [["this release", present], ["0.5.0", released], ["0.6.0", previous]]
+const owners = [["this release", present], ["0.5.0", released], ["0.6.0", previous], ["0.7.0", latest]]
 
 describe.each(owners)("a retry at an owner of %s", (_, release) => {
   const next = programOf(release)

@@ -19,6 +19,7 @@ const released = await import(/* @vite-ignore */ unpackDurable("385f6c4", folder
 mkdirSync(`${folder}/0.5.0`, { recursive: true })
 const previous = await import(/* @vite-ignore */ unpackDurable("6224560", `${folder}/0.5.0`))
 const latest = await import(/* @vite-ignore */ unpackDurable("2c06835", folder))
+const withQueues = [["0.6.0", latest], ["0.7.0", await import(/* @vite-ignore */ unpackDurable("95b108a", folder))]]
 
 const sumOf = ({ Actor, DurableActor }) => {
   class Add extends Actor.Request("Add", { payload: { amount: Schema.Int }, success: Schema.Int }) {}
@@ -92,7 +93,7 @@ story("hosts of 0.5.0 work beside new ones, and continue a restarted execution a
   expect(yield* back.run(Effect.timeout(rest, "1 minute"))).toEqual([undefined, "go", -5])
 }, { crashes: true })
 
-for (const [version, synod] of [["0.5.0", previous], ["0.6.0", latest]]) {
+for (const [version, synod] of [["0.5.0", previous], ...withQueues]) {
   story(`an activity whose partition moves to a host of ${version} runs once`, function*(office) {
     const ids = range(8).map(String)
     const layer = body(function*(id) {
@@ -122,28 +123,30 @@ story("the metric of troubled executions includes those at a host of 0.6.0", fun
   expect(samples.find(({ labels }) => labels.trouble === "defect").value).toBe(20)
 }, { crashes: true })
 
-story("a busy queue goes from 0.6.0 to the present release and back, node by node", function*(office) {
-  const [offered, done] = [[], []]
-  const queue = PersistedQueue.make({ name: "items", schema: Schema.Number })
-  const take = Effect.flatMap(queue, (items) => items.take((n) => Effect.sync(() => void done.push(n))))
-  const workers = Layer.scopedDiscard(Effect.forEach(range(2), () => Effect.forkScoped(Effect.forever(take))))
-  const layerOf = (synod, queues) => Layer.provideMerge(workers, synod.DurableActors.layer([queues.store()]))
-  const [oldLayer, newLayer] = [() => layerOf(latest, latest.ActorQueues), () => layerOf(present, ActorQueues)]
-  const offer = (node) =>
-    Effect.suspend(() => {
-      const n = offered.push(offered.length) - 1
-      return node.run(Effect.flatMap(queue, (items) => items.offer(n, { id: String(n) })))
-    })
-  const bursts = (node) => Effect.forEach(range(8), () => Effect.delay(together(range(16), () => offer(node)), 500))
+for (const [version, old] of withQueues) {
+  story(`a busy queue goes from ${version} to the present release and back, node by node`, function*(office) {
+    const [offered, done] = [[], []]
+    const queue = PersistedQueue.make({ name: "items", schema: Schema.Number })
+    const take = Effect.flatMap(queue, (items) => items.take((n) => Effect.sync(() => void done.push(n))))
+    const workers = Layer.scopedDiscard(Effect.forEach(range(2), () => Effect.forkScoped(Effect.forever(take))))
+    const layerOf = (synod, queues) => Layer.provideMerge(workers, synod.DurableActors.layer([queues.store()]))
+    const [oldLayer, newLayer] = [() => layerOf(old, old.ActorQueues), () => layerOf(present, ActorQueues)]
+    const offer = (node) =>
+      Effect.suspend(() => {
+        const n = offered.push(offered.length) - 1
+        return node.run(Effect.flatMap(queue, (items) => items.offer(n, { id: String(n) })))
+      })
+    const bursts = (node) => Effect.forEach(range(8), () => Effect.delay(together(range(16), () => offer(node)), 500))
 
-  const nodes = [yield* office.start("a", oldLayer()), yield* office.start("b", oldLayer())]
-  for (const [index, layer] of [[0, newLayer], [1, newLayer], [0, oldLayer], [1, oldLayer]]) {
-    const load = yield* Effect.fork(bursts(nodes[1 - index]))
-    yield* Effect.delay(nodes[index].stop, 1_010)
-    nodes[index] = yield* office.start(nodes[index], layer())
-    yield* Fiber.join(load)
-    yield* bursts(nodes[index])
-  }
-  yield* Effect.sleep(60_000)
-  expect(done.toSorted((a, b) => a - b)).toEqual(offered)
-})
+    const nodes = [yield* office.start("a", oldLayer()), yield* office.start("b", oldLayer())]
+    for (const [index, layer] of [[0, newLayer], [1, newLayer], [0, oldLayer], [1, oldLayer]]) {
+      const load = yield* Effect.fork(bursts(nodes[1 - index]))
+      yield* Effect.delay(nodes[index].stop, 1_010)
+      nodes[index] = yield* office.start(nodes[index], layer())
+      yield* Fiber.join(load)
+      yield* bursts(nodes[index])
+    }
+    yield* Effect.sleep(60_000)
+    expect(done.toSorted((a, b) => a - b)).toEqual(offered)
+  })
+}
