@@ -1,6 +1,6 @@
 // Checks that the package is compatible with the released versions in test/released: every module, name, command and
-// option still exists, all data open without loss, and every program type-checks and prints the same as before.
-// usage: node scripts/released.mjs [modules] [commands] [data] [types] [programs]
+// option still exists, all data open without loss, each tape replays, and every program type-checks and prints the same as before.
+// usage: node scripts/released.mjs [modules] [commands] [data] [tapes] [types] [programs]
 //        node scripts/released.mjs --except PART...
 import { transformSync } from "esbuild"
 import { deepStrictEqual, ok } from "node:assert"
@@ -10,7 +10,7 @@ import { basename, dirname, join } from "node:path"
 import process from "node:process"
 import { linked } from "./effect4/verify/applications.mjs"
 import { runParts } from "./effect4/verify/parts.mjs"
-import { node, stopAll } from "./effect4/verify/processes.mjs"
+import { node, start, stopAll } from "./effect4/verify/processes.mjs"
 import { root } from "./package/manifest.mjs"
 import { fixtures, listed } from "./released/fixtures.mjs"
 import { distOf, namesOf, optionsOf } from "./released/names.mjs"
@@ -51,6 +51,24 @@ const commands = async () => {
 
 const data = () => openData(application, ["schemas", "machines", "cluster", "actors", "nodes", "services", "server"])
 
+/** The tape `MODEL-SEED-TRACE.json` is a failed run of the model `MODEL.ts` beside it. */
+const tapes = async () => {
+  const all = readdirSync(fixtures, { recursive: true }).filter((file) => basename(dirname(file)) === "tapes")
+  for (const file of all) cpSync(join(fixtures, file), join(application, file))
+
+  const main = join(distOf(application), "cli", "main.js")
+  const recorded = all.filter((file) => file.endsWith(".json"))
+  for (const tape of recorded) {
+    const { outcome, scenario } = JSON.parse(readFileSync(join(application, tape), "utf8"))
+    const model = join(application, dirname(tape), `${scenario}.ts`)
+    const replay = start(process.execPath, [main, "replay", tape, "--model", model, "--json"], application)
+    ok(await replay.ended === 1, `${tape} no longer replays its violation:\n${replay.output}`)
+    const { events, traceHash, violations } = JSON.parse(replay.stdout)
+    deepStrictEqual({ [tape]: { events, traceHash, violations } }, { [tape]: outcome })
+  }
+  return `${recorded.length} tapes`
+}
+
 const compilerOptions = {
   target: "ES2022",
   module: "NodeNext",
@@ -85,6 +103,6 @@ const programs = async () => {
   return `${files.length} programs, of which ${outputs.size} differ`
 }
 
-const parts = { modules, commands, data, types, programs }
+const parts = { modules, commands, data, tapes, types, programs }
 const words = process.argv.slice(2)
 await runParts(parts, words[0] === "--except" ? Object.keys(parts).filter((name) => !words.includes(name)) : words)
