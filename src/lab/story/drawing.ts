@@ -26,6 +26,11 @@ export const drawingOf = (scenes: ReadonlyArray<Scene>): Drawing => {
     const fate = isLost === true ? "lost" : "delivered"
     return [{ from, to: lane, content, origin: sent, sent, ended: step, fate, isCopy: false }]
   })
+  const unhandled = marks.flatMap(({ mark, step }) =>
+    mark.unhandled.map((to): Message => (
+      { from: mark.lane, to, content: "", origin: step, sent: step, ended: undefined, fate: "inFlight", isCopy: false }
+    ))
+  )
   const operations = marks.flatMap(({ mark: { call, lane }, step }): ReadonlyArray<Operation> => {
     const returned = call?.end && steps.get(call.end.id)
     // a call whose end is left out would seem to have none
@@ -42,7 +47,7 @@ export const drawingOf = (scenes: ReadonlyArray<Scene>): Drawing => {
   const all = [...lanes.values()]
   return {
     lanes: all.toSorted(byPlace).map(({ lane }) => lane),
-    messages,
+    messages: [...messages, ...unhandled],
     operations,
     bands: all.filter(({ role }) => role !== "caller").flatMap((mark) => downtimesOf(mark, scenes))
   }

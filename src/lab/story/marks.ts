@@ -17,6 +17,8 @@ export interface Mark {
   readonly arrow?: Arrow | undefined
   /** The call that begins here. */
   readonly call?: Call | undefined
+  /** The lanes to which it has sent messages that are not handled when the run ends. */
+  readonly unhandled: Array<string>
   /** The changes of state in this step. They are known last, and told first. */
   changes?: ReadonlyArray<string>
   /** The error with which an actor crashes here. */

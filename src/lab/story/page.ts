@@ -23,14 +23,14 @@ interface Options extends Heading {
   readonly folded?: ReadonlyArray<string>
 }
 
-const columns = 72
+const columns = 80
 const [callers, jobs] = ["(callers)", "(jobs)"]
 
 const style = `
 main { grid-template-columns: minmax(0, 1fr); }
 header { display: block; max-height: 45vh; overflow: auto; }
 header p { white-space: pre-wrap; overflow-wrap: anywhere; }
-.corner, #steps { width: 590px; }
+.corner, #steps { width: 650px; }
 #steps .label { width: auto; white-space: pre; }
 #steps .label span { display: block; }
 #steps .detail { color: var(--soft); padding-left: 2ch; }

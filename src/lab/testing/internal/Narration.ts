@@ -118,16 +118,15 @@ export class Narration {
     this.started.add(node)
     if (isFirstStart) return
     const isDown = downs[what]
-    if (node !== undefined && isDown === true && what !== "pause") this.observer.onNodeEnd(node)
     const status = node === undefined || isDown === undefined ? undefined : { node: plain(node, 60), isDown }
     this.addNote("fault", what === "link" || what === "fail" ? "" : nameOf(node), text, status)
+    if (node !== undefined && isDown === true && what !== "pause") this.observer.onNodeEnd(node)
   }
 
   private addLog(entry: Entry): void {
     const { observer } = this
     const { node, text, who } = entry
-    const isCrash = observer.hasCrashes && /^actor (crashed|failed)\b/.test(text)
-    if (isOfRuntime(entry) || isCrash || observer.onLog(text)) return
+    if (isOfRuntime(entry) || observer.onLog(text)) return
     const span = observer.hasSteps ? /#\d+ (.+)/.exec(who)?.[1] : undefined
     this.addNote("outside", span ?? nameOf(node), `logs: ${text}`)
   }
@@ -155,19 +154,21 @@ export class Narration {
     const { omissions, scenes } = this.story(failure, inText)
     const rest = this.rest().filter(({ what }) => !isChange(what))
     const warnings = rest.filter(({ text, what }) => what === "log" && !routine.test(text))
-    const order = rest.filter(({ what }) => what !== "log")
+    // the steps of plain actors and their callers show what the schedule has done
+    const order = rest.filter(({ what }) => what === "stall" || (what === "cut" && this.chronicle.hasSteps))
     const shown = new Set([
       ...warnings.slice(-inText.entries / 2),
       // a race outside of the actors shows here, unless the schedule was not reduced
       ...order.filter(({ what }) => what !== "cut" || order.length <= inText.entries).slice(-inText.entries)
     ])
     const folded = rest.length - shown.size
+    const hint = this.chronicle.hasSteps ? "" : " The option `internals` shows more."
     return [
       ...linesOfScenes(scenes, true),
       ...omissions,
       ...shown.size > 0 ? ["Meanwhile:"] : [],
       ...rest.filter((entry) => shown.has(entry)).map((entry) => `  ${lineOf(entry)}`),
-      ...folded > 0 ? [`Folded away: ${counted(folded, "line")} on the runtime and the schedule.`] : []
+      ...folded > 0 ? [`Folded away: ${counted(folded, "line")} on the runtime and the schedule.${hint}`] : []
     ].map((line) => `  ${line}`).join("\n")
   }
 
@@ -202,11 +203,12 @@ export class Narration {
     return { ...durable, scenes: scenes.sort((a, b) => places.get(a.record)! - places.get(b.record)!) }
   }
 
-  /** The log of the runtime, the faults, and the changes of the schedule. */
+  /** The log of the runtime, the faults, and the changes of the schedule that the story does not have. */
   private rest(): ReadonlyArray<Entry> {
+    const { internals } = this.options
     return this.trace.filter((entry) => {
       const { what } = entry
-      return what === "log" ? isOfRuntime(entry) : isChange(what) || what === "cut" || what === "stall"
+      return what === "log" ? isOfRuntime(entry) : isChange(what) || (!internals && (what === "cut" || what === "stall"))
     })
   }
 }

@@ -230,12 +230,14 @@ const operations = (all: ReadonlyArray<Operation>, geometry: Geometry): Readonly
 }
 
 /** Draws one operation. `before` is the number of earlier points in the same row. */
-const one = (operation: Operation, before: number, { clientX, height, y }: Geometry): string => {
+const one = (operation: Operation, before: number, { clientX, height, laneX, y }: Geometry): string => {
   const { client, invoked, isViolation, order, point, reply, request, returned } = operation
   const x = clientX(client)
   const top = y(invoked)
   const bottom = returned === undefined ? height : y(returned)
   const answer = reply === undefined || returned === undefined ? "no reply" : reply === "null" ? "ok" : reply
+  // on a lane, arrows begin and end beside the bar
+  const aside = laneX(client) === undefined ? 0 : 9
   const marks = [
     element(
       "title",
@@ -246,10 +248,10 @@ const one = (operation: Operation, before: number, { clientX, height, y }: Geome
     ...(isViolation
       ? [element("rect", { x: x - 6, y: top, width: 12, height: Math.max(6, bottom - top), fill: "url(#hatch)" })]
       : []),
-    label(x + 11, top + 4, cut(request, operationLimit), "start"),
+    label(x + 11, top + 4 - aside, cut(request, operationLimit), "start"),
     ...(returned === undefined
       ? []
-      : [label(x + 11, Math.max(bottom + 4, top + 15), cut(`= ${answer}`, operationLimit), "start", "t reply")]),
+      : [label(x + 11, Math.max(bottom + 4 + aside, top + 15), cut(`= ${answer}`, operationLimit), "start", "t reply")]),
     ...(isViolation ? [glyph("crash", x, bottom), label(x + 11, bottom - 9, "no order fits", "start", "t bad")] : [])
   ]
   if (point !== undefined) {

@@ -15,6 +15,10 @@ import { Declared } from "../../../../actor/internal/DeclaredFailures.js"
 import { Ask, Note } from "../../../../actor/internal/Envelope.js"
 import { type AnyFiber, RemoteAsker } from "../../../../actor/internal/fiber.js"
 import { textOf } from "../../../../actor/internal/remote/addressCodec.js"
+import { Refusal } from "../../../../actor/internal/remote/Arrivals.js"
+import type { Frame } from "../../../../actor/internal/remote/frames.js"
+import type { Link } from "../../../../actor/internal/remote/Link.js"
+import type { Written } from "../../../../actor/internal/remote/messageCodec.js"
 import { RemoteRef } from "../../../../actor/internal/remote/RemoteRef.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
 import * as Fibers from "../../../../edition/Fibers.js"
@@ -23,8 +27,8 @@ import type { Chronicle } from "../../../story/Chronicle.js"
 import type { Arrow, Call, Mark, PlainNote } from "../../../story/marks.js"
 import { changesBetween, plain, show, type Snapshot, snapshotOf } from "../../../story/values.js"
 import { Callers } from "./Callers.js"
-import { type Cargo, Post, type Receiver, type Send } from "./Post.js"
-import { errorOf, losses, messageOf, type Place, placeOf, resultOf } from "./words.js"
+import { type Cargo, Post, type Send } from "./Post.js"
+import { answerOf, errorOf, losses, messageOf, type Place, placeOf, type Receiver } from "./words.js"
 
 /** A note whose details may still grow. */
 interface Line {
@@ -37,12 +41,14 @@ interface Actor {
   readonly place: Place
   /** Whether Synod has started it for itself. The values of such an actor are not shown. */
   readonly isInternal: boolean
-  step: Step | undefined
+  step?: Step | undefined
+  /** Its last line. It can add to it as long as no time passes and nobody else acts. */
+  latest?: { readonly line: Line; readonly time: number; events: number } | undefined
   /** The asks that it has begun to handle, and has not answered or forwarded. */
   readonly owed: Map<Ask, Send | undefined>
   /** The details of its restart, until its `initial` has returned a state. */
-  restart: Array<string> | undefined
-  lastCrash: Cause.Cause<unknown> | undefined
+  restart?: Array<string> | undefined
+  lastCrash?: Cause.Cause<unknown> | undefined
 }
 
 /** A handler that has begun. */
@@ -68,7 +74,6 @@ const maxRemembered = 20_000
 export class Observer {
   /** Whether anything was sent to an actor of the user. */
   hasSteps = false
-  hasCrashes = false
   readonly post = new Post()
   /** The channels of the protocols that Synod's own actors run. */
   readonly channels = new Set<string>()
@@ -81,10 +86,10 @@ export class Observer {
   private readonly calls = new Map<Ask, Send>()
   /** The actor whose code is on the stack. Effect 4 may run another fiber on top of it. */
   private running: { readonly actor: Actor; readonly fiber: AnyFiber | undefined } | undefined
-  /** The line to which an actor can still add, because nothing else has happened since. */
-  private latest: { readonly actor: Actor; readonly line: Line; readonly time: number } | undefined
-  private marks = 0
+  /** Counts the notes, and all else that the story tells. */
+  private events = 0
   private parts = 0
+  private hasCrashes = false
 
   constructor(
     private readonly chronicle: Chronicle,
@@ -100,17 +105,7 @@ export class Observer {
     if (isProtocol) this.channels.add(decodeURIComponent(cell.name.split(":").at(-2)!))
     const isInternal = isProtocol || cell.definition.messages.length === 0
     if (isInternal && !this.options.internals) return false
-    const place = placeOf(cell)
-    const actor = {
-      cell,
-      place,
-      isInternal,
-      step: undefined,
-      owed: new Map(),
-      restart: undefined,
-      lastCrash: undefined
-    }
-    this.actors.set(cell, actor)
+    this.actors.set(cell, { cell, place: placeOf(cell), isInternal, owed: new Map() })
     return true
   }
 
@@ -140,7 +135,7 @@ export class Observer {
   /** Called when a handler or `initial` has crashed or is interrupted. The runtime may report one cause twice. */
   onFailure(cell: Cell, cause: Cause.Cause<unknown>): void {
     const actor = this.actors.get(cell)!
-    if (Cause.isInterruptedOnly(cause)) return this.endStep(actor, "UNFINISHED: its handler is interrupted")
+    if (Cause.isInterruptedOnly(cause)) return this.abandonStep(actor, "its handler is interrupted")
     const isTold = actor.step === undefined && actor.lastCrash !== undefined &&
       Cause.squash(actor.lastCrash) === Cause.squash(cause)
     actor.lastCrash = cause
@@ -150,7 +145,7 @@ export class Observer {
     const where = actor.step === undefined ? "outside of a handler" : `in ${actor.step.text}`
     this.endStep(actor)
     this.lineOf(actor, `CRASHES ${where}: ${errorOf(cause)}`, { kind: "crash", error: messageOf(cause) }, "unusual")
-    this.latest = undefined
+    actor.latest = undefined
   }
 
   onTerminated(cell: Cell): void {
@@ -161,18 +156,21 @@ export class Observer {
 
   /** Called for anything else that the story tells, such as a fault. */
   onOther(): void {
-    this.latest = undefined
+    this.events++
   }
 
   onNodeEnd(node: string): void {
-    this.post.forget(node)
-    for (const actor of this.busy) {
-      if (actor.place.node === plain(node, 60)) this.endStep(actor, "UNFINISHED: its node goes down")
-    }
+    const name = plain(node, 60)
+    for (const actor of this.busy) if (actor.place.node === name) this.abandonStep(actor, "its node goes down")
+    for (const send of this.post.forget(name)) this.lose(send, `it was on node ${name}`)
   }
 
-  /** Adds a line of the log to the step that has logged it. Returns false if no actor runs. */
+  /** Adds a line of the log to the step that has logged it. Returns whether the story has the line. */
   onLog(text: string): boolean {
+    // Effect and the actor system both log a crash
+    if (this.hasCrashes && /^actor (crashed|failed)\b/.test(text)) return true
+    const isUnhandled = text.startsWith("Fiber terminated with an unhandled error")
+    if (isUnhandled && [...this.busy].some(({ cell }) => cell.fiber === Fibers.current())) return true
     const actor = this.present()
     if (actor !== undefined) add(this.continued(actor), `logs: ${text}`)
     return actor !== undefined
@@ -180,9 +178,12 @@ export class Observer {
 
   /** Marks what has not ended with the run. */
   conclude(): void {
-    for (const send of this.post.open) send.remark("NEVER HANDLED")
-    for (const [ask, send] of this.calls) if (ask.pending && !this.post.open.has(send)) send.remark("NEVER ANSWERED")
-    for (const actor of this.busy) this.endStep(actor, "UNFINISHED: the run ends")
+    for (const send of this.post.open) {
+      send.remark("NOT HANDLED before the run ends")
+      if (send.origin.unhandled.length < maxDetails) send.origin.unhandled.push(placeOf(send.to).lane)
+    }
+    for (const [ask, send] of this.calls) if (ask.pending && !this.post.open.has(send)) send.remark("NO ANSWER")
+    for (const actor of this.busy) this.abandonStep(actor, "the run ends")
     this.post.open.clear()
     this.calls.clear()
   }
@@ -208,8 +209,7 @@ export class Observer {
     const ask = current instanceof Ask && current.message === message ? current : undefined
     const isNote = current instanceof Note && current.message === message
     const send = isNote ? undefined : this.post.take(cell, message, (one) => one.ask === ask)
-    if (ask !== undefined) actor.owed.set(ask, send)
-    if (actor.owed.size > maxRemembered) actor.owed.delete(actor.owed.keys().next().value!)
+    if (ask !== undefined && !actor.owed.has(ask)) this.owe(actor, ask, send)
     if (this.lanes.size < maxRemembered) this.lanes.add(actor.place.lane)
     this.hasSteps ||= !actor.isInternal
     this.showRestart(actor)
@@ -246,7 +246,14 @@ export class Observer {
     }
     actor.step = undefined
     this.busy.delete(actor)
-    if (this.latest?.actor === actor) this.latest = undefined
+    actor.latest = undefined
+  }
+
+  /** Marks the last line of a step whose handler does not return. */
+  private abandonStep(actor: Actor, reason: string): void {
+    if (actor.step === undefined) return
+    actor.latest = actor.latest && { line: actor.latest.line, time: this.here().time, events: this.events }
+    this.endStep(actor, `UNFINISHED: ${reason}`)
   }
 
   private snapshot({ cell, isInternal }: Actor): Snapshot | undefined {
@@ -272,18 +279,14 @@ export class Observer {
 
   onAsk(to: Receiver, ask: Ask): void {
     const sender = this.present()
-    const isCopy = this.post.originalOf(ask.message) !== undefined
     const send = this.send(to, ask.message, ask)
-    if (send === undefined && !isCopy) return
-    const isCall = !isCopy && !(ask.asker instanceof RemoteAsker)
-    if (isCall && this.calls.size < maxRemembered) this.calls.set(ask, send!)
-    const { resume } = ask
-    ask.resume = (exit) => {
+    // such an asker stands for another node, or for the ask that was forwarded
+    if (send === undefined || ask.asker instanceof RemoteAsker) return
+    if (this.calls.size < maxRemembered) this.calls.set(ask, send)
+    beforeEnd(ask, (exit) => {
       this.calls.delete(ask)
-      this.onAnswer(to, ask, send, exit)
-      if (isCall) this.onResult(sender, send!, resultOf(ask.message, exit), exit._tag)
-      resume(exit)
-    }
+      this.onResult(sender, send, exit)
+    })
   }
 
   /** Records a message that is sent, or the arrival of its copy. */
@@ -291,7 +294,7 @@ export class Observer {
     if (!this.isShown(message) || this.actors.get(to)?.isInternal === true) return undefined
     const original = this.post.originalOf(message)
     if (original === "unknown") return undefined
-    const send = original ?? this.sendFromHere(to, message, ask)
+    const send = original === undefined ? this.sendFromHere(to, message, ask) : this.post.passOn(original, to, message)
     if (ask !== undefined && !(to instanceof RemoteRef)) send.ask = ask
     this.post.add(to, message, send)
     return send
@@ -323,12 +326,18 @@ export class Observer {
     return { message, text, to, origin: line.mark, asker: first && (first.asker ?? first.origin.lane), remark, first }
   }
 
-  /** Tells the end of an ask in the step of the actor that has answered it. */
-  private onAnswer(to: Receiver, ask: Ask, send: Send | undefined, exit: Exit.Exit<unknown, unknown>): void {
-    const actor = this.actors.get(to)
-    if (actor?.owed.delete(ask) !== true || ask.isForwarded) return
-    if (exit._tag === "Failure" && isUnanswered(to.address, exit.cause)) return
-    const result = resultOf(ask.message, exit)
+  private owe(actor: Actor, ask: Ask, send: Send | undefined): void {
+    actor.owed.set(ask, send)
+    if (actor.owed.size > maxRemembered) actor.owed.delete(actor.owed.keys().next().value!)
+    beforeEnd(ask, (exit) => {
+      actor.owed.delete(ask)
+      const isAnswer = exit._tag === "Success" || !isUnanswered(actor.cell.address, exit.cause)
+      if (isAnswer && !ask.isForwarded) this.onAnswer(actor, ask, send, exit)
+    })
+  }
+
+  private onAnswer(actor: Actor, ask: Ask, send: Send | undefined, exit: Exit.Exit<unknown, unknown>): void {
+    const result = exit._tag === "Success" ? answerOf(ask.message, exit.value) : `the error ${errorOf(exit.cause)}`
     const asker = send?.asker ?? send?.origin.lane
     const isCurrent = actor.step?.message === ask.message && actor.step.send === send
     const request = `${send?.text ?? show(ask.message)}${asker === undefined ? "" : ` of ${asker}`}`
@@ -337,19 +346,20 @@ export class Observer {
     for (let one = send; one !== undefined; one = one.first) one.answer = line.mark
   }
 
-  private onResult(sender: Actor | undefined, send: Send, result: string, outcome: "Success" | "Failure"): void {
-    const { answer, origin } = send
-    const arrow = answer && { from: answer.lane, origin: answer.id, content: "" }
-    const text = `gets ${result} for ${send.text}`
-    // the step that answers goes on after this note
-    const { latest } = this
-    const rank = outcome === "Failure" && answer === undefined ? "unusual" : "usual"
-    const line = this.note(origin, text, { kind: rank === "unusual" ? "drop" : "durable", arrow }, rank)
-    if (origin.call !== undefined) {
-      origin.call.end = { id: line.mark.id, reply: outcome === "Success" ? result : "error" }
-    }
-    if (latest?.actor === this.present() && latest?.actor !== sender) this.latest = latest
-    else if (sender !== undefined) this.latest = { actor: sender, line, time: this.here().time }
+  private onResult(sender: Actor | undefined, send: Send, exit: Exit.Exit<unknown, unknown>): void {
+    const { answer, message, origin } = send
+    const reply = exit._tag === "Success" ? answerOf(message, exit.value) : undefined
+    const text = exit._tag === "Success"
+      ? `gets ${reply} for ${send.text}`
+      : `gets an error for ${send.text}: ${errorOf(exit.cause)}`
+    // a timeout may come after an answer that is lost or late
+    const isAnswered = exit._tag === "Success" || !isUnanswered(send.to.address, exit.cause)
+    const arrow = isAnswered && answer !== undefined ? { from: answer.lane, origin: answer.id, content: "" } : undefined
+    const line = isAnswered
+      ? this.note(origin, text, { kind: "ignore", arrow })
+      : this.note(origin, text, { kind: "drop" }, "unusual")
+    if (origin.call !== undefined) origin.call.end = { id: line.mark.id, reply: reply ?? "error" }
+    if (sender !== undefined) sender.latest = { line, time: this.here().time, events: this.events }
   }
 
   onDeadLetter(system: System, to: { readonly address: Address }, given: unknown, reason: DeadLetterReason): void {
@@ -362,7 +372,18 @@ export class Observer {
     }
     const receiver = actor?.cell ?? (to instanceof RemoteRef ? to : undefined)
     const send = receiver && this.post.take(receiver, message, () => true)
-    for (const one of send === undefined ? this.post.refused(message) : [send]) this.lose(one, losses[reason])
+    if (send !== undefined) this.lose(send, losses[reason])
+  }
+
+  /** Called when a frame arrives for an actor or a session that has ended. */
+  onRefusal(frame: Frame): void {
+    for (const send of this.post.cargoOf(frame)) this.lose(send, "the actor or the session with its node has ended")
+  }
+
+  /** Called when a node has decoded a message, or has failed to. */
+  onDecoded(link: Link, cell: Cell, written: Written, start: number, copy: object): void {
+    const send = this.post.arrive(link, cell, written, start, copy)
+    if (send !== undefined && copy instanceof Refusal) this.lose(send, losses.undecodable)
   }
 
   /** Called when the network loses a frame. */
@@ -380,10 +401,8 @@ export class Observer {
   private lose(send: Send, reason: string): void {
     this.post.open.delete(send)
     const place = placeOf(send.to)
-    const { latest } = this
     const arrow = { ...arrowOf(send), isLost: true }
     this.note(place, `NEVER GETS ${send.text}${originOf(send, place)}: ${reason}`, { kind: "drop", arrow }, "unusual")
-    if (latest?.actor === this.present()) this.latest = latest
   }
 
   /** Streams, topics and threads have messages of their own. */
@@ -418,26 +437,29 @@ export class Observer {
 
   /** Returns the line to which an actor adds what it does now. */
   private continued(actor: Actor): Line {
-    const { latest } = this
-    if (latest?.actor === actor && latest.time === this.here().time) return latest.line
+    const { latest } = actor
+    if (latest?.events === this.events && latest.time === this.here().time) return latest.line
+    if (actor.step !== undefined && latest?.line.details.length === 0) add(latest.line, "waits")
     const text = actor.step === undefined ? "acts in the background" : `continues with ${actor.step.text}`
     return this.lineOf(actor, text, { kind: "ignore" })
   }
 
   private lineOf(actor: Actor, text: string, look: Look, rank: Rank = "usual"): Line {
     const line = this.note(actor.place, text, look, rank)
-    this.latest = { actor, line, time: this.here().time }
+    actor.latest = { line, time: this.here().time, events: this.events }
     return line
   }
 
   /** Adds a note to the chronicle. `text` continues the name of its lane. */
   note({ lane, node, role }: Place, text: string, look: Look, rank: Rank = "usual"): Line {
-    const mark: Mark = { id: ++this.marks, lane, node, role, ...look }
+    const mark: Mark = { id: ++this.events, lane, node, role, unhandled: [], ...look }
     const deeds: Array<string> = []
     const isUnusual = rank === "unusual"
     const note: PlainNote = { _tag: "Note", time: 0, kind: "call", who: lane, text, deeds, isUnusual, bytes, mark }
     this.chronicle.add(note)
-    this.latest = undefined
+    // a step goes on after a note that it has caused, such as the result of a call
+    const latest = this.present()?.latest
+    if (latest?.events === this.events - 1) latest.events = this.events
     return { mark, details: deeds }
   }
 }
@@ -458,6 +480,14 @@ const add = ({ details }: Line, text: string): (remark: string) => void => {
   const index = details.push(plain(text, 300)) - 1
   return (remark) => {
     details[index] += ` (${remark})`
+  }
+}
+
+const beforeEnd = (ask: Ask, hook: (exit: Exit.Exit<unknown, unknown>) => void): void => {
+  const { resume } = ask
+  ask.resume = (exit) => {
+    hook(exit)
+    resume(exit)
   }
 }
 

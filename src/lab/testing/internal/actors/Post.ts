@@ -11,8 +11,8 @@ import type { Written } from "../../../../actor/internal/remote/messageCodec.js"
 import { RemoteRef } from "../../../../actor/internal/remote/RemoteRef.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
 import type { Mark } from "../../../story/marks.js"
-
-export type Receiver = Cell | RemoteRef
+import { plain } from "../../../story/values.js"
+import { placeOf, type Receiver } from "./words.js"
 
 /** One sending of a message. */
 export interface Send {
@@ -28,6 +28,8 @@ export interface Send {
   readonly first?: Send | undefined
   /** Adds a remark to the line that tells of it. */
   readonly remark: (text: string) => void
+  /** The node on which it waits. Undefined while it is in the network. */
+  holder?: string | undefined
   /** The ask in the mailbox of its receiver. */
   ask?: Ask
   /** Whether the `tell` that its `offer` makes is still to come. */
@@ -61,7 +63,15 @@ export class Post {
   add(to: Receiver, message: Tagged, send: Send): void {
     if (this.open.size >= maxOpen && !this.open.has(send)) return
     this.open.add(send)
+    send.holder = to instanceof RemoteRef ? plain(to.system.node, 60) : placeOf(to).node
     this.queueOf(to, message).push(send)
+  }
+
+  /** Returns the sending with which a copy goes on. A router may pass it to a third node. */
+  passOn(original: Send, to: Receiver, copy: Tagged): Send {
+    if (!(to instanceof RemoteRef)) return original
+    this.open.delete(original)
+    return { ...original, to, message: copy, first: original }
   }
 
   /** Returns the messages that `add` has got for this receiver and this object, the oldest first. */
@@ -73,12 +83,14 @@ export class Post {
   /** Removes a message that is handled or lost. */
   take(to: Receiver, message: Tagged, test: (send: Send) => boolean): Send | undefined {
     const send = this.waiting(to, message).find(test)
-    this.copies.delete(message)
-    if (send === undefined) return undefined
     const queue = this.queueOf(to, message)
-    queue.splice(queue.indexOf(send), 1)
-    this.open.delete(send)
-    return send
+    if (send !== undefined) queue.splice(queue.indexOf(send), 1)
+    // a copy that has waited for room enters its mailbox unobserved
+    const found = send ?? this.copies.get(message)
+    this.copies.delete(message)
+    if (typeof found !== "object") return undefined
+    this.open.delete(found)
+    return found
   }
 
   /** Returns the sending of which a message is the decoded copy. */
@@ -86,9 +98,10 @@ export class Post {
     return this.copies.get(message)
   }
 
-  /** Returns the messages of a frame that has arrived and is refused. */
-  refused(written: Tagged): ReadonlyArray<Send> {
-    return this.carried.get(written as Written)?.sends ?? [] // any object can be looked up
+  /** Returns the messages that a frame has brought. */
+  cargoOf(frame: Frame): ReadonlyArray<Send> {
+    const written = frame._tag === "Tells" ? frame.messages : frame._tag === "Tell" || frame._tag === "Ask" ? frame.message : undefined
+    return (written && this.carried.get(written)?.sends) ?? []
   }
 
   /** Called when a frame of an actor system leaves its node. `envelope` is the object that will arrive. */
@@ -106,7 +119,10 @@ export class Post {
     const queue = this.outgoing.get(routeOf(from, to, written._tag)) ?? []
     const count = frame._tag === "Tells" ? frame.count : 1
     const sends = queue.filter((send) => send.to.address.incarnation === frame.incarnation).slice(0, count)
-    for (const send of sends) queue.splice(queue.indexOf(send), 1)
+    for (const send of sends) {
+      queue.splice(queue.indexOf(send), 1)
+      send.holder = undefined
+    }
     this.carried.set(written, { sends, starts: new Map() })
     if (frame._tag === "Ask" && sends[0] !== undefined) this.asks.set(routeOf(from, to, frame.id), sends[0])
     if (this.asks.size > maxOpen) this.asks.delete(this.asks.keys().next().value!)
@@ -114,25 +130,27 @@ export class Post {
   }
 
   /** Called when a node has decoded the message that begins at `start`. A router may have it decoded several times. */
-  arrive(link: Link, { address }: Cell, written: Written, start: number, copy: object): void {
+  arrive(link: Link, { address }: Cell, written: Written, start: number, copy: object): Send | undefined {
     const batch = this.carried.get(written)
     if (batch !== undefined && !batch.starts.has(start)) batch.starts.set(start, batch.starts.size)
     const send = batch === undefined
       ? this.oldest(routeOf(link.node, link.host.system.node, written._tag), address)
       : batch.sends[batch.starts.get(start)!]
     this.copies.set(copy, send ?? "unknown")
+    return send
   }
 
-  /** Forgets the messages that a node can no longer send. */
-  forget(node: string): void {
-    for (const [route, [first]] of this.outgoing) if (first?.to.system.node === node) this.outgoing.delete(route)
+  /** Returns the messages that go down with a node. */
+  forget(node: string): ReadonlyArray<Send> {
+    for (const [route, [first]] of this.outgoing) if (first?.holder === node) this.outgoing.delete(route)
+    return [...this.open].filter(({ holder }) => holder === node)
   }
 
   /** Only the network of `Nodes` shows its frames. On another one, the messages are taken to arrive in order. */
   private oldest(route: string, { incarnation }: Address): Send | undefined {
     const queue = this.outgoing.get(route) ?? []
     const index = queue.findIndex(({ to }) => to.address.incarnation === incarnation)
-    return index < 0 ? undefined : queue.splice(index, 1)[0]
+    return queue.splice(Math.max(0, index), 1)[0] // a router hides the receiver
   }
 
   private queueOf(to: Receiver, message: Tagged): Array<Send> {

@@ -8,6 +8,7 @@ import type { Cell } from "../../../../actor/internal/Cell.js"
 import type { Ask } from "../../../../actor/internal/Envelope.js"
 import type { Table } from "../../../../actor/internal/Handlers.js"
 import { Arrivals } from "../../../../actor/internal/remote/Arrivals.js"
+import type { Frame } from "../../../../actor/internal/remote/frames.js"
 import type { Link } from "../../../../actor/internal/remote/Link.js"
 import type { Written } from "../../../../actor/internal/remote/messageCodec.js"
 import { RemoteRef } from "../../../../actor/internal/remote/RemoteRef.js"
@@ -15,7 +16,7 @@ import { SystemImpl } from "../../../../actor/internal/SystemImpl.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
 import * as Globals from "../Globals.js"
 import type { Observer } from "./Observer.js"
-import type { Receiver } from "./Post.js"
+import type { Receiver } from "./words.js"
 
 const observers = new WeakMap<Globals.World, Observer>()
 
@@ -80,6 +81,7 @@ const install = Globals.shared(() => {
     }),
     before(system, "ended", (observer, _: SystemImpl, cell: Cell) => observer.onTerminated(cell)),
     ...watchSends(RemoteRef.prototype),
+    before(Arrivals.prototype, "refuse", (observer, _: Arrivals, frame: Frame) => observer.onRefusal(frame)),
     after(Arrivals.prototype, "decode", onDecoded)
   ]
 })
@@ -89,7 +91,7 @@ const onDecoded = (
   { link }: { readonly link: Link },
   message: object,
   ...[cell, _class, written, _origin, start]: [Cell, unknown, Written, unknown, number]
-): void => observer.post.arrive(link, cell, written, start, message)
+): void => observer.onDecoded(link, cell, written, start, message)
 
 const watchSends = (target: object): ReadonlyArray<() => void> => [
   before(target, "tell", (observer, to: Receiver, message: Tagged) => observer.onTell(to, message)),

@@ -1,7 +1,7 @@
 /** The words for the actors, results and errors of a run. */
 import * as Cause from "effect/Cause"
-import type * as Exit from "effect/Exit"
 import type { DeadLetterReason } from "../../../../actor/DeadLetters.js"
+import type { Cell } from "../../../../actor/internal/Cell.js"
 import { streamMark } from "../../../../actor/internal/Envelope.js"
 import { RemoteRef } from "../../../../actor/internal/remote/RemoteRef.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
@@ -9,7 +9,8 @@ import type { Mark } from "../../../story/marks.js"
 import { plain, show } from "../../../story/values.js"
 import { currentProcess } from "../Process.js"
 import { refIn } from "../scheduling.js"
-import type { Receiver } from "./Post.js"
+
+export type Receiver = Cell | RemoteRef
 
 export type Place = Pick<Mark, "lane" | "node" | "role">
 
@@ -23,10 +24,7 @@ export const placeOf = (actor: Receiver): Place => {
   return { lane: node === undefined ? name : `${name} on ${node}`, node, role: "actor" }
 }
 
-export const resultOf = (request: Tagged, exit: Exit.Exit<unknown, unknown>): string => {
-  if (exit._tag === "Failure") return `the error ${errorOf(exit.cause)}`
-  return streamMark in request ? "a stream" : show(exit.value)
-}
+export const answerOf = (request: Tagged, value: unknown): string => streamMark in request ? "a stream" : show(value)
 
 export const errorOf = (cause: Cause.Cause<unknown>): string => {
   const error = Cause.squash(cause)
