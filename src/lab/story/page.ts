@@ -24,6 +24,7 @@ interface Options extends Heading {
 }
 
 const columns = 80
+const maxHeadlines = 8
 const [callers, jobs] = ["(callers)", "(jobs)"]
 
 const style = `
@@ -85,7 +86,7 @@ export const pageOfScenes = (
     lines.map((line) => element("p", { class: name }, escape(line))).join("\n")
   const header = [
     element("h1", {}, escape(title)),
-    paragraphs("finding bad", cut(failure, 4_000).split("\n")),
+    paragraphs("finding bad", headlinesOf(failure)),
     paragraphs("finding", omissions),
     folded.length === 0
       ? ""
@@ -98,6 +99,12 @@ export const pageOfScenes = (
     `<header>${header.join("\n")}</header>\n<main>${timeline(trace, geometry, rows.join("\n"))}</main>`,
     style
   )
+}
+
+/** A long failure, such as a list with a line for each item, would leave little room for the diagram. */
+const headlinesOf = (failure: string): ReadonlyArray<string> => {
+  const lines = cut(failure, 4_000).split("\n")
+  return lines.length <= maxHeadlines ? lines : [lines[0]!, lines.slice(1).map((line) => line.trim()).join(" ").trim()]
 }
 
 const spans = (lines: ReadonlyArray<string>, name?: string): ReadonlyArray<string> =>
@@ -135,15 +142,21 @@ const traceOf = (scenes: ReadonlyArray<Scene>, title: string): Trace => {
     const from = cause === undefined ? scene.from : laneOf(cause)
     return from === undefined ? [] : arrow(from, who, record.tag, cause && numbers.get(cause.record))
   })
+  const drawing = drawingOf(scenes)
+  // the lanes of plain actors have no room for the text of a fault, which its row has too
   const bands = scenes.flatMap(({ isRemark, record, text, who }, i): ReadonlyArray<Band> =>
     isRemark !== true && record._tag === "Note" && record.kind === "fault"
-      ? [{ kind: "partition", label: cut(`${who} ${text}`, 50), from: i + 1, until: i + 1 }]
+      ? [{
+        kind: "partition",
+        label: drawing.lanes.length > 0 ? "" : cut(`${who} ${text}`, 50),
+        from: i + 1,
+        until: i + 1
+      }]
       : []
   )
   const actors = scenes.flatMap(({ record, who }) =>
     record._tag === "Note" && typeof record.who === "string" ? [] : [who]
   )
-  const drawing = drawingOf(scenes)
   const lanes = [
     ...actors.length > 0 || drawing.lanes.length === 0 ? [callers] : [],
     ...drawing.lanes,

@@ -148,7 +148,9 @@ describe.each([["on one node", locally], ["on two nodes", remotely]])("the story
   })
 
   it("has a message to an actor that has terminated", async () => {
-    const text = await told((cart) => Effect.zipRight(ActorSystem.stop(cart), ActorRef.tell(cart, new Put({ item: "tea" }))))
+    const text = await told((cart) =>
+      Effect.zipRight(ActorSystem.stop(cart), ActorRef.tell(cart, new Put({ item: "tea" })))
+    )
     expect(text).toMatch(/cart NEVER GETS Put \{ item: "tea" \} from caller 1: the actor .*(terminated|ended)/)
     expect(text).not.toContain("NOT HANDLED")
   })
@@ -169,7 +171,9 @@ describe.each([["on one node", locally], ["on two nodes", remotely]])("the story
   it.each([false, true])("keeps secrets, with internals: %s", async (internals) => {
     const token = Redacted.make("hunter2")
     const { found, page, text } = await failureOf(
-      program((cart) => Effect.zipRight(ActorRef.ask(cart, new Login({ token })), ActorRef.tell(cart, new Leak({ token })))),
+      program((cart) =>
+        Effect.zipRight(ActorRef.ask(cart, new Login({ token })), ActorRef.tell(cart, new Leak({ token })))
+      ),
       { internals }
     )
     expect(text).toMatch(/Login \{ token: <redacted> \}.*token: added <redacted>.*gets <redacted>.*CRASHES.*Refused/s)
@@ -188,7 +192,8 @@ describe.each([["on one node", locally], ["on two nodes", remotely]])("the story
         ], { concurrency: 4 }))
     )
     for (const seed of [1, 2, 3, 4, 5, 6]) {
-      const run = (options: Deterministic.RunOptions) => Effect.runPromise(Deterministic.run(busy, { seed, ...options }))
+      const run = (options: Deterministic.RunOptions) =>
+        Effect.runPromise(Deterministic.run(busy, { seed, ...options }))
       const { hash, turns } = await run({})
       expect(await run({ trace: true, internals: seed > 4 })).toMatchObject({ hash, turns })
     }
@@ -201,7 +206,10 @@ describe("the story of plain actors", () => {
     const program = Effect.gen(function*() {
       const { a, b, cart } = yield* twoNodes
       const join = (node: string) =>
-        Effect.flatMap(Network.Network, (network) => network.join({ node: node as never, channel: "own", codec, receive: () => {} }))
+        Effect.flatMap(
+          Network.Network,
+          (network) => network.join({ node: node as never, channel: "own", codec, receive: () => {} })
+        )
       yield* b.run(join("b"))
       yield* a.run(Effect.map(join("a"), (endpoint) => endpoint.send("b" as never, { owner: "Annabelle" })))
       yield* a.run(ActorRef.ask(cart, new Add({ item: "tea" })))
@@ -231,7 +239,9 @@ describe("the story of plain actors", () => {
       yield* b.run(spawnCart)
       return yield* Effect.fail("wrong")
     }))
-    expect(text).toContain(`cart on b NEVER GETS Put { item: "tea" } from ann: the network loses it\nall links are healed`)
+    expect(text).toContain(
+      `cart on b NEVER GETS Put { item: "tea" } from ann: the network loses it\nall links are healed`
+    )
     expect(text).toContain(`cart on b handles Put { item: "tea" } from bob`)
     expect(text).toContain([
       `  UNFINISHED: its node goes down`,

@@ -208,7 +208,9 @@ export class Narration {
     const { internals } = this.options
     return this.trace.filter((entry) => {
       const { what } = entry
-      return what === "log" ? isOfRuntime(entry) : isChange(what) || (!internals && (what === "cut" || what === "stall"))
+      return what === "log"
+        ? isOfRuntime(entry)
+        : isChange(what) || (!internals && (what === "cut" || what === "stall"))
     })
   }
 }

@@ -251,7 +251,9 @@ const one = (operation: Operation, before: number, { clientX, height, laneX, y }
     label(x + 11, top + 4 - aside, cut(request, operationLimit), "start"),
     ...(returned === undefined
       ? []
-      : [label(x + 11, Math.max(bottom + 4 + aside, top + 15), cut(`= ${answer}`, operationLimit), "start", "t reply")]),
+      : [
+        label(x + 11, Math.max(bottom + 4 + aside, top + 15), cut(`= ${answer}`, operationLimit), "start", "t reply")
+      ]),
     ...(isViolation ? [glyph("crash", x, bottom), label(x + 11, bottom - 9, "no order fits", "start", "t bad")] : [])
   ]
   if (point !== undefined) {

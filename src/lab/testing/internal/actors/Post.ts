@@ -100,7 +100,11 @@ export class Post {
 
   /** Returns the messages that a frame has brought. */
   cargoOf(frame: Frame): ReadonlyArray<Send> {
-    const written = frame._tag === "Tells" ? frame.messages : frame._tag === "Tell" || frame._tag === "Ask" ? frame.message : undefined
+    const written = frame._tag === "Tells"
+      ? frame.messages
+      : frame._tag === "Tell" || frame._tag === "Ask"
+      ? frame.message
+      : undefined
     return (written && this.carried.get(written)?.sends) ?? []
   }
 
