@@ -5,6 +5,7 @@ import * as Option from "effect/Option"
 import { join } from "node:path"
 import process from "node:process"
 import type { Opened } from "../catalogue/scenarios/Catalog.js"
+import { millisIn } from "../core/internal/durationText.js"
 import * as Faults from "../lab/simulation/Faults.js"
 import * as Recording from "../lab/simulation/Recording.js"
 import type { Violation } from "../lab/simulation/Scenario.js"
@@ -233,7 +234,8 @@ const human = (summary: Outcome, violations: ReadonlyArray<Found>, rate: number)
 }
 
 const virtualTime = (name: string, text: string): Effect.Effect<number, BadInput> => {
-  const millis = Duration.decodeUnknown(text).pipe(Option.map(Duration.toMillis), Option.getOrElse(() => NaN))
+  const millis = millisIn(text) ??
+    Duration.decodeUnknown(text).pipe(Option.map(Duration.toMillis), Option.getOrElse(() => NaN))
   return millis >= 1 && millis <= 86_400_000
     ? Effect.succeed(Math.floor(millis))
     : new BadInput({

@@ -25,6 +25,21 @@ let found: ReturnType<typeof simulated> | undefined
 /** Simulated once for all tests, none of which changes the tape. */
 const failing = () => found ??= simulated()
 
+it("--duration and --calm take short units", async () => {
+  const { stdout } = await call([
+    "simulate",
+    "raft",
+    "--seeds",
+    "1..1",
+    "--duration",
+    "0.05min",
+    "--calm",
+    "6s",
+    "--json"
+  ])
+  assert.strictEqual(JSON.parse(stdout).virtualMillis, 9_000)
+})
+
 describe.sequential("a planted bug, from the seed to the test", () => {
   it("simulate names the property, writes a tape, and prints the command that replays it", async () => {
     const { report, status, stderr, tape, violation } = await failing()
