@@ -1,19 +1,22 @@
 /** Shows the values of an application as its author writes them: on one line, bounded, and without its secrets. */
+import * as Chunk from "effect/Chunk"
 import * as Fiber from "effect/Fiber"
+import * as HashMap from "effect/HashMap"
+import * as HashSet from "effect/HashSet"
 import * as Redacted from "effect/Redacted"
 import { Buffer } from "node:buffer"
 import { TypeId as RefTypeId } from "../../actor/internal/types.js"
-import { difference } from "../explorer/Difference.js"
+import { type Change, difference } from "../explorer/Difference.js"
 import { type Value, view } from "../explorer/Value.js"
 
 const maxDepth = 32
 const maxChanges = 8
 
 /** The most parts of a value that are read to show it, or to compare it. */
-const maxShown = 2_000
+const maxShown = 100_000
 const maxCompared = 1_000_000
 
-/** A copy of a value as it is now. It has at most a given number of parts. */
+/** A copy of a value as it is now. It has at most a given number of parts, and of a larger collection only its size. */
 export interface Snapshot {
   readonly tree: Value
   readonly size: number
@@ -21,9 +24,9 @@ export interface Snapshot {
 }
 
 export const snapshotOf = (value: unknown, most: number): Snapshot => {
-  const budget = { left: most }
+  const budget = { left: most, isWhole: true }
   const tree = treeOf(value, [], budget)
-  return { tree, size: most - Math.max(0, budget.left), isWhole: budget.left >= 0 }
+  return { tree, size: most - Math.max(0, budget.left), isWhole: budget.isWhole && budget.left >= 0 }
 }
 
 /** Escapes what could end a line, command a terminal or reorder a text, and cuts the text at `most` characters. */
@@ -34,18 +37,20 @@ export const plain = (text: string, most = 200): string =>
   )
 
 /** Returns a text of about `room` characters at most, such as `Paid { payment: "p1" }`. */
-export const show = (value: unknown, room = 100): string => print(snapshotOf(value, maxShown + room).tree, room)
+export const show = (value: unknown, room = 100): string => print(snapshotOf(value, maxShown).tree, room)
 
 /** Returns a text for each part of a state that differs. */
 export const changesOf = (before: unknown, after: unknown): ReadonlyArray<string> =>
   before === after ? [] : changesBetween(snapshotOf(before, maxCompared).tree, snapshotOf(after, maxCompared).tree)
 
 export const changesBetween = (before: Value, after: Value): ReadonlyArray<string> =>
-  atMost(difference(before, after, ""), maxChanges, "changes", (change) => {
+  atMost(difference(before, after, "").filter(isRead), maxChanges, "changes", (change) => {
     const path = plain(/^(\[|$)/.test(change.path) ? `state${change.path}` : change.path, 80)
     const [old, now] = apart(change.before, change.after).map((one) => one === undefined ? undefined : print(one, 80))
     return `${path}: ${old === undefined ? `added ${now}` : now === undefined ? `removed ${old}` : `${old} → ${now}`}`
   })
+
+const isRead = ({ after, before }: Change): boolean => before !== unread && after !== unread
 
 /** Describes the first items, and counts the others. */
 export const atMost = <A>(items: ReadonlyArray<A>, most: number, what: string, describe: (item: A) => string) =>
@@ -66,7 +71,7 @@ const leaf = (text: string): Value => ({ "#unserializable": text })
 const unread = leaf("…")
 
 /** Unlike `Value.of`, it looks into classes, and keeps the order of fields. */
-const treeOf = (value: unknown, parents: ReadonlyArray<object>, budget: { left: number }): Value => {
+const treeOf = (value: unknown, parents: ReadonlyArray<object>, budget: { left: number; isWhole: boolean }): Value => {
   if (--budget.left < 0) return unread
   if (typeof value === "string") return value
   if (typeof value === "function") return leaf("a function")
@@ -74,10 +79,24 @@ const treeOf = (value: unknown, parents: ReadonlyArray<object>, budget: { left: 
   if (parents.length >= maxDepth || parents.includes(value)) return leaf("…")
   const path = [...parents, value]
   try {
+    const size = sizeOf(value)
+    // the other parts of the value need room too
+    if (size > 8 && 3 * size > budget.left) {
+      budget.isWhole = false
+      return leaf(value instanceof Uint8Array ? counted(value.length, "byte") : counted(size, "item"))
+    }
     return treeOfObject(value, (part) => treeOf(part, path, budget))
   } catch {
     return leaf("a value that cannot be shown")
   }
+}
+
+const sizeOf = (value: object): number => {
+  if (value instanceof Map || value instanceof Set) return value.size
+  if (Array.isArray(value) || Chunk.isChunk(value)) return value.length
+  if (value instanceof Uint8Array) return Math.floor(value.length / 32)
+  if (HashMap.isHashMap(value)) return HashMap.size(value)
+  return HashSet.isHashSet(value) ? HashSet.size(value) : 0
 }
 
 const treeOfObject = (value: object, of: (part: unknown) => Value): Value => {
@@ -92,7 +111,9 @@ const treeOfObject = (value: object, of: (part: unknown) => Value): Value => {
   if (typeof json !== "object" || json === null) return leaf(String(json))
   const kind: unknown = json === value ? undefined : Reflect.get(json, "_id")
   const items = () => Array.from(value as Iterable<unknown>, of) // each of these kinds is iterable
-  if (value instanceof Map || kind === "HashMap" || kind === "SortedMap") return { "#map": items() }
+  if (value instanceof Map || kind === "HashMap" || kind === "SortedMap") {
+    return { "#map": Array.from(value as Iterable<[unknown, unknown]>, ([key, part]) => [of(key), of(part)]) }
+  }
   if (value instanceof Set || kind === "HashSet" || kind === "SortedSet") return { "#set": items() }
   if (kind === "Chunk" || kind === "List") return items()
   if (kind === "Duration" || kind === "BigDecimal") return leaf(String(value))

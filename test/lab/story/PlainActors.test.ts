@@ -177,7 +177,7 @@ describe.each([["on one node", locally], ["on two nodes", remotely]])("the story
       { internals }
     )
     expect(text).toMatch(/Login \{ token: <redacted> \}.*token: added <redacted>.*gets <redacted>.*CRASHES.*Refused/s)
-    // its letters, also as the numbers of bytes
+    // the text, and its first bytes in hexadecimal and decimal
     for (const shown of [text, page, JSON.stringify(found.trace)]) expect(shown).not.toMatch(/hunter|68756e|104, 117/)
   })
 
@@ -296,6 +296,30 @@ describe("the story of plain actors", () => {
     expect(page).toContain("steps come 97 more times")
   })
 
+  it("compares a large state in part, and calls none of its getters", async () => {
+    let reads = 0
+    const Log = Actor.make("Log", {
+      messages: [Put],
+      initial: () => ({
+        lines: new Map(Array.from({ length: 10_000 }, (_, i) => [i, ""])),
+        rows: Array.from({ length: 1_000 }, (_, i) => new Map([[i, { a: 1, b: 2, c: 3, d: 4, e: 5 }]])),
+        get reads() {
+          return reads++
+        }
+      })
+    }).on({
+      Put: (log, { item }) => {
+        log.lines.set(-1, item)
+        return log
+      }
+    })
+    const { text } = await failureOf(
+      locally(() => Effect.flatMap(ActorSystem.spawn(Log), ActorRef.tell(new Put({ item: "tea" }))))
+    )
+    expect(text).toContain("  lines: 10000 items → 10001 items; its state is too large to compare all of it\n")
+    expect(reads).toBe(0)
+  })
+
   it("has a page with a lane for each actor and caller, which opens at the failure and keeps text as text", async () => {
     const item = "<img src=x>"
     const { page } = await failureOf(remotely((cart) => Effect.withSpan(ActorRef.ask(cart, new Add({ item })), item)))
@@ -304,6 +328,12 @@ describe("the story of plain actors", () => {
     expect(page).toContain("Add, reply: 1</title>")
     expect(page).toMatch(/autofocus[^\n]*FAILS: wrong/)
     expect(page).not.toMatch(/<img|<script/)
+  })
+
+  it("leaves a run without actors its own page, which also opens at the failure", async () => {
+    const { page } = await failureOf(Effect.all([Effect.log("one"), Effect.log("two"), Effect.fail("wrong")]))
+    expect(page).toContain(`"first":2,`)
+    expect(page).toContain(`<p class="finding bad">wrong</p>`)
   })
 
   it("has a page that opens at the crash that fails the test", async () => {
