@@ -3,6 +3,8 @@ import { Data, Effect, Exit, Layer, Redacted, Schema } from "effect"
 import { describe, expect, it } from "vitest"
 import { Actor, ActorRef, ActorSystem, Codec, Network, Supervision } from "../../../src/index.js"
 import * as Deterministic from "../../../src/lab/testing/Deterministic.js"
+import { withoutBytes } from "../../../src/lab/testing/internal/actors/frames.js"
+import { messageText } from "../../../src/lab/testing/internal/messageText.js"
 import * as Nodes from "../../../src/lab/testing/Nodes.js"
 
 const Secret = Schema.Redacted(Schema.String)
@@ -222,6 +224,11 @@ describe("the story of plain actors", () => {
       expect(usual[form]).not.toContain("session")
       expect(whole[form]).toMatch(/session.*handles Add/s)
     }
+  })
+
+  it("shows only the length of encoded values in Synod's own frames", () => {
+    const frame = { _tag: "Call", body: Uint8Array.from([104, 117, 110, 116, 101, 114]), key: Buffer.from("hunter") }
+    expect(withoutBytes(messageText(frame))).toBe("Call { body: 6 bytes, key: bytes }")
   })
 
   it("tells which of two equal messages is lost, and what goes down with a node", async () => {
