@@ -1,11 +1,12 @@
 // Shows that the swarm finds faults. It takes fixes out of a bundle of the source, and looks for a seed that fails
 // without one fix and passes with it. A bug that names a test is left to that test.
 // The exit status is 1 if a bug is not found.
-// usage: node scripts/planted-bugs.mjs [--seeds 1..1000] [--cpu SECONDS] [--gate | --renew] [NAME...]
-// --seeds  the range of seeds. Seeds that do not draw what a bug needs are skipped.
-// --cpu    the seconds of processor time after which the search ends
-// --gate   plants the bugs of planted-bugs/seeds.json, and tries their saved seeds first
-// --renew  searches these bugs again, or the named ones, and saves their seeds
+// usage: node scripts/planted-bugs.mjs [--seeds 1..1000] [--strategy mixed|random] [--cpu SECONDS] [--gate | --renew] [NAME...]
+// --seeds     the range of seeds. Seeds that do not draw what a bug needs are skipped.
+// --strategy  as for `synod simulate`. The saved seeds are those of mixed, the default.
+// --cpu       the seconds of processor time after which the search ends
+// --gate      plants the bugs of planted-bugs/seeds.json, and tries their saved seeds first
+// --renew     searches these bugs again, or the named ones, and saves their seeds
 import { build } from "esbuild"
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { basename, join, relative } from "node:path"
@@ -19,6 +20,7 @@ import { tryTest } from "./planted-bugs/byTest.mjs"
 const { positionals, values } = parseArgs({
   options: {
     seeds: { type: "string", default: "1..1000" },
+    strategy: { type: "string", default: "mixed" },
     cpu: { type: "string", default: "Infinity" },
     gate: { type: "boolean" },
     renew: { type: "boolean" }
@@ -31,6 +33,7 @@ if (unknown.length > 0) {
 }
 
 if (!/^\d+\.\.\d+$/.test(values.seeds)) throw new RangeError("--seeds takes a range, such as 1..1000")
+if (!["mixed", "random"].includes(values.strategy)) throw new RangeError("--strategy takes mixed or random")
 
 const savedFile = join(root, "scripts", "planted-bugs", "seeds.json")
 const saved = JSON.parse(readFileSync(savedFile, "utf8"))
@@ -87,7 +90,11 @@ const violationOf = async (seed, some, { disturbance, feature, law, scenario } =
   globalThis.plantedBugs = { has: (name) => on.has(name) && reached.get(name).add(seed).size > 0 }
   const choice = (feature ?? scenario) && { profile: "durable", scenario: scenario ?? "joints", feature, disturbance }
   const [{ violations }] = await runPromise(
-    runRange({ from: seed, to: seed }, { ...choice, maxTurns: some.length > 0 ? maxTurns : maxTurns / 2 })
+    runRange({ from: seed, to: seed }, {
+      ...choice,
+      strategy: values.strategy,
+      maxTurns: some.length > 0 ? maxTurns : maxTurns / 2
+    })
   )
   return violations.find(({ property }) => property === (law ?? property))
 }

@@ -45,7 +45,7 @@ export class Summary {
 
   constructor(
     private readonly profile: ProfileName,
-    private readonly choice: Pick<Options, "feature" | "scenario"> = {}
+    private readonly choice: Pick<Options, "feature" | "scenario" | "strategy"> = {}
   ) {
     this.rareEvents = new Map(profiles[profile].rareEvents().map((name) => [name, 0]))
   }

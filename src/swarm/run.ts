@@ -7,6 +7,7 @@ import type * as Scope from "effect/Scope"
 import * as Choice from "../core/Choice.js"
 import * as Deterministic from "../lab/testing/Deterministic.js"
 import * as Globals from "../lab/testing/internal/Globals.js"
+import { defaultStrategy } from "../lab/testing/internal/Order.js"
 import type { Simulator } from "../lab/testing/internal/Simulator.js"
 import * as Nodes from "../lab/testing/Nodes.js"
 import * as OnNode from "./clusterNode.js"
@@ -55,6 +56,8 @@ export interface Options extends DurableChoice {
   readonly workloads?: ReadonlyArray<Workload>
   /** Features and faults that are off in every run. */
   readonly without?: ReadonlyArray<string>
+  /** How events are ordered and faults are timed. Defaults to `mixed`. */
+  readonly strategy?: "mixed" | "random" | undefined
   /** Defaults to `system`. */
   readonly profile?: ProfileName
 }
@@ -133,6 +136,7 @@ const runSeed = (seed: number, options: Options = {}): Effect.Effect<Outcome> =>
     })
     const schedule = {
       seed,
+      strategy: options.strategy ?? defaultStrategy,
       maxTurns: options.maxTurns ?? maxTurns,
       preemption: observations.allows("preemption") ? 1 : 0
     }

@@ -30,6 +30,18 @@ describe("it.sim", () => {
     )
   })
 
+  it("a replay command names its strategy, which then overrides that of the test", () => {
+    expect(replayLine(3, "a.test.ts", "law", "random")).toBe(
+      "SYNOD_SEED=3 SYNOD_STRATEGY=random npx vitest run a.test.ts -t \"law\""
+    )
+    expect(fromEnvironment({ strategy: "pct" }, { SYNOD_SEED: "3", SYNOD_STRATEGY: "random" })).toEqual({
+      from: 3,
+      seeds: 1,
+      strategy: "random"
+    })
+    expect(() => fromEnvironment({}, { SYNOD_STRATEGY: "best" })).toThrow("must be one of mixed, random, pct, got best")
+  })
+
   it("the seeds from the environment override those of the test", () => {
     const options = { seeds: 7, preemption: 0 }
     expect(fromEnvironment(options, { SYNOD_SEEDS: "" })).toBe(options)

@@ -43,6 +43,8 @@ export interface Steering {
   readonly name: string
   /** Whether it decides the next turn. Each message of an actor then is a task of its own. */
   readonly isActive: boolean
+  /** Called when the program creates an actor system. */
+  readonly onActorSystem: () => void
   /** Called when no task is ready, before the next timers fire. */
   readonly onIdle: () => void
 }
@@ -79,12 +81,12 @@ export interface Stage {
   readonly record: (who: string | undefined, what: Entry["what"], text: () => string, sent?: number) => number
 }
 
-export const defaultStrategy = "random"
+export const defaultStrategy = "mixed"
 
 /** The number of operations after which Effect makes a fiber yield. */
 export const stock = 2_048
 
-const operations = (cut: number): number => cut === 0 ? stock : cut + 1
+export const operations = (cut: number): number => cut === 0 ? stock : cut + 1
 
 /** The next task is one of this number of tasks that have waited longest. */
 export const window = 64

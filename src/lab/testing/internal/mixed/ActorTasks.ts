@@ -17,6 +17,7 @@ export class ActorTasks extends DispatchLoop {
     private readonly addTask: (run: () => void, actor: CellImpl) => void
   ) {
     super(turns)
+    steering.onActorSystem()
   }
 
   override get length(): number {

@@ -5,7 +5,9 @@
 import type { Choice } from "../../../../core/Choice.js"
 import type { Timers } from "../Timers.js"
 
-export type Moment = "handle" | "receive" | "send" | "write"
+const kinds = ["handle", "receive", "send", "write"] as const
+
+export type Moment = typeof kinds[number]
 
 /** The parts of a simulation that it uses. */
 export interface Host {
@@ -22,8 +24,13 @@ const maxLagMillis = 4
 
 export class Moments {
   private readonly listeners = new Set<(kind: Moment, node: string) => void>()
-  /** A fault waits only for a kind that the program has had. A program may have no actors, or no disk. */
-  private readonly kinds: Array<Moment> = ["send"]
+  /** The nodes that have had each kind. A node may have no actors, or no disk, and no fault should wait for those. */
+  private readonly seen: Record<Moment, Set<string>> = {
+    handle: new Set(),
+    receive: new Set(),
+    send: new Set(),
+    write: new Set()
+  }
 
   constructor(private readonly host: Host) {}
 
@@ -32,7 +39,7 @@ export class Moments {
   }
 
   add(kind: Moment, node: string): void {
-    if (!this.kinds.includes(kind)) this.kinds.push(kind)
+    this.seen[kind].add(node)
     if (this.listeners.size > 0) this.listeners.forEach((listener) => listener(kind, node))
   }
 
@@ -47,7 +54,8 @@ export class Moments {
     strike: (node: string | undefined) => void
   ): () => void {
     const { timers } = this.host
-    const wanted = this.kinds[choice.below(this.kinds.length, "moment")]!
+    const likely = kinds.filter((kind) => nodes.some((node) => this.seen[kind].has(node)))
+    const wanted = likely[choice.below(likely.length, "moment")] ?? "receive"
     const lag = Math.max(0, choice.below(2 * maxLagMillis, "lag") - maxLagMillis + 1)
     let left = choice.below(skips[choice.below(skips.length, "scale")]!, "skip")
     let isOpen = true

@@ -12,8 +12,8 @@ import { type Order, type random as randomOrder, type Steering, stock, type Task
 export interface Ranking {
   /** What it does, for the summary of a search. */
   readonly name: string
-  /** Whether turns may end between two operations. */
-  readonly preempts: boolean
+  /** Returns the most operations of a turn while other tasks are ready. Defaults to the quota of `random`. */
+  readonly quota?: () => number
   /** Returns the rank of a task. It is called before each turn, from the one after the task became ready. */
   readonly rank: (task: Task) => number
   /** Called with the task that runs next, or without one before timers fire. */
@@ -31,8 +31,13 @@ export class RankedOrder implements Order, Steering {
   private turns = 0
   private turnsLeft = steeredTurns
   private running: Task | undefined = undefined
+  private hasRivals = false
 
-  constructor(private readonly ranking: Ranking, private readonly random: ReturnType<typeof randomOrder>) {}
+  constructor(
+    private readonly random: ReturnType<typeof randomOrder>,
+    private ranking: Ranking,
+    private readonly withActors: Ranking = ranking
+  ) {}
 
   get name(): string {
     return this.ranking.name
@@ -40,6 +45,10 @@ export class RankedOrder implements Order, Steering {
 
   get isActive(): boolean {
     return this.turnsLeft > 0
+  }
+
+  onActorSystem(): void {
+    this.ranking = this.withActors
   }
 
   onIdle(): void {
@@ -56,12 +65,15 @@ export class RankedOrder implements Order, Steering {
     this.running = ready.length > window && !this.isOverdue(ready.peek()!)
       ? this.random.next(ready)
       : this.takeBest(ready)
+    this.hasRivals = ready.length > 0
     this.ranking.onTurn?.(this.running)
     return this.running
   }
 
   quota(): number {
-    return this.isActive && !this.ranking.preempts ? stock : this.random.quota()
+    const { quota } = this.ranking
+    if (!this.isActive || quota === undefined) return this.random.quota()
+    return this.hasRivals ? quota() : stock
   }
 
   /** A fiber that is started or resumed gets a rank too. Only a handler begins in the turn of its message. */

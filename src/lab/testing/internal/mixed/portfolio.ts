@@ -5,26 +5,33 @@
  */
 import type { Choice } from "../../../../core/Choice.js"
 import { type Order, random } from "../Order.js"
-import { RankedOrder } from "./RankedOrder.js"
-import { byOwner, byRequest, byTask, withSlowOwners } from "./rankings.js"
+import { RankedOrder, type Ranking } from "./RankedOrder.js"
+import { byOwner, byRequest, byTask, inLockstep, withSlowOwners } from "./rankings.js"
+
+interface Member {
+  readonly ranking: (choice: Choice) => Ranking
+  /** Replaces `ranking` from the first actor system on. Without actors there are no requests to rank. */
+  readonly withActors?: (choice: Choice) => Ranking
+}
 
 /** Each entry gets a tenth of the seeds. Undefined is `random`, which comes first so that a reduction can return to it. */
-const portfolio = [
+const portfolio: ReadonlyArray<Member | undefined> = [
   undefined,
   undefined,
-  byTask,
-  byOwner,
-  byOwner,
-  byRequest,
-  byRequest,
-  byRequest,
-  withSlowOwners,
-  withSlowOwners
+  { ranking: byTask },
+  { ranking: inLockstep },
+  { ranking: byOwner },
+  { ranking: byTask, withActors: byRequest },
+  { ranking: byTask, withActors: byRequest },
+  { ranking: inLockstep, withActors: byRequest },
+  { ranking: withSlowOwners },
+  { ranking: withSlowOwners }
 ]
 
 /** A seed that picks `random` has the same run as under that strategy. */
 export const mixed = (choice: Choice): Order => {
   const own = choice.fork("mixed")
-  const makeRanking = portfolio[own.below(portfolio.length, "member")]
-  return makeRanking === undefined ? random(choice) : new RankedOrder(makeRanking(own), random(choice))
+  const member = portfolio[own.below(portfolio.length, "member")]
+  if (member === undefined) return random(choice)
+  return new RankedOrder(random(choice), member.ranking(own), member.withActors?.(own.fork("actors")))
 }

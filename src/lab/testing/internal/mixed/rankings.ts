@@ -5,7 +5,7 @@
 import { actorOf } from "../../../../actor/internal/actorFiber.js"
 import type { Runnable } from "../../../../actor/internal/DispatchLoop.js"
 import type { Choice } from "../../../../core/Choice.js"
-import { ranks, type Task, window } from "../Order.js"
+import { operations, ranks, stock, type Task, window } from "../Order.js"
 import type { Ranking } from "./RankedOrder.js"
 
 /** Returns true once in `n` calls. */
@@ -41,7 +41,20 @@ const ownerOf = (task: Task): object => actorIn(task) ?? task.fiber ?? task.run
  */
 export const byTask = (choice: Choice): Ranking => {
   const draw = randomRanks(choice)
-  return { name: "ranked tasks", preempts: true, rank: (task) => task.rank ??= draw() }
+  return { name: "ranked tasks", rank: (task) => task.rank ??= draw() }
+}
+
+/** The most operations that a turn in lockstep has beyond the first. */
+const strides = [2, 4, 8]
+
+/**
+ * Fibers take very short turns, one after the other. So those that run the same code reach each place together, such as
+ * the gap between a check and an update.
+ */
+export const inLockstep = (choice: Choice): Ranking => {
+  const stride = strides[choice.below(strides.length, "stride")]!
+  const cuts = choice.fork("cuts")
+  return { name: "lockstep", quota: () => operations(cuts.below(1 + stride, "preempt")), rank: () => 0 }
 }
 
 /** Each fiber and each actor keeps a random rank until a point of change, as in `Order.pct`. */
@@ -54,7 +67,7 @@ export const byOwner = (choice: Choice): Ranking => {
     kept.set(owner, rank)
     return rank
   }
-  return { name: "ranked fibers and actors", preempts: true, rank: (task) => task.rank ??= rankOf(ownerOf(task)) }
+  return { name: "ranked fibers and actors", rank: (task) => task.rank ??= rankOf(ownerOf(task)) }
 }
 
 /** One in this number of actors, fibers or nodes is slow. */
@@ -73,8 +86,8 @@ export const withSlowOwners = (choice: Choice): Ranking => {
     return known.get(candidate)!
   }
   return {
-    name: "slow actors, fibers or nodes",
-    preempts: true,
+    name: "slow fibers and actors",
+
     rank: (task) => task.rank ??= draw() + (isSlow(candidateOf(task)) ? ranks : 0)
   }
 }
@@ -92,7 +105,7 @@ const turnsOfStart = 2
  */
 class ByRequest implements Ranking {
   readonly name = "ranked requests"
-  readonly preempts = false
+  readonly quota = () => stock
   private readonly draw: () => number
   private readonly isChange: () => boolean
   /** Whether a request gets the last rank when its message was handled only to let a more urgent one through. */
