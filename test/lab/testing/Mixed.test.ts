@@ -17,6 +17,9 @@ const resultsOf = async <A, E>(...given: Parameters<typeof reportsOf<A, E>>): Pr
 
 const locally = Effect.provide(ActorSystem.layerLocal())
 
+// oxlint-disable-next-line no-restricted-properties -- callbacks have no Clock, and the simulation replaces this one
+const now = () => Date.now()
+
 class Count extends Actor.Message("Count", { n: Schema.Int }) {}
 
 /** Spawns an actor that sends itself the numbers from the first one that it gets down to 0. */
@@ -132,7 +135,7 @@ describe("the strategy mixed", () => {
       yield* b.run(Effect.void)
       const send = Effect.flatMap(join("a"), (endpoint) =>
         Effect.replicateEffect(
-          Effect.delay(Effect.sync(() => endpoint.send(NodeId.make("b"), Date.now())), 37),
+          Effect.delay(Effect.sync(() => endpoint.send(NodeId.make("b"), now())), 37),
           30
         ))
       return { b, sending: Effect.delay(Effect.andThen(a.run(send), Effect.sleep(100)), 1) }
@@ -142,7 +145,7 @@ describe("the strategy mixed", () => {
     const program = Effect.gen(function*() {
       const cluster = yield* Nodes.make({ links: { delay: { _tag: "Uniform", min: 10, max: 90 } } })
       const arrivals: Array<{ readonly sentAt: number; readonly delay: number }> = []
-      const { sending } = yield* ticks(cluster, (sentAt) => arrivals.push({ sentAt, delay: Date.now() - sentAt }))
+      const { sending } = yield* ticks(cluster, (sentAt) => arrivals.push({ sentAt, delay: now() - sentAt }))
       yield* sending
       expect(arrivals).toHaveLength(30)
       expect(arrivals).toEqual(arrivals.toSorted((a, b) => a.sentAt - b.sentAt))
@@ -161,15 +164,15 @@ describe("the strategy mixed", () => {
       const cluster = yield* Nodes.make({
         onEvent: ({ kind, node }) => {
           if (kind === "start" || kind === "ready" || kind === "resume") return
-          events.push(`${kind} ${node}${arrivedAt === Date.now() ? " at an arrival" : ""}`)
+          events.push(`${kind} ${node}${arrivedAt === now() ? " at an arrival" : ""}`)
         }
       })
-      const { b, sending } = yield* ticks(cluster, () => arrivedAt = Date.now())
+      const { b, sending } = yield* ticks(cluster, () => arrivedAt = now())
       yield* Effect.forkScoped(sending)
-      const began = Date.now()
+      const began = now()
       const allows = (fault: Nodes.Fault) => fault !== "skew"
       yield* cluster.nemesis({ duration: 1_000, interval: 100, faults: ["pause", "skew"], allows, nodes: [b] })
-      expect(Date.now() - began).toBe(1_000)
+      expect(now() - began).toBe(1_000)
       return events
     })
     const aimedIn = (events: ReadonlyArray<string>) => events.filter((event) => event.endsWith("arrival")).length

@@ -10,7 +10,7 @@ export type Program = Effect.Effect<void, unknown, Scope.Scope>
 const locally = Effect.provide(ActorSystem.layerLocal())
 
 /** Two fibers buy the last ticket. The bug: each checks first, and takes it in another operation. */
-export const tickets = (form: Form): Program =>
+const tickets = (form: Form): Program =>
   Effect.gen(function*() {
     const left = yield* Ref.make(1)
     const buy = Effect.gen(function*() {
@@ -58,7 +58,7 @@ const link = (form: Form, links: ReadonlyArray<Link>, place: number) =>
   })
 
 /** Chain replication with reads at each link. The bug: the acknowledgement of one write confirms the later ones too. */
-export const chain = (form: Form): Program =>
+const chain = (form: Form): Program =>
   locally(Effect.gen(function*() {
     const links: Array<Link> = []
     for (const place of [0, 1, 2]) links.push(yield* ActorSystem.spawn(link(form, links, place)))
@@ -81,7 +81,7 @@ class Mirrored extends Actor.Message("Mirrored", { issue: Schema.Int }) {}
 class Missed extends Actor.Request("Missed", { success: Schema.Int }) {}
 
 /** A publisher waits for the faster of two mirrors. The bug: it keeps four issues, however far the other one is behind. */
-export const mirrors = (form: Form): Program =>
+const mirrors = (form: Form): Program =>
   locally(Effect.gen(function*() {
     const refs: Array<ActorRef.ActorRef<Announce | Missed>> = []
     const Publisher = Actor.make("Publisher", {
@@ -144,7 +144,7 @@ const withDepot = (node: string, nodes: ReadonlyArray<string>, behavior: ReturnT
 const parcels = [1, 2, 3, 4, 5, 6]
 
 /** A shop repeats each request until a depot answers. The bug: only the depot's memory knows what the carrier has got. */
-export const retries = (form: Form): Program =>
+const retries = (form: Form): Program =>
   Effect.gen(function*() {
     const nodes = ["shop", "depot"]
     const shipped: Array<number> = []
@@ -162,7 +162,7 @@ export const retries = (form: Form): Program =>
   })
 
 /** A primary copies each request to its backup. The bug: it answers first, so a crash loses a confirmed request. */
-export const backup = (form: Form): Program =>
+const backup = (form: Form): Program =>
   Effect.gen(function*() {
     const nodes = ["shop", "primary", "backup"]
     const copied = new Set<number>()
@@ -179,3 +179,5 @@ export const backup = (form: Form): Program =>
     yield* Effect.sleep("2 seconds")
     assert.deepEqual(confirmed.filter((parcel) => !copied.has(parcel)), [])
   })
+
+export const textbook = { tickets, chain, mirrors, retries, backup }
