@@ -1,8 +1,7 @@
 // Compiles all code that users read: the `ts` blocks of the pages, the examples in docstrings, and examples/. It compiles
 // them as they stand on Effect 4, and their translation on Effect 3. An example in a docstring must have its imports.
 // The pages and examples/ must also compile with plain `strict`, under which the compiler infers other types.
-// If a page has `console` blocks, this script carries out its steps. A `ts` block that begins with `// name.ts` creates
-// that file, and a `diff` block changes it. Each command must print what the page shows.
+// If a page has `console` blocks, this script carries them out, as transcripts.mjs describes.
 // A `ts` block that begins with `// examples/PATH` must equal that file.
 import { spawnSync } from "node:child_process"
 import fs from "node:fs"
@@ -14,6 +13,7 @@ import { home, staged } from "./effect4/stage.mjs"
 import { docstringsForEffect3, filesIn, needsEffect3, pages, pagesOnEffect3, translated } from "./package/effect3.mjs"
 import { root } from "./package/manifest.mjs"
 import { blocksOf, docstringSamples, samplesOf, writeSamples } from "./samples.mjs"
+import { differencesOf } from "./transcripts.mjs"
 
 const read = (file) => fs.readFileSync(join(root, file), "utf8")
 const typeScriptIn = (folder) => filesIn(folder).filter((file) => file.endsWith(".ts"))
@@ -34,23 +34,16 @@ const compareWithExamples = (page) => {
   }
 }
 
-const withoutTimes = (output) => output.trimEnd().replaceAll(/\d+ ms of CPU/g, "some CPU")
-
 const follow = (page) => {
   const blocks = blocksOf(join(root, translated), page)
   if (!blocks.some(({ kind }) => kind === "console")) return
   const folder = join(root, "build", "docs")
   fs.rmSync(folder, { recursive: true, force: true })
   fs.mkdirSync(folder, { recursive: true })
-  for (const { code, file, kind } of blocks) {
-    if (file !== undefined) fs.writeFileSync(join(folder, file), code)
-    if (kind !== "console") continue
-    const [, words, expected] = /^\$ npx synod (.*)\n([^]*)$/.exec(code)
-    const command = [join(root, "scripts", "synod.mjs"), ...words.split(" ")]
-    const { stderr, stdout } = spawnSync(process.execPath, command, { cwd: folder, encoding: "utf8" })
-    const said = withoutTimes(stdout + stderr)
-    if (said !== withoutTimes(expected) && expected !== "") failures.push(`${page}: synod ${words} printed\n${said}`)
-  }
+  const synod = join(root, "scripts", "synod.mjs")
+  for (const difference of differencesOf(blocks, { folder, synod })) failures.push(`${page}: ${difference}`)
+
+  if (!read(page).includes("examples/models")) return
   for (const file of new Set(blocks.flatMap((block) => block.file ?? []))) {
     if (read(`${translated}/examples/models/${file}`) !== read(`build/docs/${file}`)) {
       failures.push(`examples/models/${file} is not the last form of the file on ${page}`)

@@ -6,6 +6,8 @@ import { docstringExample, withoutMargin } from "./package/effect3.mjs"
 
 const nameOf = (file, text, at) => `${file.replaceAll(/[^a-zA-Z0-9]/g, "_")}_${text.slice(0, at).split("\n").length}`
 
+const isSource = (kind) => kind === "ts" || kind === "diff"
+
 /** Applies a `diff` block to code, which must contain the old lines exactly once. */
 const patched = (code, diff) => {
   const lines = diff.trimEnd().split("\n")
@@ -18,14 +20,14 @@ const patched = (code, diff) => {
 }
 
 /**
- * Returns the blocks `ts`, `diff` and `console` of a page. The `code` of a `diff` is that of the block before it, with
- * the change. A block has a `file` if its code begins with a comment such as `// app.ts`.
+ * Returns the blocks `ts`, `diff`, `console` and `mermaid` of a page. The `code` of a `diff` is that of the block before
+ * it, with the change. A block has a `file` if its code begins with a comment such as `// app.ts`.
  */
 export const blocksOf = (folder, page) => {
   const text = readFileSync(join(folder, page), "utf8")
   let last
-  return Array.from(text.matchAll(/^```(ts|diff|console)\n(.*?)^```/gms), ({ 1: kind, 2: block, index }) => {
-    if (kind === "console") return { kind, code: block }
+  return Array.from(text.matchAll(/^```(ts|diff|console|mermaid)\n(.*?)^```/gms), ({ 1: kind, 2: block, index }) => {
+    if (!isSource(kind)) return { kind, code: block }
     last = kind === "diff" ? patched(last, block) : block
     return { kind, name: nameOf(page, text, index), file: /^\/\/ (\S+\.ts)\n/.exec(last)?.[1], code: last }
   })
@@ -34,7 +36,7 @@ export const blocksOf = (folder, page) => {
 /** Returns the samples of pages, without those that show a file of examples/. */
 export const samplesOf = (folder, pages) =>
   pages.flatMap((page) => blocksOf(folder, page))
-    .filter(({ file, kind }) => kind !== "console" && !file?.startsWith("examples/"))
+    .filter(({ file, kind }) => isSource(kind) && !file?.startsWith("examples/"))
 
 export const docstringSamples = (file, text) =>
   Array.from(
