@@ -1,4 +1,4 @@
-// Installs the package with the commands of the README, beside several versions of Effect.
+// Installs the package with the commands of the README and of the guide, beside several versions of Effect.
 import { deepEqual, equal, match, ok } from "node:assert/strict"
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { delimiter, join } from "node:path"
@@ -14,10 +14,10 @@ const pnpm = "pnpm@12.31.0"
 const onFolders = ["ActorNode", "ClusterNode", "Storage"]
 const onServers = ["PostgresActorStore", "PostgresLog", "EtcdLog"]
 
-/** Returns the lines of the README that install the package, for this tarball. */
-const documented = (tarball) => {
-  const lines = /^v=.*\nnpm install .*synod-effect4.*/m.exec(readFileSync(join(root, "README.md"), "utf8"))
-  if (lines === null) throw new Error("README.md no longer has the commands that install the edition for Effect 4")
+/** Returns the lines of a page that install the package, for this tarball. */
+const documented = (page, pattern, tarball) => {
+  const lines = pattern.exec(readFileSync(join(root, page), "utf8"))
+  if (lines === null) throw new Error(`${page} no longer has the commands that install the edition for Effect 4`)
   return lines[0].replace(/\S*synod-effect4\S*/, `"${tarball}"`)
 }
 
@@ -68,10 +68,11 @@ const withChangedId = async (folder) => {
 }
 
 export const otherVersions = async (tarball, folder) => {
-  const commands = documented(tarball)
+  const plain = documented("README.md", /^npm install \S*synod-effect4\S*$/m, tarball)
+  const commands = documented("docs/guide/getting-started.md", /^v=.*\nnpm install .*synod-effect4.*/m, tarball)
 
   const empty = project(join(folder, "empty"))
-  await shell(commands, empty)
+  await shell(plain, empty)
   await countChecks(empty)
 
   await besidePinned(join(folder, "pinned"), commands, "npm")
@@ -84,7 +85,7 @@ export const otherVersions = async (tarball, folder) => {
 
   const next = `4.${Number(effectIn(home).split(".")[1]) + 1}.0`
   const later = project(join(folder, "later"))
-  await withRelabelled(next, join(folder, "registry"), (url) => shell(commands, later, { npm_config_registry: url }))
+  await withRelabelled(next, join(folder, "registry"), (url) => shell(plain, later, { npm_config_registry: url }))
   equal(effectIn(later), next)
   equal(await countChecks(later), 1)
   await withChangedId(later)
