@@ -7,7 +7,7 @@ import * as NodeId from "synod/core/NodeId"
 import { edition } from "synod/edition/Schemas"
 import { ActorTest, Deterministic, Nodes } from "synod/testing"
 import { seedsTo } from "../../scale.js"
-import * as Textbook from "./textbook.js"
+import { type Program, textbook } from "./textbook.js"
 
 const reportsOf = <A, E>(program: Effect.Effect<A, E, Scope.Scope>, seeds: number, options?: Deterministic.Schedule) =>
   Effect.runPromise(Effect.forEach(seedsTo(seeds), (seed) => Deterministic.run(program, { ...options, seed })))
@@ -59,7 +59,7 @@ describe("the strategy random", () => {
     async (name) => {
       const hashes: Array<string> = []
       for (let seed = 1; seed <= 20; seed++) {
-        const run = Deterministic.run(Textbook[name]("correct"), { seed, strategy: "random" })
+        const run = Deterministic.run(textbook[name]("correct"), { seed, strategy: "random" })
         hashes.push((await Effect.runPromise(run)).hash)
       }
       expect(createHash("sha256").update(hashes.join()).digest("hex").slice(0, 16)).toBe(released[name])
@@ -69,7 +69,7 @@ describe("the strategy random", () => {
 
 describe("the strategy mixed", () => {
   it("is the default, and leaves some seeds to random", async () => {
-    const program = Textbook.chain("correct")
+    const program = textbook.chain("correct")
     const random = await reportsOf(program, 50, { strategy: "random" })
     const same = (await reportsOf(program, 50)).filter(({ hash }, i) => hash === random[i]!.hash)
     expect(same.length / random.length).toBeGreaterThan(0.05)
@@ -183,7 +183,7 @@ describe("the strategy mixed", () => {
 })
 
 describe("a search that passes", () => {
-  const summaryOf = async (program: Textbook.Program, options: Deterministic.CheckOptions) => {
+  const summaryOf = async (program: Program, options: Deterministic.CheckOptions) => {
     const lines: Array<string> = []
     await Effect.runPromise(Deterministic.check(program, { ...options, onSuccess: (line) => lines.push(line) }))
     expect(lines).toHaveLength(1)
