@@ -91,7 +91,7 @@ describe("a systematic search", () => {
 
   it("finds a race that random seeds miss, and shows its deliveries", async () => {
     // about one seed in 80 finds it, and the editions differ in which
-    expect(await Effect.runPromise(Deterministic.check(shop, { from: 7, seeds: 50 }))).toBe(50)
+    expect(await Effect.runPromise(Deterministic.check(shop, { from: 7, seeds: 50, strategy: "random" }))).toBe(50)
     const found = await Effect.runPromise(Effect.flip(Systematic.explore(shop)))
     if (found._tag !== "FailingOrder") throw found
     expect(found.message).toMatch(/warehouse handles Item \{ id: "ship" \}.*"paid".*shipped before it was paid/s)

@@ -43,6 +43,8 @@ export interface Steering {
   readonly name: string
   /** Whether it decides the next turn. Each message of an actor then is a task of its own. */
   readonly isActive: boolean
+  /** The turns that `random` may not have needed. They do not count towards `maxTurns`. */
+  readonly extraTurns: number
   /** Called when the program creates an actor system. */
   readonly onActorSystem: () => void
   /** Called when no task is ready, before the next timers fire. */

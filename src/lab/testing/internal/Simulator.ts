@@ -163,8 +163,6 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   /** The count of fibers before the last operation of a turn. */
   private fibersBeforeCut = 0
   private instant = 0
-  /** The turns that `random` may not have needed. They do not count towards `maxTurns`. */
-  private extraTurns = 0
   private stirs = false
   /** How often in a row the run has waited for microtasks, and the process of the last reaction to a promise. */
   private rounds = 0
@@ -563,7 +561,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     try {
       for (;;) {
         if (this.isOver) return Globals.enter(undefined)
-        if (++this.turns - this.extraTurns > this.maxTurns) return this.end(Exit.fail(this.limit()))
+        if (++this.turns - (this.steering?.extraTurns ?? 0) > this.maxTurns) return this.end(Exit.fail(this.limit()))
         if (this.stirs) {
           this.stirs = false
           if (++this.rounds === Math.min(maxRounds, this.maxTurns >> 1)) this.warnOfLoop()
@@ -603,10 +601,8 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   }
 
   private turn(): void {
-    const isSteered = this.steering?.isActive === true
+    if (this.steering?.isActive !== true) this.instant++
     const task = this.setup.order.next(this.ready)
-    if (!isSteered) this.instant++
-    else if (this.ready.length > 0 || task?.actor !== undefined) this.extraTurns++
     if (task === undefined || this.coordinators.hold(task) || this.stall(task)) return
     const { fiber, process } = task
     if (process?.isRunning === false) return process.enter(() => this.ready.push(task))

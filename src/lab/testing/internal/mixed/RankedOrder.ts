@@ -28,6 +28,9 @@ const longestWait = 500
 
 export class RankedOrder implements Order, Steering {
   readonly steering: Steering = this
+  extraTurns = 0
+  /** The other turns since the program was idle: those of a fiber while no other task was ready. */
+  private loneTurns = 0
   private turns = 0
   private turnsLeft = steeredTurns
   private running: Task | undefined = undefined
@@ -53,6 +56,7 @@ export class RankedOrder implements Order, Steering {
 
   onIdle(): void {
     this.turnsLeft = steeredTurns
+    this.loneTurns = 0
     this.running = undefined
     this.ranking.onTurn?.(undefined)
   }
@@ -66,6 +70,7 @@ export class RankedOrder implements Order, Steering {
       ? this.random.next(ready)
       : this.takeBest(ready)
     this.hasRivals = ready.length > 0
+    this.countTurn()
     this.ranking.onTurn?.(this.running)
     return this.running
   }
@@ -80,6 +85,13 @@ export class RankedOrder implements Order, Steering {
   nestedQuota(fiber: Fiber.RuntimeFiber<unknown, unknown>): number {
     if (!this.isActive) return this.random.nestedQuota(fiber)
     return fiber === this.running?.actor?.fiber ? this.quota() : 0
+  }
+
+  private countTurn(): void {
+    if (this.hasRivals || this.running?.actor !== undefined) this.extraTurns++
+    else this.loneTurns++
+    // a fiber that spins until a timer fires has come no closer to it
+    if (!this.isActive) this.extraTurns += this.loneTurns
   }
 
   private isOverdue({ readySince = this.turns }: Task): boolean {
