@@ -54,7 +54,7 @@ export const replay = Command.make(
         yield* writeText({ option: "--html", file: given.html.value, makesFolders: true }, toHtml(trace))
       }
       const [violation] = report.violations
-      const { outcome, parameters, seed } = recording
+      const { outcome, parameters, seed, strategy = "random" } = recording
       const isSameRun = report.traceHash === outcome.traceHash && report.events === outcome.events
       if (Option.isSome(given.test)) {
         if (Option.isSome(given.model)) {
@@ -80,6 +80,7 @@ export const replay = Command.make(
           protocol: recording.scenario,
           parameters,
           seed,
+          strategy,
           events,
           operations,
           virtualMillis,
@@ -91,7 +92,9 @@ export const replay = Command.make(
           ...(Option.isSome(given.html) ? { html: given.html.value } : {})
         })
       } else {
-        printLine(`${events} events, ${virtualMillis} virtual ms, trace ${traceHash}`)
+        printLine(
+          `seed ${seed} of the strategy ${strategy}: ${events} events, ${virtualMillis} virtual ms, trace ${traceHash}`
+        )
         for (const { atMillis, detail, property } of violations) {
           printLine(`${property} at ${atMillis} ms: ${detail}`)
         }

@@ -11,6 +11,7 @@ import * as Command from "./internal/arguments/command.js"
 import * as Options from "./internal/arguments/inputs.js"
 import { integer } from "./internal/arguments/options.js"
 import { writeText } from "./internal/output/outputs.js"
+import { describeBeyond } from "./internal/simulate/failure.js"
 import { model, open, playing, replayLine } from "./internal/simulate/tapes.js"
 import { printJson, printLine, status } from "./Output.js"
 
@@ -66,7 +67,7 @@ export const shrink = Command.make(
       )
       const cpu = process.cpuUsage(cpuBefore)
       yield* writeText({ option: "--out", file: out, makesFolders: true }, Recording.encode(shrunk.recording))
-      const { after, before, isLocalMinimum, property, runs } = shrunk
+      const { after, before, beyond, isLocalMinimum, property, runs } = shrunk
       if (given.json) {
         printJson({
           property,
@@ -74,6 +75,7 @@ export const shrink = Command.make(
           after,
           runs,
           isLocalMinimum,
+          beyondModel: beyond,
           cpuMillis: Math.round((cpu.user + cpu.system) / 1000),
           tape: out,
           replay: replayLine(out, Option.getOrUndefined(given.model))
@@ -85,6 +87,7 @@ export const shrink = Command.make(
             isLocalMinimum ? "" : "; the limit was reached, so a smaller form may exist"
           }`
         )
+        if (beyond.length > 0) printLine(describeBeyond(beyond))
         printLine(replayLine(out, Option.getOrUndefined(given.model)))
       }
     })

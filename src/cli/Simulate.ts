@@ -2,28 +2,21 @@
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import { join } from "node:path"
 import process from "node:process"
 import type { Opened } from "../catalogue/scenarios/Catalog.js"
 import { millisIn } from "../core/internal/durationText.js"
 import * as Faults from "../lab/simulation/Faults.js"
-import * as Recording from "../lab/simulation/Recording.js"
-import type { Violation } from "../lab/simulation/Scenario.js"
-import * as Simulation from "../lab/simulation/Simulation.js"
-import { BadInput, CheckFailed } from "./Errors.js"
+import { BadInput } from "./Errors.js"
 import * as Command from "./internal/arguments/command.js"
 import * as Options from "./internal/arguments/inputs.js"
 import { suggestion } from "./internal/arguments/nearest.js"
 import { choice, integer } from "./internal/arguments/options.js"
 import type { Scenarios } from "./internal/models/scenarioOptions.js"
-import { writeText } from "./internal/output/outputs.js"
 import { stopSignal } from "./internal/process/signals.js"
-import { describeLies } from "./internal/simulate/lies.js"
-import { seedRange, seedsOption, workersOption } from "./internal/simulate/options.js"
-import type { Outcome } from "./internal/simulate/seeds.js"
+import { coverageOption, seedRange, seedsOption, strategyOption, workersOption } from "./internal/simulate/options.js"
+import { conclude } from "./internal/simulate/report.js"
 import { runSeeds } from "./internal/simulate/seeds.js"
-import { replayLine } from "./internal/simulate/tapes.js"
-import { printJson, printLine, printNote, progress } from "./Output.js"
+import { progress } from "./Output.js"
 
 const options = {
   protocol: Options.argument("protocol").pipe(
@@ -36,9 +29,12 @@ const options = {
     Options.withDescription("number of nodes, 1 to 9; defaults to 3, or to what the protocol needs")
   ),
   seeds: seedsOption,
+  strategy: strategyOption,
   faults: choice("faults", Faults.names).pipe(
     Options.withDefault("all" as const),
-    Options.withDescription("kind of faults; defaults to all, which means every kind except byzantine")
+    Options.withDescription(
+      "kind of faults; defaults to all, which means every kind except byzantine; declared means those that a model allows"
+    )
   ),
   liars: integer("liars", { min: 1, max: 8 }).pipe(
     Options.withDefault(undefined),
@@ -65,6 +61,7 @@ const options = {
     Options.withDescription("folder for the tapes of failed runs; defaults to .synod")
   ),
   workers: workersOption,
+  coverage: coverageOption,
   json: Options.boolean("json").pipe(Options.withDescription("print one JSON object"))
 }
 
@@ -112,6 +109,11 @@ export const simulateOf = ({ entries, own }: Scenarios) =>
           scenario,
           own === undefined ? "try consistent-broadcast" : "give its scenario `liars: { most: 1 }`"
         )
+        if (given.faults === "declared" && scenario.use(({ declared }) => declared === undefined)) {
+          return yield* new BadInput({
+            message: `--faults declared: ${given.protocol} is not a model, so it declares none`
+          })
+        }
         const requested = to - from + 1
         const bar = progress("seeds", given.json ? 0 : requested)
         const before = process.cpuUsage()
@@ -124,7 +126,8 @@ export const simulateOf = ({ entries, own }: Scenarios) =>
           faults: given.faults,
           duration,
           calm,
-          liars: given.liars
+          liars: given.liars,
+          strategy: given.strategy
         }
         const stop = { isAsked: false }
         const asked = Effect.tap(stopSignal, () => Effect.sync(() => stop.isAsked = true))
@@ -134,42 +137,7 @@ export const simulateOf = ({ entries, own }: Scenarios) =>
         )).pipe(Effect.ensuring(Effect.sync(bar.done)))
         const cpu = process.cpuUsage(before)
         const seconds = (cpu.user + cpu.system) / 1e6
-        const violations = yield* Effect.map(
-          Effect.forEach(summary.failures, (failure) => keep(given.tapes, scenario, failure, own?.word)),
-          (found) => found.flat()
-        )
-        const isInterrupted = summary.seeds < requested
-        const unjudged = scenario.unjudged ?? []
-        const report = {
-          protocol: given.protocol,
-          nodes: parameters.nodes,
-          faults: given.faults,
-          ...(Option.isSome(given.bug) ? { bug: given.bug.value } : {}),
-          seeds: summary.seeds,
-          ...(isInterrupted ? { interrupted: true, requested } : {}),
-          events: summary.events,
-          operations: summary.operations,
-          virtualMillis: summary.virtualMillis,
-          failedSeeds: summary.failed,
-          violations,
-          ...(unjudged.length === 0 ? {} : { unjudged }),
-          traceHash: summary.traceHash,
-          eventsPerCpuSecond: Math.round(summary.events / Math.max(seconds, 0.001)),
-          cpuMillis: Math.round(seconds * 1000),
-          counters: summary.counters
-        }
-        if (given.json) printJson(report)
-        else human(summary, violations, report.eventsPerCpuSecond)
-        if (unjudged.length > 0) printNote(`synod: only synod check can check these properties: ${unjudged.join(", ")}`)
-        if (scenario.judgesNothing === true) {
-          printNote("synod: warning: the simulation checked no property of the model")
-        }
-        const untold = isInterrupted ? `interrupted after ${summary.seeds} of ${requested} seeds` : undefined
-        if (summary.failed > 0) {
-          const failed = `${summary.failed} of ${summary.seeds} seeds failed; again: ${violations[0]?.replay}`
-          return yield* new CheckFailed({ message: untold === undefined ? failed : `${untold}; ${failed}` })
-        }
-        if (untold !== undefined) return yield* new CheckFailed({ message: `${untold}; none of them failed` })
+        yield* conclude({ ...given, nodes: parameters.nodes, model: own?.word, requested }, scenario, summary, seconds)
       })
   )
 
@@ -189,48 +157,6 @@ const checkLiars = (
   if (mayLie || (liars === undefined && faults !== "byzantine")) return Effect.void
   const option = liars === undefined ? "--faults byzantine" : "--liars"
   return new BadInput({ message: `${option}: ${protocol} does not tolerate Byzantine faults; ${remedy}` })
-}
-
-/** Writes the tape of a failed run, and prints the violation and the command that repeats it. */
-const keep = (folder: string, opened: Opened, recording: Recording.Recording, own: string | undefined) => {
-  const { outcome, scenario, seed } = recording
-  const tape = join(folder, `${scenario}-${seed}-${outcome.traceHash}.json`)
-  const liars = recording.plan.byzantine === 0 ? [] : opened.use((one) => Simulation.replay(one, recording).liars)
-  const violations = outcome.violations.map(({ atMillis, detail, property }) => ({
-    seed,
-    property,
-    detail,
-    atMillis,
-    ...(liars.length === 0 ? {} : { lies: describeLies(liars) }),
-    tape,
-    replay: replayLine(tape, own)
-  }))
-  return Effect.as(
-    writeText({ option: "--tapes", file: tape, makesFolders: true }, Recording.encode(recording)),
-    violations
-  )
-}
-
-interface Found extends Violation {
-  readonly seed: number
-  readonly lies?: ReadonlyArray<string>
-  readonly replay: string
-}
-
-const human = (summary: Outcome, violations: ReadonlyArray<Found>, rate: number): void => {
-  const { counters } = summary
-  printLine(
-    `${summary.seeds} seeds, ${summary.events} events, ${Math.round(summary.virtualMillis / 1000)} virtual seconds`
-  )
-  printLine(`${summary.operations} operations answered, ${rate} events a CPU second, trace ${summary.traceHash}`)
-  printLine(
-    `${counters.crashes} crashes, ${counters.partitions} partitions, ${counters.pauses} pauses, ` +
-      `${counters.grayFailures} gray failures, ${counters.dropped} messages lost, ${counters.duplicated} duplicated`
-  )
-  for (const { atMillis, detail, lies = [], property, replay, seed } of violations) {
-    printLine(`seed ${seed}: ${property} at ${atMillis} ms: ${detail}`)
-    for (const line of [...lies, replay]) printLine(`  ${line}`)
-  }
 }
 
 const virtualTime = (name: string, text: string): Effect.Effect<number, BadInput> => {

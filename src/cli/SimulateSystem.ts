@@ -9,13 +9,16 @@ import * as Command from "./internal/arguments/command.js"
 import * as Options from "./internal/arguments/inputs.js"
 import { choice } from "./internal/arguments/options.js"
 import { stopSignal } from "./internal/process/signals.js"
-import { seedRange, seedsOption, workersOption } from "./internal/simulate/options.js"
+import { coverageOption, seedRange, seedsOption, strategyOption, workersOption } from "./internal/simulate/options.js"
 import { runInOrder, startWorker } from "./internal/simulate/pool.js"
+import { describeFaults, plural } from "./internal/simulate/tried.js"
 import { printJson, printLine, printNote, progress } from "./Output.js"
 
 const options = {
   seeds: seedsOption,
+  strategy: strategyOption,
   workers: workersOption,
+  coverage: coverageOption,
   trace: Options.boolean("trace").pipe(
     Options.withDescription("print the configuration, the faults, the commands and the log messages of each run")
   ),
@@ -58,16 +61,16 @@ export const simulateSystem = (profile: ProfileName) =>
       ...options,
       ...choicesOf(profile)
     },
-    ({ feature, json, scenario, seeds, trace, workers }) =>
+    ({ coverage, feature, json, scenario, seeds, strategy, trace, workers }) =>
       Effect.gen(function*() {
         const [from, to] = yield* seedRange(seeds)
         if (feature !== undefined && scenario !== undefined && scenario !== "joints") {
           return yield* new BadInput({ message: `--feature needs the scenario joints, and --scenario is ${scenario}` })
         }
-        const settings = { profile, trace, scenario, feature }
+        const settings = { profile, trace, scenario, feature, strategy }
         const requested = to - from + 1
         const bar = progress("seeds", json || trace ? 0 : requested)
-        const summary = new Summary(profile, { scenario, feature })
+        const summary = new Summary(profile, { scenario, feature, strategy })
         const before = process.cpuUsage()
         let isStopped = false
         yield* Effect.forkScoped(Effect.map(stopSignal, () => isStopped = true))
@@ -87,8 +90,17 @@ export const simulateSystem = (profile: ProfileName) =>
         const report = summary.report()
         const isInterrupted = report.seeds < requested
         if (json) {
-          printJson({ protocol: profile, ...report, ...isInterrupted && { interrupted: true, requested }, cpuMillis })
-        } else human(report, cpuMillis)
+          printJson({
+            protocol: profile,
+            strategy,
+            ...report,
+            ...isInterrupted && { interrupted: true, requested },
+            cpuMillis
+          })
+        } else {
+          if (coverage) printCoverage(report, cpuMillis)
+          printOutcome(profile, strategy, report)
+        }
         const problems = [
           ...isInterrupted ? [`interrupted after ${report.seeds} of ${requested} seeds`] : [],
           ...report.failedSeeds > 0
@@ -101,21 +113,33 @@ export const simulateSystem = (profile: ProfileName) =>
       }).pipe(Effect.scoped)
   )
 
-const human = (report: Report, cpuMillis: number): void => {
-  const { events, features, pairs, rareEvents, seeds, traceHash, violations, virtualMillis } = report
-  const missing = Object.keys(rareEvents).filter((name) => rareEvents[name] === 0)
-  const kinds = Object.keys(rareEvents).length
-  printLine(
-    `${seeds} ${seeds === 1 ? "seed" : "seeds"}, ${events} events, ${Math.round(virtualMillis / 1_000)} virtual seconds`
+/** Prints the line about the search, and then each failure with its replay command. */
+const printOutcome = (profile: ProfileName, strategy: string, report: Report): void => {
+  const { events, failedSeeds, features, seeds, violations } = report
+  const tried = `${plural(seeds, "seed")} of the strategy ${strategy}`
+  const faults = describeFaults(
+    Object.fromEntries(profiles[profile].faults().map((name) => [name, features[name] ?? 0]))
   )
-  printLine(`${(1_000 * seeds / cpuMillis).toFixed(1)} seeds a CPU second, trace ${traceHash}`)
-  printLine(`${Object.keys(features).length} features took effect, and ${Object.keys(pairs).length} pairs of them met`)
-  printLine(`${kinds - missing.length} of ${kinds} kinds of rare events happened; --json counts each`)
-  if (report.cells !== undefined) printCells(report.cells)
+  printLine(
+    failedSeeds > 0
+      ? `${failedSeeds} of ${tried} failed`
+      : `${tried} passed, with ${plural(events, "event")}; seeds with faults of the nemesis: ${faults}`
+  )
   for (const { atMillis, detail, property, replay, seed } of violations) {
     printLine(`seed ${seed}: ${property} at ${atMillis} ms: ${detail}`)
     printLine(`  ${replay}`)
   }
+}
+
+const printCoverage = (report: Report, cpuMillis: number): void => {
+  const { features, pairs, rareEvents, seeds, traceHash, virtualMillis } = report
+  const missing = Object.keys(rareEvents).filter((name) => rareEvents[name] === 0)
+  const kinds = Object.keys(rareEvents).length
+  const rate = (1_000 * seeds / cpuMillis).toFixed(1)
+  printLine(`${Math.round(virtualMillis / 1_000)} virtual seconds, ${rate} seeds a CPU second, trace ${traceHash}`)
+  printLine(`${Object.keys(features).length} features took effect, and ${Object.keys(pairs).length} pairs of them met`)
+  printLine(`${kinds - missing.length} of ${kinds} kinds of rare events happened; --json counts each`)
+  if (report.cells !== undefined) printCells(report.cells)
 }
 
 /** Prints a row for each feature, and a column for each disturbance. */

@@ -74,6 +74,8 @@ export interface Cell {
 interface Profile {
   /** Returns the events that it counts. The report also lists those that never happened. */
   readonly rareEvents: () => ReadonlyArray<string>
+  /** Returns the features that stand for the faults of its nemesis. */
+  readonly faults: () => ReadonlyArray<string>
   /** Its table of features against disturbances. */
   readonly cells?: ReadonlyArray<Cell>
   readonly perform: (
@@ -92,6 +94,7 @@ export const profiles: Readonly<Record<ProfileName, Profile>> = {
         rareEvents
       )
     ],
+    faults: () => faults.map(([feature]) => feature),
     perform: (...given) => perform(...given)
   },
   durable

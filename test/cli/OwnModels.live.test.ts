@@ -118,6 +118,39 @@ export default ActionModel.make<{ readonly n: number }>({
     assert.match(refusal(await call(["simulate", `${counters}#small`])), /has no nodes to simulate; synod check /)
   })
 
+  it("says in one line what a passing simulation has tried, and prints its counters only on request", async () => {
+    const queue = fileURLToPath(new URL("../../examples/models/queue.ts", import.meta.url))
+    const { status, stdout } = await call(["simulate", queue, "--faults", "crash"])
+    assert.strictEqual(status, 0)
+    assert.match(
+      stdout,
+      /^100 seeds of the strategy mixed .* passed, .*crashes \d+.*never happened: partitions.*lies\n$/
+    )
+    assert.match((await call(["simulate", queue, "--coverage"])).stdout, /^delivered +\d+$/m)
+  })
+
+  it("shows a shrunk failure last, and says whether it needs faults beyond the model", async () => {
+    const queue = readFileSync(new URL("../../examples/models/queue.ts", import.meta.url), "utf8")
+    const text = queue.replace("    out.persist({ _tag: \"Accepted\", job })\n", "")
+    const within = await call(["simulate", file("volatile.ts", text), "--tapes", folder])
+    assert.strictEqual(within.status, 1)
+    assert.match(
+      within.stdout,
+      /crash broker\n[^]*only faults that the model declares\.\n {2}synod replay \S+-mixed-\w+\.json --model \S+\n$/
+    )
+
+    const crashless = file("crashless.ts", text.replace("crashes: 1", "crashes: 0"))
+    const words = ["simulate", crashless, "--tapes", folder]
+    const beyond = await call([...words, "--faults", "crash", "--json"])
+    const { failure } = JSON.parse(beyond.stdout)
+    assert.strictEqual(beyond.status, 1)
+    assert.deepStrictEqual(failure.beyondModel, ["crashes"])
+    assert.match(failure.note, /more crashes than `faults.crashes`.*--faults declared/)
+    assert.strictEqual((await call(failure.replay.split(" ").slice(1))).status, 1)
+    assert.strictEqual((await call([...words, "--faults", "declared"])).status, 0)
+    assert.include(refusal(await call(["simulate", "raft", "--faults", "declared"])), "raft is not a model")
+  })
+
   it("renames the logs and persistent maps of a module, which has its own copy of their classes", async () => {
     const votes = file(
       "votes.ts",

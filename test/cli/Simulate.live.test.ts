@@ -13,7 +13,20 @@ buildFirst()
 const folder = mkdtempSync(join(tmpdir(), "synod-tapes-"))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
-const bug = ["simulate", "raft", "--nodes", "5", "--bug", "R5-own-undurable", "--seeds", "2..3", "--tapes", folder]
+const bug = [
+  "simulate",
+  "raft",
+  "--nodes",
+  "5",
+  "--bug",
+  "R5-own-undurable",
+  "--seeds",
+  "2..3",
+  "--strategy",
+  "random",
+  "--tapes",
+  folder
+]
 
 /** Runs one seed that fails, and returns its report and its tape. */
 const simulated = async () => {
@@ -46,9 +59,13 @@ describe.sequential("a planted bug, from the seed to the test", () => {
     assert.strictEqual(status, 1)
     assert.isAbove(report.failedSeeds, 0)
     assert.deepInclude(violation, { seed: 2, property: "CommittedIsDurableInv", replay: `synod replay ${tape}` })
-    assert.include(stderr, `again: synod replay ${tape}`)
+    const { after, before, property, tape: shrunk } = report.failure
+    assert.strictEqual(property, violation.property)
+    assert.isBelow(after.decisions, before.decisions)
+    assert.match(shrunk, /raft-2-random-\w+\.json$/)
+    assert.include(stderr, `again: synod replay ${shrunk}`)
     const human = await synod(bug)
-    assert.include(human.stdout, `  synod replay ${tape}\n`)
+    assert.isTrue(human.stdout.endsWith(`  synod replay ${shrunk}\n`))
   })
 
   it("replay gives the same violation and trace, writes a page, and ends with status 1", async () => {

@@ -25,7 +25,7 @@ describe.sequential("synod: invalid usage gives one line and status 2", () => {
     [["simulate", "raft", "--workers", "0"], "--workers"],
     [
       ["simulate", "raft", "--faults", "some"],
-      "--faults is one of none, crash, network, gray, byzantine, all; got \"some\""
+      "--faults is one of none, crash, network, gray, byzantine, all, declared; got \"some\""
     ],
     [["simulate", "raft", "--seeds", "9..1"], "--seeds expects A..B"],
     [["simulate", "raft", "--duration", "long"], "--duration expects a duration"],

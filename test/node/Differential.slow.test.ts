@@ -13,6 +13,7 @@ import * as KeyValue from "synod/protocols/key-value/KeyValue"
 import * as Config from "synod/protocols/raft/Config"
 import * as Raft from "synod/protocols/raft/Raft"
 import type * as Types from "synod/protocols/raft/Types"
+import { Limits } from "../../src/lab/simulation/internal/Limits.js"
 import type { Host } from "../../src/lab/simulation/internal/Node.js"
 import { SimulatedNode } from "../../src/lab/simulation/internal/Node.js"
 import { scaled, sized } from "../scale.js"
@@ -97,12 +98,15 @@ const simulated = <P extends Protocol.Vocabulary>(protocol: Protocol.Protocol<P>
   const host: { -readonly [K in keyof Host<P>]: Host<P>[K] } = {
     scenario: { nodes: [a, b] },
     plan: Faults.none,
+    limits: new Limits(undefined, [], Faults.none),
     healed: true,
     digest: new Canonical.Digest(),
     now: 0,
     at: (delay, run) => void events.push({ time: host.now + delay, run }),
     send: (_, to, message) => void log.push(["send", to, message]),
     missed: () => {},
+    handled: () => {},
+    restOf: () => 0,
     emit: (_, event) => void log.push(["emit", event]),
     reply: (_, id, reply) => void log.push(["reply", id, reply]),
     stepped: () => {},

@@ -42,6 +42,15 @@ describe("synod simulate durable", () => {
     expect((await run(2)).traceHash).toBe(report.traceHash)
   })
 
+  it("prints one line, and its table only on request", { timeout: 120_000 }, async () => {
+    const words = ["simulate", "durable", "--scenario", "joints", "--seeds", "1", "--strategy", "random"]
+    const { stdout } = await synod(words, { timeout: 60_000 })
+    expect(stdout).toMatch(/^1 seed of the strategy random passed, .*never happened: .*\n$/)
+    const covered = (await synod([...words, "--coverage"], { timeout: 60_000 })).stdout
+    expect(covered).toContain("cells were reached")
+    expect(covered.endsWith(stdout)).toBe(true)
+  })
+
   it("runs the chosen scenario, and refuses a feature for one that has no table", { timeout: 120_000 }, async () => {
     const wordsOf = (scenario: string) => ["simulate", "durable", "--scenario", scenario, "--seeds", "1", "--json"]
     for (const scenario of ["load", "joints"]) {

@@ -115,7 +115,13 @@ const twoStories = (isVerified: boolean): SystemModel<Telling, undefined> => {
 /** PBFT with four replicas and clients of its key-value store. The seed decides how one replica lies. */
 const simulated = (): Outcome => {
   const table = [1, 2, 3, 4, 5].map((seed) => {
-    const report = run(cluster({ nodes: 4 }), { seed, faults: "byzantine", duration: 1_000, calm: 4_000 })
+    const report = run(cluster({ nodes: 4 }), {
+      seed,
+      strategy: "random",
+      faults: "byzantine",
+      duration: 1_000,
+      calm: 4_000
+    })
     return { seed, operations: report.operations, violations: report.violations.length }
   })
   const operations = table.reduce((sum, line) => sum + line.operations, 0)

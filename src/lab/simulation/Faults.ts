@@ -11,6 +11,7 @@ import type { Choice, Weights } from "../../core/Choice.js"
 
 /**
  * The rates of all kinds of faults in a run. Rates at a beat are drawn every 250 to 750 ms, separately for each kind.
+ * A burst is a series of 48 steps of the nodes. Bursts begin at the first requests, and after gaps that grow.
  *
  * @since 0.1.0
  * @category models
@@ -73,6 +74,30 @@ export interface FaultPlan {
    * lies with this rate at each opportunity.
    */
   readonly byzantine: number
+  /** After each step of a burst: the node crashes. Half of the time it restarts at once. */
+  readonly burstCrash: number
+  /** After each step of a burst: the node crashes and restarts at once, unless it writes or serves a request. */
+  readonly burstRestart: number
+  /** At each message of a burst: it waits for up to 64 steps or 2 s, alone or with its whole link. */
+  readonly burstHoldLink: number
+  /** At each message of a burst between two nodes that both serve a request: their messages wait for 32 steps. */
+  readonly burstHoldRivals: number
+  /** After each step of a burst: the messages to the node, from it, or both, wait for up to 64 steps or 2 s. */
+  readonly burstHoldNode: number
+  /** After each step of a burst that sends several messages: they wait, unless others wait already. */
+  readonly burstHoldBroadcast: number
+  /** After each step of a burst: the node's clock jumps ahead by up to 1 s. */
+  readonly burstClockJump: number
+  /** At each message of a burst: it is lost. */
+  readonly burstDrop: number
+  /** At each message of a burst: it arrives twice. */
+  readonly burstDuplicate: number
+  /** For each timer of a node: it fires up to 200 ms late each time. Only models get it, whose time allows this. */
+  readonly lateTimer: number
+  /** A message is lost if its sender crashes before it has arrived. */
+  readonly lostInCrash: number
+  /** The first pauses of clients are much shorter, so that their requests overlap. The rate is 0 or 1. */
+  readonly hurry: number
 }
 
 /**
@@ -101,7 +126,19 @@ export const none: FaultPlan = {
   slowDisk: 0,
   skew: 0,
   clockJump: 0,
-  byzantine: 0
+  byzantine: 0,
+  burstCrash: 0,
+  burstRestart: 0,
+  burstHoldLink: 0,
+  burstHoldRivals: 0,
+  burstHoldNode: 0,
+  burstHoldBroadcast: 0,
+  burstClockJump: 0,
+  burstDrop: 0,
+  burstDuplicate: 0,
+  lateTimer: 0,
+  lostInCrash: 0,
+  hurry: 0
 }
 
 /**
@@ -113,12 +150,30 @@ export const none: FaultPlan = {
 export type FaultKind = (typeof names)[number]
 
 /**
- * The names of all fault plans.
+ * The names of all fault plans. `declared` has the faults of `all`, as far as the model of the scenario allows them.
  *
  * @since 0.1.0
  * @category constants
  */
-export const names = ["none", "crash", "network", "gray", "byzantine", "all"] as const
+export const names = ["none", "crash", "network", "gray", "byzantine", "all", "declared"] as const
+
+/**
+ * The ways in which a seed chooses its faults. A name stands for one version: its seeds keep their runs.
+ *
+ * - `mixed`: most seeds let requests overlap, and add bursts of faults that follow the steps of the nodes. Some of them
+ *   stay within the faults that their model declares. The others are those of `random`.
+ * - `random`: faults follow the clock. Each seed has the run that it had up to version 0.7.0.
+ *
+ * @since 0.8.0
+ * @category constants
+ */
+export const strategies = ["mixed", "random"] as const
+
+/**
+ * @since 0.8.0
+ * @category models
+ */
+export type Strategy = (typeof strategies)[number]
 
 const network: FaultPlan = {
   ...none,
@@ -184,6 +239,7 @@ export const ofKind = (kind: FaultKind, hasLiars = false): FaultPlan => {
     case "byzantine":
       return byzantine
     case "all":
+    case "declared":
       return hasLiars ? union(network, crash, gray, byzantine) : union(network, crash, gray)
   }
 }

@@ -14,12 +14,13 @@
 import { encode, fingerprint } from "../../core/Canonical.js"
 import type { NodeId } from "../../core/NodeId.js"
 import type { Protocol, RequestId, Vocabulary } from "../../core/Protocol.js"
+import { Recorder } from "../../core/Recorder.js"
 import { hooksOf } from "../model/internal/Hooks.js"
 import type { Property } from "../model/Property.js"
 import type { Local, System, SystemModel } from "../model/SystemModel.js"
 import { noFaults, protocolOf } from "../model/SystemModel.js"
 import type { Ask, Client as ModelClient } from "../model/Workload.js"
-import type { Client, ClientApi, Member, Scenario, Session } from "./Scenario.js"
+import type { Assumption, Client, ClientApi, Member, Scenario, Session } from "./Scenario.js"
 
 /**
  * A scenario, and the claims of the model that a simulation cannot judge.
@@ -55,12 +56,15 @@ const longestPause = 400
 export const ofSystem = <P extends Vocabulary, H>(model: SystemModel<P, H>): ModelScenario<P> => {
   const first = new Run(model)
   const start = model.nodes.map((id) => ({ id, state: undefined, durable: protocolOf(model, id).durable?.empty }))
-  const judged = model.properties.filter((property) => first.sees(property, start))
+  const started = start.map((member) => ({ ...member, state: firstState(model, member) }))
+  const judged = model.properties.filter((property) =>
+    first.sees(property, start) && !first.readsUnseen(property, started)
+  )
   let run = first
   return {
     name: model.name,
     nodes: model.nodes,
-    declared: { adversaries: model.nodes.filter((id) => protocolOf(model, id).name === "adversary") },
+    declared: { ...model, adversaries: model.nodes.filter((id) => protocolOf(model, id).name === "adversary") },
     unjudged: model.properties.filter((property) => !judged.includes(property)).map(({ name }) => name),
     session: () => {
       run = new Run(model, judged)
@@ -68,6 +72,15 @@ export const ofSystem = <P extends Vocabulary, H>(model: SystemModel<P, H>): Mod
     },
     protocol: (id) => watched(protocolOf(model, id), id, run),
     digest: (message) => parseInt(fingerprint(message).slice(0, 8), 16) | 0
+  }
+}
+
+/** Returns the state in which a node starts, or `undefined` if its start throws, which a run will report. */
+const firstState = <P extends Vocabulary, H>(model: SystemModel<P, H>, { durable, id }: Member<P>): P["state"] => {
+  try {
+    return protocolOf(model, id).start({ id, nodes: model.nodes }, durable, new Recorder<P>(() => 0))
+  } catch {
+    return undefined
   }
 }
 
@@ -94,8 +107,11 @@ const unseen = (part: string): never => {
 const watched = <P extends Vocabulary, H>(protocol: Protocol<P>, id: NodeId, run: Run<P, H>): Protocol<P> => ({
   ...protocol,
   onMessage: (state, from, message, out) => {
-    if (!run.isLiar(id)) run.history = run.model.history.onDeliver(run.history, { from, to: id, message })
-    return protocol.onMessage(state, from, message, out)
+    const { history } = run
+    if (!run.isLiar(id)) run.history = run.model.history.onDeliver(history, { from, to: id, message })
+    const next = protocol.onMessage(state, from, message, out)
+    if (next === state && out instanceof Recorder && out.isEmpty) run.beforeIgnored = { history }
+    return next
   },
   onRequest: (state, request, input, out) => {
     run.begin(run.calls.findIndex((call) => call?.id === request))
@@ -120,6 +136,8 @@ const longestState = 400
 
 class Run<P extends Vocabulary, H> {
   history: H
+  /** The history before the present step, if that has only ignored a message. */
+  beforeIgnored: { readonly history: H } | undefined
   answered = 0
   /** By client. */
   readonly calls: Array<Call<P> | undefined> = []
@@ -139,6 +157,7 @@ class Run<P extends Vocabulary, H> {
   private liars: ReadonlyArray<NodeId> | undefined
   /** Whether the current predicate has read the state of one of them. */
   private readsLiar = false
+  private keeps: ReadonlyArray<Assumption> = []
 
   constructor(readonly model: SystemModel<P, H>, private readonly properties = model.properties) {
     this.history = model.history.initial
@@ -148,15 +167,18 @@ class Run<P extends Vocabulary, H> {
   /** Whether a simulation can judge a claim: by its kind, and by what it reads of nodes that have not started. */
   sees(property: SystemModel<P, H>["properties"][number], members: ReadonlyArray<Member<P>>): boolean {
     this.substitute = undefined
-    const predicates = predicatesOf(property)
-    for (const holds of predicates) {
+    return predicatesOf(property).length > 0 && !this.readsUnseen(property, members) && this.substitute === undefined
+  }
+
+  readsUnseen(property: SystemModel<P, H>["properties"][number], members: ReadonlyArray<Member<P>>): boolean {
+    for (const holds of predicatesOf(property)) {
       try {
         holds(this.system(members))
       } catch (error) {
-        if (error instanceof Unseen) return false // a run reports any other error, with its state
+        if (error instanceof Unseen) return true // a run reports any other error, with its state
       }
     }
-    return predicates.length > 0 && this.substitute === undefined
+    return false
   }
 
   isLiar(id: NodeId): boolean {
@@ -227,6 +249,9 @@ class Run<P extends Vocabulary, H> {
     return {
       clients: model.clients.map((client, i) => (api: ClientApi<P>) => new Asker(api, client, i, this)),
       operations: () => this.answered,
+      onStart: (keeps) => {
+        this.keeps = keeps
+      },
       onSend,
       onSendToSelf: (from, message) => onSend(from, from.id, message),
       onEvent: (node, event) => {
@@ -248,7 +273,13 @@ class Run<P extends Vocabulary, H> {
         this.liars ??= members.filter(({ isLiar }) => isLiar).map(({ id }) => id)
         this.tellReplies(members)
         this.isBehind = isWriting && model.durability !== "delayed"
-        return this.judged !== undefined && this.judged.history === this.history ? undefined : this.judge(members)
+        const { beforeIgnored } = this
+        this.beforeIgnored = undefined
+        if (this.judged !== undefined && this.judged.history === this.history) return undefined
+        const finding = this.judge(members)
+        if (finding === undefined || beforeIgnored === undefined || !this.keeps.includes("history")) return finding
+        this.history = beforeIgnored.history
+        return this.judge(members)
       },
       atEnd: (members) => {
         const broken = this.judge(members)
@@ -395,7 +426,9 @@ class Asker<P extends Vocabulary, H> implements Client<P> {
       return api.sleep(1 + api.choose(longestPause, "pause"))
     }
     this.hasPaused = false
-    const ask = asks[api.choose(asks.length, "ask")]!
+    const possible = asks.filter(({ node }) => api.mayAsk?.(node) !== false)
+    if (possible.length === 0) return api.sleep(longestPause)
+    const ask = possible[api.choose(possible.length, "ask")]!
     this.ask = ask
     api.ask(ask.node, ask.request, this.run.isLiar(ask.node) ? 1 : patience)
   }

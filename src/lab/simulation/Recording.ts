@@ -6,9 +6,10 @@
  */
 import type { Tape } from "../../core/Tape.js"
 import { decodeStreams, MalformedTape } from "../../core/TapeJson.js"
-import type { FaultKind, FaultPlan } from "./Faults.js"
+import type { FaultKind, FaultPlan, Strategy } from "./Faults.js"
 import * as Faults from "./Faults.js"
-import type { Parameters, Violation } from "./Scenario.js"
+import type { Assumption, Parameters, Violation } from "./Scenario.js"
+import { assumptions } from "./Scenario.js"
 
 /**
  * @since 0.1.0
@@ -32,6 +33,18 @@ export interface Recording {
    * @since 0.8.0
    */
   readonly liars?: number | undefined
+  /**
+   * The strategy with which the seed chose the plan. Older tapes have none, which means `random`.
+   *
+   * @since 0.8.0
+   */
+  readonly strategy?: Strategy | undefined
+  /**
+   * The assumptions of its model that the run keeps. By default it keeps none.
+   *
+   * @since 0.8.0
+   */
+  readonly keeps?: ReadonlyArray<Assumption> | undefined
   readonly outcome: {
     readonly events: number
     readonly traceHash: string
@@ -151,5 +164,7 @@ const fields: { readonly [K in Exclude<keyof Recording, "tape">]-?: (value: unkn
   calm: isSpan,
   eventBudget: (value) => isCount(value) && value !== 0,
   liars: (value) => value === undefined || isCount(value),
+  strategy: (value) => value === undefined || Faults.strategies.some((name) => name === value),
+  keeps: (value) => value === undefined || (Array.isArray(value) && value.every((one) => assumptions.includes(one))),
   outcome: isOutcome
 }

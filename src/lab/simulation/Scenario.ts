@@ -7,6 +7,7 @@ import type { NodeId } from "../../core/NodeId.js"
 import type { Protocol, RequestId, Vocabulary } from "../../core/Protocol.js"
 import type { History } from "../consistency/History.js"
 import type { Result } from "../consistency/Linearizability.js"
+import type { SystemModel } from "../model/SystemModel.js"
 import type { Alter } from "./Byzantine.js"
 
 /**
@@ -39,6 +40,13 @@ export interface ClientApi<P extends Vocabulary> {
    * example because the node is down.
    */
   ask(node: NodeId, request: P["request"], timeout: number): void
+  /**
+   * Returns whether the client may choose this node. It may not if the node is down and the run keeps the assumption
+   * `patience`.
+   *
+   * @since 0.8.0
+   */
+  mayAsk?(node: NodeId): boolean
   sleep(millis: number): void
   choose(n: number, label: string): number
   /** Returns whether the run is about to end. The client should then finish its operation and start no new one. */
@@ -106,6 +114,12 @@ export interface Session<P extends Vocabulary> {
     members: ReadonlyArray<Member<P>>,
     isWriting: boolean
   ) => { readonly property: string; readonly detail: string } | undefined
+  /**
+   * Called before the nodes start, with the assumptions that the run keeps.
+   *
+   * @since 0.8.0
+   */
+  readonly onStart?: (keeps: ReadonlyArray<Assumption>) => void
   /** Called when a node receives a request of a client. `client` is its index in `clients`. */
   readonly onRequest?: (node: NodeId, id: RequestId, request: P["request"], client: number) => void
   /** Called when a node answers a request that it has received and that has no answer yet. */
@@ -164,10 +178,46 @@ export type Parameters = { readonly [name: string]: number | string }
  * @since 0.8.0
  * @category models
  */
-export interface Declared {
+export interface Declared
+  extends Pick<SystemModel<Vocabulary, unknown>, "faults" | "network" | "partitions" | "durability" | "time">
+{
+  readonly inFlightAtCrash?: "lost" | "kept" | undefined
   /** The nodes that run `Adversary.protocol`. */
   readonly adversaries: ReadonlyArray<NodeId>
 }
+
+/**
+ * What a model assumes, and a simulation can keep or break.
+ *
+ * - `crashes`, `restarts`, `duplicates`, `timers`: the budgets of `faults`.
+ * - `drops`: messages are lost only as `network`, `faults` and `partitions` allow. Others wait for their link.
+ * - `order`: messages of an ordered network do not overtake each other.
+ * - `inFlightAtCrash`, `durability`, `time`: these fields of the model.
+ * - `patience`: a client asks only nodes that are up, and waits until its node answers or crashes.
+ * - `history`: a message that its receiver ignores violates no claim, because the checker does not deliver it.
+ *
+ * @since 0.8.0
+ * @category constants
+ */
+export const assumptions = [
+  "crashes",
+  "restarts",
+  "drops",
+  "duplicates",
+  "order",
+  "timers",
+  "inFlightAtCrash",
+  "durability",
+  "time",
+  "patience",
+  "history"
+] as const
+
+/**
+ * @since 0.8.0
+ * @category models
+ */
+export type Assumption = (typeof assumptions)[number]
 
 /**
  * @since 0.1.0

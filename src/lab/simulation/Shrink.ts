@@ -7,6 +7,8 @@
  * debugging: A. Zeller and R. Hildebrandt, "Simplifying and isolating failure-inducing input", 2002), and pairs of
  * choices, and lowers values. If only a few choices remain, it enumerates the runs with fewer.
  *
+ * For the run of a model it also tries to keep each assumption of the model. The failure needs to break those that remain.
+ *
  * It runs every candidate and keeps only runs that really failed, as they happened. So the result replays exactly.
  * Non-goal: the global minimum. The result is a local minimum unless the budget ends first, and says which of the two
  * it is.
@@ -21,7 +23,8 @@ import type { Decision, Tape } from "../../core/Tape.js"
 import * as Tapes from "../../core/Tape.js"
 import * as Faults from "./Faults.js"
 import type { Recording } from "./Recording.js"
-import type { Scenario } from "./Scenario.js"
+import type { Assumption, Scenario } from "./Scenario.js"
+import { assumptions } from "./Scenario.js"
 import * as Simulation from "./Simulation.js"
 
 /**
@@ -65,6 +68,13 @@ export interface Shrunk {
   readonly runs: number
   /** Whether the result is a local minimum. Otherwise the budget ended first. */
   readonly isLocalMinimum: boolean
+  /**
+   * The assumptions of its model that the result breaks, and without whose breach it does not fail. It is empty for a
+   * failure within the model, and for a scenario that has no model.
+   *
+   * @since 0.8.0
+   */
+  readonly beyond: ReadonlyArray<Assumption>
 }
 
 /**
@@ -102,7 +112,8 @@ export const shrink = <P extends Vocabulary>(
     before,
     after: sizeOf(shrinker.best),
     runs: shrinker.runs,
-    isLocalMinimum
+    isLocalMinimum,
+    beyond: scenario.declared === undefined ? [] : brokenBy(shrinker.best)
   }
 }
 
@@ -119,6 +130,9 @@ export const sizeOf = ({ calm, duration, outcome, plan, tape }: Recording): Size
   virtualMillis: outcome.violations[0]?.atMillis ?? duration + calm
 })
 
+const brokenBy = ({ keeps = [] }: Recording): ReadonlyArray<Assumption> =>
+  assumptions.filter((assumption) => !keeps.includes(assumption))
+
 /** Pairs are tried only up to this number of choices, because their number grows with the square. */
 const maxForPairs = 24
 
@@ -129,6 +143,9 @@ const maxForEnumeration = 4
 /** The number of sparse runs for each probability. They are tried while a run has more choices than `fewEnough`. */
 const samples = 25
 const fewEnough = 40
+
+/** The number of runs within the model that are tried in each round, while the failure is beyond it. */
+const samplesWithinModel = 100
 
 /** Returns a choice that draws all faults of the plan, but few other choices that are not benign. */
 const sparse = ({ plan, seed }: Recording, probability: number, sample: number): Choice => {
@@ -181,6 +198,8 @@ class Shrinker<P extends Vocabulary> {
   shrink(): boolean {
     for (;;) {
       const { best } = this
+      this.keepAssumptions()
+      this.sampleWithinModel()
       this.cutTime()
       this.resample()
       this.dropKinds()
@@ -189,7 +208,36 @@ class Shrinker<P extends Vocabulary> {
       this.dropPairs()
       this.lowerValues()
       this.enumerate()
+      if (this.isStopped) this.keepAssumptions()
       if (this.isStopped || this.best === best) return !this.isStopped
+    }
+  }
+
+  /**
+   * Keeps as many assumptions of the model as the failure allows. These few runs are outside the budget, because the
+   * verdict depends on them.
+   */
+  private keepAssumptions(): void {
+    if (this.scenario.declared === undefined) return
+    for (const added of [assumptions, ...assumptions.map((assumption) => [assumption])]) {
+      const broken = brokenBy(this.best)
+      if (!added.some((assumption) => broken.includes(assumption))) continue
+      const keeps = assumptions.filter((assumption) => added.includes(assumption) || !broken.includes(assumption))
+      this.adopt(Simulation.bend(this.scenario, { ...this.best, keeps }).report)
+    }
+  }
+
+  /**
+   * Tries other runs of the same plan within the model. Keeping an assumption also shifts the times of a run, which can
+   * hide a failure that does not need to break it.
+   */
+  private sampleWithinModel(): void {
+    if (this.scenario.declared === undefined) return
+    const count = Math.min(samplesWithinModel, (this.options.maxRuns ?? Infinity) / 5)
+    for (let i = 0; i < count && !this.isStopped && brokenBy(this.best).length > 0; i++) {
+      const course = this.bounded({ ...this.best, keeps: assumptions })
+      const choice = Choices.random(course.seed, Faults.weights(course.plan)).fork(`within-${this.runs}`)
+      this.attempt(() => Simulation.choose(this.scenario, course, choice))
     }
   }
 
@@ -216,11 +264,13 @@ class Shrinker<P extends Vocabulary> {
 
   /**
    * Removes the time after the violation. A violation that was found at the end of the run can often be found earlier.
+   * But most claims that are checked there are about progress, and would fail for lack of time, so the calm phase stays.
    */
   private cutTime(): void {
     const { atMillis = 0 } = this.best.outcome.violations[0] ?? {}
     if (atMillis < this.best.duration) this.bend({ ...this.best, duration: atMillis + 1, calm: 0 })
-    for (const phase of ["duration", "calm"] as const) {
+    const needsCalm = atMillis >= this.best.duration + this.best.calm && this.property !== "Linearizability"
+    for (const phase of needsCalm ? ["duration"] as const : ["duration", "calm"] as const) {
       let fails = this.best[phase]
       let holds = -1
       while (fails - holds > Math.max(1, fails >> 3)) {
@@ -318,13 +368,17 @@ class Shrinker<P extends Vocabulary> {
 
   /** Runs a candidate. It becomes the best run if the same property fails and it is smaller. */
   private attempt(run: () => Simulation.Report): boolean {
-    const { best, options: { isInterrupted, maxRuns = 2_000, onProgress }, property } = this
+    const { isInterrupted, maxRuns = 2_000 } = this.options
     if (this.isStopped || this.runs >= maxRuns || isInterrupted?.() === true) {
       this.isStopped = true
       return false
     }
     this.runs++
-    const report = run()
+    return this.adopt(run())
+  }
+
+  private adopt(report: Simulation.Report): boolean {
+    const { best, options: { onProgress }, property } = this
     if (!report.violations.some((violation) => violation.property === property)) return false
     const recording = { ...report.recording, eventBudget: best.eventBudget }
     if (!isSmaller(recording, best)) return false
@@ -336,7 +390,7 @@ class Shrinker<P extends Vocabulary> {
 }
 
 /**
- * Compares two recordings by their kinds of faults, then choices, then time, then values. This order is strict and has
+ * Compares two recordings by the assumptions that they break, then their kinds of faults, then choices, then time, then values. This order is strict and has
  * no infinite descent, so shrinking terminates.
  */
 const isSmaller = (a: Recording, b: Recording): boolean => {
@@ -347,7 +401,7 @@ const isSmaller = (a: Recording, b: Recording): boolean => {
 
 const weightsOf = (recording: Recording): ReadonlyArray<number> => {
   const { decisions, kinds } = sizeOf(recording)
-  return [kinds, decisions, recording.duration + recording.calm, total(recording.tape)]
+  return [brokenBy(recording).length, kinds, decisions, recording.duration + recording.calm, total(recording.tape)]
 }
 
 const total = (tape: Tape): number => Tapes.decisions(tape).reduce((sum, { value }) => sum + value, 0)

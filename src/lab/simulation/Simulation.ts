@@ -2,7 +2,7 @@
  * Deterministic simulation: runs a whole cluster on virtual time with seeded faults, and checks its properties after
  * every step.
  *
- * Guarantee: a run is a function of the scenario, the plan and the seed. Equal seeds give equal trace hashes on every
+ * Guarantee: a run is a function of the scenario, the plan, the strategy and the seed. Equal seeds give equal trace hashes on every
  * machine, and the tape of a run replays it.
  *
  * @since 0.1.0
@@ -15,12 +15,14 @@ import type { Vocabulary } from "../../core/Protocol.js"
 import type { TapeMismatch } from "../../core/Tape.js"
 import * as Tapes from "../../core/Tape.js"
 import type { Lie } from "./Byzantine.js"
-import type { FaultKind, FaultPlan } from "./Faults.js"
+import type { FaultKind, FaultPlan, Strategy } from "./Faults.js"
 import * as Faults from "./Faults.js"
 import { Cluster } from "./internal/Cluster.js"
 import { noCounters } from "./internal/Nemesis.js"
+import { mix } from "./internal/portfolio.js"
 import type { Recording } from "./Recording.js"
-import type { Scenario, Violation } from "./Scenario.js"
+import type { Declared, Scenario, Violation } from "./Scenario.js"
+import { assumptions } from "./Scenario.js"
 import type { Watcher } from "./Watcher.js"
 
 /**
@@ -30,8 +32,14 @@ import type { Watcher } from "./Watcher.js"
 export interface Options {
   readonly seed: number
   readonly faults: FaultKind
-  /** The exact fault rates. By default they are a random variation of the plan `faults`. */
+  /** The exact fault rates. By default the strategy draws them as a variation of the plan `faults`. */
   readonly plan?: Partial<FaultPlan>
+  /**
+   * How the seed chooses its faults. Defaults to `mixed`.
+   *
+   * @since 0.8.0
+   */
+  readonly strategy?: Strategy | undefined
   /** Virtual milliseconds with faults. */
   readonly duration: number
   /** Virtual milliseconds between the end of the faults and the final checks. */
@@ -72,6 +80,13 @@ export interface Report {
   readonly plan: FaultPlan
   readonly counters: Cluster<Vocabulary>["counters"]
   /**
+   * Whether the run was kept within all that its model declares. A failure of another run may need further faults, which
+   * `Shrink.shrink` finds out.
+   *
+   * @since 0.8.0
+   */
+  readonly isWithinModel: boolean
+  /**
    * The Byzantine nodes, each with its first 20 lies.
    *
    * @since 0.8.0
@@ -100,7 +115,10 @@ export interface Report {
  * @category running
  */
 export const run = <P extends Vocabulary>(scenario: Scenario<P>, options: Options): Report => {
-  const course = courseOf(options, scenario.liars !== undefined)
+  if (options.faults === "declared" && scenario.declared === undefined) {
+    throw new RangeError(`${scenario.name} declares no faults, because it is not the scenario of a model`)
+  }
+  const course = courseOf(options, scenario.liars !== undefined, scenario.declared)
   const weights = Faults.weights(course.plan)
   let recording: Recording | undefined
   return drive(
@@ -199,7 +217,10 @@ export const choose = <P extends Vocabulary>(scenario: Scenario<P>, course: Cour
  * @since 0.1.0
  * @category models
  */
-export type Course = Pick<Recording, "seed" | "faults" | "plan" | "duration" | "calm" | "eventBudget" | "liars">
+export type Course = Pick<
+  Recording,
+  "seed" | "faults" | "plan" | "duration" | "calm" | "eventBudget" | "liars" | "strategy" | "keeps"
+>
 
 /**
  * Returns the conditions for a seed. The fault plan is a random variation of `faults`, unless the options contain a
@@ -208,8 +229,16 @@ export type Course = Pick<Recording, "seed" | "faults" | "plan" | "duration" | "
  * @since 0.1.0
  * @category constructors
  */
-export const courseOf = (options: Options, hasLiars = false): Course => {
-  const { calm, duration, faults, liars, seed } = options
+export const courseOf = (options: Options, hasLiars = false, declared?: Declared): Course => {
+  const { calm, duration, faults, liars, seed, strategy = "mixed" } = options
+  const named = Faults.ofKind(faults, hasLiars || liars !== undefined)
+  const choice = Choices.random(seed)
+  const drawn = options.plan === undefined
+    ? Faults.redraw(named, choice.fork("swarm"))
+    : { ...Faults.none, ...options.plan }
+  const { keeps, plan } = strategy === "mixed" && options.plan === undefined
+    ? mix({ faults, named, declared }, drawn, choice.fork("mixed"))
+    : { plan: drawn, keeps: [] }
   return {
     seed,
     faults,
@@ -217,9 +246,9 @@ export const courseOf = (options: Options, hasLiars = false): Course => {
     calm,
     eventBudget: options.eventBudget ?? 100_000 + 100 * (duration + calm),
     ...(liars === undefined ? {} : { liars }),
-    plan: options.plan === undefined
-      ? Faults.redraw(Faults.ofKind(faults, hasLiars || liars !== undefined), Choices.random(seed).fork("swarm"))
-      : { ...Faults.none, ...options.plan }
+    strategy,
+    keeps: faults === "declared" ? assumptions : keeps,
+    plan
   }
 }
 
@@ -238,6 +267,8 @@ const recordingOf = <P extends Vocabulary>(
   calm: course.calm,
   eventBudget: course.eventBudget,
   ...(course.liars === undefined ? {} : { liars: course.liars }),
+  strategy: course.strategy ?? "random",
+  ...(scenario.declared === undefined ? {} : { keeps: course.keeps ?? [] }),
   outcome: { events, traceHash, violations },
   tape
 })
@@ -272,6 +303,7 @@ const drive = <P extends Vocabulary>(
     },
     plan,
     counters: cluster.counters,
+    isWithinModel: scenario.declared !== undefined && assumptions.every((one) => course.keeps?.includes(one)),
     liars: [...cluster.liars].map(([node, { lies }]) => ({ node, lies }))
   }
 }

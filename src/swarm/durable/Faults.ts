@@ -17,7 +17,15 @@ export const rareEvents = [
   "long clock jump"
 ]
 
-const ofNemesis: ReadonlyArray<Fault> = ["kill", "kill-all", "stop", "pause", "partition", "slow-link", "lossy-link"]
+export const ofNemesis: ReadonlyArray<Fault> = [
+  "kill",
+  "kill-all",
+  "stop",
+  "pause",
+  "partition",
+  "slow-link",
+  "lossy-link"
+]
 
 export class Faults {
   /** Whether a clock was wrong for so long, or at so lonely a host, that the hosts may have believed it. */

@@ -22,7 +22,7 @@ import { rareEvents as ofCalls } from "./Calls.js"
 import { Cells, rareEvents as ofCells } from "./Cells.js"
 import { Clients, rareEvents as ofClients } from "./Clients.js"
 import { Cluster } from "./Cluster.js"
-import { Faults, rareEvents as ofFaults } from "./Faults.js"
+import { Faults, ofNemesis, rareEvents as ofFaults } from "./Faults.js"
 import type { Finding } from "./Finding.js"
 import { presence, rareEvents as ofPresence } from "./gateway/presence.js"
 import { rareEvents as ofSite, Site } from "./gateway/Site.js"
@@ -76,6 +76,7 @@ export const durable = {
     ...ofWork,
     "a job is given up"
   ],
+  faults: () => ofNemesis,
   cells,
   perform: (draws: Draws, observations: Observations, choice: Choice): Effect.Effect<void, never, Scope.Scope> =>
     Effect.gen(function*() {

@@ -9,7 +9,7 @@ import { register } from "../simulation/protocols.js"
 
 const raft = RaftKeyValue.make({ nodes: 3 })
 const planted = RaftKeyValue.make({ nodes: 5, bug: "R5-own-undurable" })
-const options = { faults: "all", duration: 4_000, calm: 1_000 } as const
+const options = { faults: "all", duration: 4_000, calm: 1_000, strategy: "random" } as const
 
 const failing = () => Simulation.run(planted, { ...options, seed: 2, duration: 10_000, calm: 6_000 }).recording
 

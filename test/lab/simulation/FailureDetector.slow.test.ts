@@ -15,7 +15,7 @@ import { inSoak, scaled } from "../../scale.js"
 
 type Bug = keyof typeof bugs
 
-const course = { duration: 6_000, calm: 6_000 }
+const course = { duration: 6_000, calm: 6_000, strategy: "random" } as const
 
 const violated = (bug: Bug, seeds: number): ReadonlyArray<string> =>
   Simulation.runSeeds(FailureDetector.heartbeat({ nodes: 5, bug }), 1, seeds, { ...course, faults: "all" })

@@ -6,7 +6,7 @@ import * as Simulation from "synod/lab/simulation/Simulation"
 import * as Corpus from "../../protocols/graph/corpus.js"
 import { inSoak } from "../../scale.js"
 
-const times = { duration: 3_000, calm: 10_000 }
+const times = { duration: 3_000, calm: 10_000, strategy: "random" } as const
 
 /** Crashes in every seed. A swarm of few seeds could leave them out. */
 const plan = { crash: 0.8, drop: 0.02, duplicate: 0.05, reorder: 0.1, slowLink: 0.02 }

@@ -4,7 +4,7 @@ import * as Lock from "synod/catalogue/scenarios/Lock"
 import * as Simulation from "synod/lab/simulation/Simulation"
 import { scaled, sized } from "../../scale.js"
 
-const options = { duration: 3_000, calm: 6_000, faults: "all" } as const
+const options = { duration: 3_000, calm: 6_000, faults: "all", strategy: "random" } as const
 
 describe("the lock machine in the simulator", () => {
   it("law: under every fault a lock has one holder, every user gets it, and nothing remains", () => {

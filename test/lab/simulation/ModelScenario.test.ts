@@ -63,7 +63,13 @@ const violated = (model: ReturnType<typeof notes>): ReadonlyArray<string> => {
   const scenario = ofSystem(model)
   const found = new Set<string>()
   for (let seed = 1; seed <= 30; seed++) {
-    const { violations } = Simulation.run(scenario, { seed, faults: "crash", duration: 4_000, calm: 8_000 })
+    const { violations } = Simulation.run(scenario, {
+      seed,
+      strategy: "random",
+      faults: "crash",
+      duration: 4_000,
+      calm: 8_000
+    })
     for (const { property } of violations) found.add(property)
   }
   return [...found]

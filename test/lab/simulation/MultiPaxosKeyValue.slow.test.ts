@@ -4,7 +4,7 @@ import * as Simulation from "synod/lab/simulation/Simulation"
 import { mutants } from "../../catalogue/mutants/multiPaxos.js"
 import { inSoak, isSoak, scaled } from "../../scale.js"
 
-const options = { duration: 6_000, calm: 6_000, faults: "all" } as const
+const options = { duration: 6_000, calm: 6_000, faults: "all", strategy: "random" } as const
 
 describe("Multi-Paxos in the simulator", () => {
   it.each([{ nodes: 4, elect: 2 }, ...inSoak({ nodes: 1 }, { nodes: 3 }, { nodes: 5 }, { nodes: 5, elect: 4 })])(
@@ -55,13 +55,13 @@ describe("Multi-Paxos in the simulator", () => {
 
   it("a follower that restarted with less than it had accepted, and received an image, is sent the rest", () => {
     const scenario = MultiPaxosKeyValue.make({ nodes: 3, joiners: 2, operators: 2 })
-    const run = { seed: 2343, duration: 6_000, calm: 5_000, faults: "all" } as const
+    const run = { seed: 2343, duration: 6_000, calm: 5_000, faults: "all", strategy: "random" } as const
     assert.deepStrictEqual(Simulation.run(scenario, run).violations, [])
   })
 
   it("a node that has decided all of a log leads, although another accepted its stop sign again in a later ballot", () => {
     const scenario = MultiPaxosKeyValue.make({ nodes: 3, joiners: 2, operators: 2 })
-    const run = { seed: 3842, duration: 6_000, calm: 6_000, faults: "all" } as const
+    const run = { seed: 3842, duration: 6_000, calm: 6_000, faults: "all", strategy: "random" } as const
     assert.deepStrictEqual(Simulation.run(scenario, run).violations, [])
   })
 
@@ -78,7 +78,14 @@ describe("Multi-Paxos in the simulator", () => {
 describe("planted bugs of Multi-Paxos", () => {
   it.each(mutants)("$name: $bug", ({ found, name }) => {
     const { faults, plan, property, seed, ...shape } = found
-    const run = { seed, faults, duration: 10_000, calm: 4_000, ...(plan === undefined ? {} : { plan }) }
+    const run = {
+      seed,
+      faults,
+      duration: 10_000,
+      calm: 4_000,
+      strategy: "random",
+      ...(plan === undefined ? {} : { plan })
+    } as const
     const report = Simulation.run(MultiPaxosKeyValue.make({ ...shape, bug: name }), run)
     assert.include(report.violations.map((violation) => violation.property), property)
     // without the bug the run does not end early, so it takes most of the time

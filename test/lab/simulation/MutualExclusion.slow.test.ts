@@ -6,7 +6,7 @@ import type * as Faults from "synod/lab/simulation/Faults"
 import * as Simulation from "synod/lab/simulation/Simulation"
 import { scaled } from "../../scale.js"
 
-const times = { duration: 1_500, calm: 6_000 }
+const times = { duration: 1_500, calm: 6_000, strategy: "random" } as const
 
 /** Returns the properties that the first failing seeds violate. */
 const violated = (

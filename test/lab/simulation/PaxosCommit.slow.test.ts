@@ -4,7 +4,7 @@ import * as PaxosCommit from "synod/catalogue/scenarios/PaxosCommit"
 import * as Simulation from "synod/lab/simulation/Simulation"
 import { inSoak, scaled } from "../../scale.js"
 
-const options = { duration: 6_000, calm: 6_000, faults: "all" } as const
+const options = { duration: 6_000, calm: 6_000, faults: "all", strategy: "random" } as const
 
 describe("Paxos Commit in the simulator", () => {
   it.each([[1, 0], [3, 0], [3, 1], ...inSoak<[number, number]>([5, 2])])(

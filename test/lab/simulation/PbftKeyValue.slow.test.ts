@@ -4,7 +4,7 @@ import * as PbftKeyValue from "synod/catalogue/scenarios/PbftKeyValue"
 import * as Simulation from "synod/lab/simulation/Simulation"
 import { inSoak, isSoak, scaled, sized } from "../../scale.js"
 
-const options = { duration: 6_000, calm: 6_000 }
+const options = { duration: 6_000, calm: 6_000, strategy: "random" } as const
 
 const runWith = (seed: number, shape: PbftKeyValue.Shape) =>
   Simulation.run(PbftKeyValue.make(shape), { ...options, seed, faults: "all" })
@@ -88,7 +88,7 @@ const found: {
 }
 
 const runClean = (seed: number, shape: PbftKeyValue.Shape) =>
-  Simulation.run(PbftKeyValue.make(shape), { duration: 200, calm: 6_000, seed, faults: "none" })
+  Simulation.run(PbftKeyValue.make(shape), { duration: 200, calm: 6_000, seed, faults: "none", strategy: "random" })
 
 describe("planted bugs of PBFT", { timeout }, () => {
   // these two show only in long runs, and B6 also violates a property of progress

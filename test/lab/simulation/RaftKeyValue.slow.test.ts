@@ -9,7 +9,7 @@ import * as KeyValue from "synod/protocols/key-value/KeyValue"
 import { mutants } from "../../catalogue/mutants/raft.js"
 import { inSoak, isSoak, scaled, sized } from "../../scale.js"
 
-const options = { duration: 6_000, calm: 6_000 }
+const options = { duration: 6_000, calm: 6_000, strategy: "random" } as const
 
 describe("Raft in the simulator", () => {
   it("a run without faults has no violation, loses no message, and answers its clients", () => {
@@ -120,7 +120,14 @@ describe("Raft in the simulator", () => {
 describe("planted bugs of Raft", () => {
   it.each(mutants)("$name: $bug", ({ control, found, plant }) => {
     const { faults, plan, property, seed, ...options } = found
-    const run = { seed, faults, duration: 10_000, calm: 4_000, ...(plan === undefined ? {} : { plan }) }
+    const run = {
+      seed,
+      faults,
+      duration: 10_000,
+      calm: 4_000,
+      strategy: "random",
+      ...(plan === undefined ? {} : { plan })
+    } as const
     const report = Simulation.run(RaftKeyValue.make({ ...options, ...plant }), run)
     assert.include(report.violations.map((violation) => violation.property), property)
     // without the bug the run does not end early, so it takes most of the time

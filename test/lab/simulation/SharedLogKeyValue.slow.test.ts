@@ -4,7 +4,7 @@ import * as SharedLogKeyValue from "synod/catalogue/scenarios/SharedLogKeyValue"
 import * as Simulation from "synod/lab/simulation/Simulation"
 import { scaled, seedsTo } from "../../scale.js"
 
-const options = { duration: 5_000, calm: 6_000, faults: "all" } as const
+const options = { duration: 5_000, calm: 6_000, faults: "all", strategy: "random" } as const
 
 describe("replicas on a shared log in the simulator", () => {
   it.each([{ nodes: 1 }, { nodes: 3 }, { nodes: 3, snapshotEvery: 5, clients: 8 }])(

@@ -88,7 +88,13 @@ describe("shrinking", () => {
     it("reduces a planted bug of Raft to few choices and few kinds of faults, always to the same ones", () => {
       const { found } = mutants.find(({ name }) => name === "R5-own-undurable")!
       const scenario = RaftKeyValue.make({ nodes: found.nodes, bug: "R5-own-undurable" })
-      const { recording } = Simulation.run(scenario, { seed: found.seed, faults: "all", duration: 10_000, calm: 4_000 })
+      const { recording } = Simulation.run(scenario, {
+        seed: found.seed,
+        strategy: "random",
+        faults: "all",
+        duration: 10_000,
+        calm: 4_000
+      })
       const shrunk = Shrink.shrink(scenario, recording, { maxRuns: 1_500 })
       expect(shrunk.property).toBe(found.property)
       expect(shrunk.before.decisions).toBeGreaterThan(1_000)

@@ -12,7 +12,7 @@ import type { Heartbeat } from "./protocols.js"
 import { ghosts, heartbeat, names, register } from "./protocols.js"
 import { under } from "./support.js"
 
-const options = { faults: "all", duration: 3_000, calm: 1_000 } as const
+const options = { faults: "all", duration: 3_000, calm: 1_000, strategy: "random" } as const
 
 /**
  * A choice with given values by label, and benign values otherwise. It puts nodes on alternating sides of a partition.

@@ -4,7 +4,7 @@ import * as Sort from "synod/catalogue/scenarios/Sort"
 import * as Simulation from "synod/lab/simulation/Simulation"
 import { inSoak } from "../../scale.js"
 
-const options = { duration: 3_000, calm: 3_000, faults: "all" } as const
+const options = { duration: 3_000, calm: 3_000, faults: "all", strategy: "random" } as const
 
 describe("sorting in the simulator", () => {
   it.each([1, 3, ...inSoak(4)])("%i nodes: every answered job has a sorted output, under all faults", (nodes) => {

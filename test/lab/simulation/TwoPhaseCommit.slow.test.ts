@@ -4,7 +4,7 @@ import * as TwoPhaseCommit from "synod/catalogue/scenarios/TwoPhaseCommit"
 import * as Simulation from "synod/lab/simulation/Simulation"
 import { inSoak, scaled } from "../../scale.js"
 
-const options = { duration: 6_000, calm: 6_000 }
+const options = { duration: 6_000, calm: 6_000, strategy: "random" } as const
 
 describe("a bank with two-phase commit in the simulator", () => {
   it.each([1, 3, ...inSoak(4)])(

@@ -59,7 +59,7 @@ const twins = (scenario: Scenario<Vocabulary>, seen: Seen): Scenario<Vocabulary>
 
 const judge = (options: RaftKeyValue.Options, run: Omit<Simulation.Options, "calm">): Seen => {
   const seen: Seen = { steps: 0, fast: undefined, slow: undefined }
-  Simulation.run(twins(RaftKeyValue.make(options), seen), { ...run, calm: 500 })
+  Simulation.run(twins(RaftKeyValue.make(options), seen), { ...run, strategy: "random", calm: 500 })
   return seen
 }
 

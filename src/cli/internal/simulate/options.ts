@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import { BadInput } from "../../Errors.js"
 import * as Options from "../arguments/inputs.js"
-import { integer } from "../arguments/options.js"
+import { choice, integer } from "../arguments/options.js"
 
 export const seedsOption = Options.text("seeds").pipe(
   Options.withDefault("1..100"),
@@ -12,6 +12,15 @@ export const seedsOption = Options.text("seeds").pipe(
 export const workersOption = integer("workers", { min: 1, max: 64 }).pipe(
   Options.withDefault(1),
   Options.withDescription("number of threads, 1 to 64; it does not change the result; defaults to 1")
+)
+
+export const strategyOption = choice("strategy", ["mixed", "random"]).pipe(
+  Options.withDefault("mixed" as const),
+  Options.withDescription("how a seed chooses its faults; defaults to mixed; random is the strategy of 0.7.0")
+)
+
+export const coverageOption = Options.boolean("coverage").pipe(
+  Options.withDescription("also print what the seeds have covered")
 )
 
 export const seedRange = (text: string): Effect.Effect<readonly [number, number], BadInput> => {

@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import { setFlagsFromString } from "node:v8"
 import type { Opened } from "../../../catalogue/scenarios/Catalog.js"
 import { Digest } from "../../../core/Canonical.js"
-import type { FaultKind } from "../../../lab/simulation/Faults.js"
+import type { FaultKind, Strategy } from "../../../lab/simulation/Faults.js"
 import type { Recording } from "../../../lab/simulation/Recording.js"
 import type { Parameters } from "../../../lab/simulation/Scenario.js"
 import type { Report, Summary } from "../../../lab/simulation/Simulation.js"
@@ -24,13 +24,14 @@ export interface Work {
   readonly duration: number
   readonly calm: number
   readonly liars: number | undefined
+  readonly strategy: Strategy
 }
 
 /** The result of one seed. */
 export interface SeedResult extends
   Pick<
     Report,
-    "seed" | "events" | "virtualMillis" | "operations" | "traceHash" | "counters"
+    "seed" | "events" | "virtualMillis" | "operations" | "traceHash" | "counters" | "isWithinModel"
   >
 {
   /** The recording of a failed seed. Only the first ones of a chunk have it, because recording needs a second run. */
@@ -44,6 +45,9 @@ export interface Outcome extends Omit<Summary, "failures"> {
   readonly failed: number
   /** The first failures, at most `maxFailures`. */
   readonly failures: ReadonlyArray<Recording>
+  /** The number of seeds that were kept within the faults of the model, and the first of them that failed. */
+  readonly seedsWithinModel: number
+  readonly withinModel: Recording | undefined
 }
 
 const maxFailures = 20
@@ -61,17 +65,17 @@ export const runner = (work: Work, scenario: Opened): (chunk: Chunk) => Readonly
 
 const runChunk = (
   scenario: Opened,
-  { calm, duration, faults, liars }: Work,
+  { calm, duration, faults, liars, strategy }: Work,
   { from, to }: Chunk
 ): ReadonlyArray<SeedResult> => {
   const results: Array<SeedResult> = []
   let kept = 0
   for (let seed = from; seed <= to; seed++) {
-    const report = scenario.use((one) => Simulation.run(one, { seed, faults, duration, calm, liars }))
-    const { counters, events, operations, traceHash, virtualMillis } = report
+    const report = scenario.use((one) => Simulation.run(one, { seed, faults, duration, calm, liars, strategy }))
+    const { counters, events, isWithinModel, operations, traceHash, virtualMillis } = report
     const hasFailed = report.violations.length > 0
     const failure = hasFailed && kept++ < maxFailures ? report.recording : undefined
-    results.push({ seed, events, virtualMillis, operations, traceHash, counters, failure, hasFailed })
+    results.push({ seed, events, virtualMillis, operations, traceHash, counters, isWithinModel, failure, hasFailed })
   }
   return results
 }
@@ -105,6 +109,8 @@ class Tally {
   private readonly digest = new Digest()
   private readonly failures: Array<Recording> = []
   private failed = 0
+  private seedsWithinModel = 0
+  private withinModel: Recording | undefined
   private counters: Report["counters"] | undefined
   private seeds = 0
   private events = 0
@@ -119,13 +125,28 @@ class Tally {
     this.digest.string(result.traceHash)
     this.counters = this.counters === undefined ? result.counters : sum(this.counters, result.counters)
     if (result.hasFailed) this.failed++
+    if (result.isWithinModel) {
+      this.seedsWithinModel++
+      this.withinModel ??= result.failure
+    }
     if (result.failure !== undefined && this.failures.length < maxFailures) this.failures.push(result.failure)
   }
 
   outcome(): Outcome {
-    const { digest, events, failed, failures, operations, seeds, virtualMillis } = this
+    const { digest, events, failed, failures, operations, seeds, seedsWithinModel, virtualMillis, withinModel } = this
     const counters = this.counters ?? Simulation.noCounters()
-    return { seeds, events, virtualMillis, operations, failed, failures, traceHash: digest.toString(), counters }
+    return {
+      seeds,
+      events,
+      virtualMillis,
+      operations,
+      failed,
+      failures,
+      seedsWithinModel,
+      withinModel,
+      traceHash: digest.toString(),
+      counters
+    }
   }
 }
 

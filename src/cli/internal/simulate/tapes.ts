@@ -1,6 +1,7 @@
 /** Recorded runs as files. An invalid tape is refused with one line that names the file and the place. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import { join } from "node:path"
 import type * as Catalog from "../../../catalogue/scenarios/Catalog.js"
 import { TapeMismatch } from "../../../core/Tape.js"
 import { MalformedTape } from "../../../core/TapeJson.js"
@@ -56,6 +57,12 @@ export const playing = <A>(file: string, run: () => A): Effect.Effect<A, BadInpu
       throw error
     }
   })
+
+/** Returns the file for a recording. Its name has the strategy, so the command that repeats it has it too. */
+export const fileFor = (
+  folder: string,
+  { outcome, scenario, seed, strategy = "random" }: Recording.Recording
+): string => join(folder, `${scenario}-${seed}-${strategy}-${outcome.traceHash}.json`)
 
 /** Returns the command that repeats a tape. */
 export const replayLine = (file: string, own?: string): string =>

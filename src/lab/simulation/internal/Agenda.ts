@@ -38,6 +38,8 @@ export class Agenda<E extends Entry<E>> {
   )
   private laterFrom = Infinity
   private sequence = 0
+  /** The number of entries in the ring. */
+  private size = 0
   /** The time of the last entry that was taken. */
   private now = 0
 
@@ -62,11 +64,12 @@ export class Agenda<E extends Entry<E>> {
       if (head !== undefined) {
         if (head.time > time) return undefined
         heads[slot] = head.next
+        this.size--
         this.now = head.time
         return head
       }
       if (this.at >= last) return undefined
-      this.at++
+      this.at = this.size > 0 ? this.at + 1 : Math.min(last, this.laterFrom) // skips idle time
       if (this.laterFrom < this.at + slots) this.approach()
     }
   }
@@ -76,6 +79,7 @@ export class Agenda<E extends Entry<E>> {
     const { heads } = this
     const slot = number & (slots - 1)
     const { time } = entry
+    this.size++
     let before = heads[slot]
     if (before === undefined || time < before.time) {
       entry.next = before

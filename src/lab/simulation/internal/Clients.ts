@@ -9,7 +9,9 @@ import type { Choice } from "../../../core/Choice.js"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { RequestId, Vocabulary } from "../../../core/Protocol.js"
 import { requestId } from "../../../core/Protocol.js"
+import type { FaultPlan } from "../Faults.js"
 import type { Client, ClientApi, Session } from "../Scenario.js"
+import type { Limits } from "./Limits.js"
 import { Mark } from "./marks.js"
 import type { SimulatedNode } from "./Node.js"
 
@@ -18,13 +20,23 @@ export interface Host<P extends Vocabulary> {
   readonly nodes: ReadonlyArray<SimulatedNode<P>>
   readonly now: number
   readonly closing: boolean
+  readonly plan: FaultPlan
+  readonly limits: Limits
+  readonly bursts: { request(): void }
   readonly counters: { lateReplies: number }
   readonly digest: Digest
   at(delay: number, run: () => void): void
 }
 
+/** The number of pauses of each client that `hurry` shortens. Later ones are whole, which bounds the cost of a run. */
+const hurriedPauses = 16
+
 /** @internal */
 export class Clients<P extends Vocabulary> {
+  /** The microseconds that a millisecond of a client's first pauses takes. */
+  readonly pace: number = 1_000
+  /** The time at which all clients begin. */
+  readonly start: number = 0
   /**
    * The client that waits for each request, by node. Requests that a crash ended remain until their client gives up.
    */
@@ -39,6 +51,12 @@ export class Clients<P extends Vocabulary> {
     readonly honest: ReadonlyArray<NodeId>
   ) {
     this.waiting = host.nodes.map(() => new Map())
+    if (host.plan.hurry > 0) {
+      const own = choice.fork("hurry")
+      this.pace = [10, 2, 50][own.below(3, "pace")]!
+      // some protocols are not ready before an election
+      this.start = own.below(3, "late") === 2 ? own.below(1_000, "start") * 1_000 : 0
+    }
     session.clients.forEach((make, i) => new Caller(host, this, make, choice.fork(`client-${i}`), i))
   }
 
@@ -63,8 +81,14 @@ export class Clients<P extends Vocabulary> {
     this.waiting[node.index]!.set(id, caller)
     this.host.digest.int(Mark.request | node.index << 12).number(id)
     this.session.onRequest?.(node.id, id, request, caller.index)
+    this.host.bursts.request()
     node.request(id, request)
     return id
+  }
+
+  /** Returns whether a client waits for an answer of this node. */
+  awaits(node: SimulatedNode<P>): boolean {
+    return this.waiting[node.index]!.size > 0
   }
 
   forget(node: SimulatedNode<P>, id: RequestId): void {
@@ -90,6 +114,10 @@ class Caller<P extends Vocabulary> {
   private arrives = Infinity
   private ends = Infinity
   private answered = Infinity
+  /** The microseconds after which the client gives up, and the incarnation of the node that has the request. */
+  private timeout = 0
+  private incarnation = 0
+  private pauses = 0
 
   constructor(
     private readonly host: Host<P>,
@@ -101,11 +129,17 @@ class Caller<P extends Vocabulary> {
     this.client = make({
       nodes: all.honest,
       ask: (to, request, timeout) => this.ask(to, request, timeout),
-      sleep: (millis) => host.at(Math.max(1, millis) * 1000, this.onWake),
+      mayAsk: (id) => !host.limits.isPatient || host.nodes.some((node) => node.id === id && node.isUp),
+      sleep: (millis) => this.sleep(Math.max(1, millis) * (this.pauses++ < hurriedPauses ? all.pace : 1_000)),
       choose: (n, label) => choice.below(n, label),
       isClosing: () => host.closing
     })
-    host.at(1 + choice.below(1000, "first"), this.onWake)
+    this.sleep(all.start + 1 + choice.below(1000, "first"))
+  }
+
+  private sleep(micros: number): void {
+    const { host } = this
+    host.at(host.limits.delay(host.now, micros, "between"), this.onWake)
   }
 
   private ask(to: NodeId, request: P["request"], timeout: number): void {
@@ -114,11 +148,17 @@ class Caller<P extends Vocabulary> {
     this.to = host.nodes.find(({ id }) => id === to)
     this.request = request
     this.answered = Infinity
-    this.ends = host.now + timeout * 1000
-    host.at(timeout * 1000, this.onEnd)
-    const delay = 50 + this.choice.below(500, "ask")
+    this.timeout = timeout * 1000
+    this.wait()
+    const drawn = 50 + this.choice.below(500, "ask")
+    const delay = host.limits.isPatient ? 0 : drawn // the node must not crash before the request arrives
     this.arrives = host.now + delay
     host.at(delay, this.onArrival)
+  }
+
+  private wait(): void {
+    this.ends = this.host.now + this.timeout
+    this.host.at(this.timeout, this.onEnd)
   }
 
   answer(reply: P["reply"], state: P["state"] | undefined): void {
@@ -138,7 +178,9 @@ class Caller<P extends Vocabulary> {
   private readonly onArrival = (): void => {
     if (this.host.now !== this.arrives) return
     this.arrives = Infinity
-    if (this.to?.isUp === true) this.id = this.all.ask(this, this.to, this.request)
+    if (this.to?.isUp !== true) return
+    this.incarnation = this.to.incarnation
+    this.id = this.all.ask(this, this.to, this.request)
   }
 
   private readonly onAnswer = (): void => {
@@ -146,7 +188,11 @@ class Caller<P extends Vocabulary> {
   }
 
   private readonly onEnd = (): void => {
-    if (this.host.now === this.ends) this.settle(undefined, undefined)
+    const { all, host, to } = this
+    if (host.now !== this.ends) return
+    const mayAnswer = to?.incarnation === this.incarnation && all.honest.includes(to.id)
+    if (host.limits.isPatient && (mayAnswer || this.answered !== Infinity)) this.wait()
+    else this.settle(undefined, undefined)
   }
 
   private settle(reply: P["reply"] | undefined, state: P["state"] | undefined): void {

@@ -15,31 +15,28 @@ import type { Recording } from "../Recording.js"
 import type { Member, Scenario, Session, Violation } from "../Scenario.js"
 import type { Watcher } from "../Watcher.js"
 import { Agenda } from "./Agenda.js"
+import { Bursts } from "./Bursts.js"
 import { Clients } from "./Clients.js"
 import { drawLiars, type Liar } from "./Liars.js"
-import { Links } from "./Links.js"
-import { Mark, stamp } from "./marks.js"
+import { Limits } from "./Limits.js"
+import { Mark } from "./marks.js"
 import { Nemesis, noCounters, type Target } from "./Nemesis.js"
+import { Network, type Scheduled } from "./Network.js"
 import { SimulatedNode } from "./Node.js"
 
-/**
- * An event: a function to run, or a message to deliver. Most events are messages and need no closure. Both have the
- * same object shape, which keeps the queue fast.
- */
-interface Scheduled<P extends Vocabulary> {
-  readonly time: number
-  readonly run: (() => void) | undefined
-  readonly from: SimulatedNode<P> | undefined
-  readonly to: SimulatedNode<P> | undefined
-  readonly message: P["message"] | undefined
-  next: Scheduled<P> | undefined
-}
+/** The microseconds between two steps of an adversary, which would otherwise say everything at its start. */
+const adversaryRest = 1_000
 
 /** @internal */
 export class Cluster<P extends Vocabulary> implements Target<P> {
   readonly nodes: ReadonlyArray<SimulatedNode<P>>
   readonly digest = new Digest()
   readonly counters = noCounters()
+  readonly plan: FaultPlan
+  readonly limits: Limits
+  readonly bursts: Bursts
+  readonly nemesis: Nemesis<P>
+  readonly agenda = new Agenda<Scheduled<P>>()
   now = 0
   events = 0
   violation: Violation | undefined
@@ -47,12 +44,10 @@ export class Cluster<P extends Vocabulary> implements Target<P> {
   healed = false
   closing = false
   private hasStarted = false
-  private readonly agenda = new Agenda<Scheduled<P>>()
-  private readonly byId: ReadonlyMap<NodeId, SimulatedNode<P>>
   private readonly session: Session<P>
-  private readonly links: Links
+  private readonly network: Network<P>
   private readonly clients: Clients<P>
-  private readonly nemesis: Nemesis<P>
+  private readonly pacedNodes: ReadonlyArray<NodeId>
   private readonly tearing: ReadonlyArray<Choice>
   /** The nodes as properties see them. Byzantine nodes have no state there. */
   readonly members: Array<Member<P>>
@@ -61,13 +56,19 @@ export class Cluster<P extends Vocabulary> implements Target<P> {
   constructor(
     readonly scenario: Scenario<P>,
     choice: Choice,
-    readonly plan: FaultPlan,
+    requested: FaultPlan,
     private readonly eventBudget: number,
     readonly watcher?: Watcher | undefined,
-    terms: Pick<Recording, "liars"> = {}
+    terms: Pick<Recording, "liars" | "strategy" | "keeps"> = {}
   ) {
     watcher?.begins(() => this.now)
+    this.limits = new Limits(scenario.declared, terms.keeps ?? [], requested)
+    const { plan } = this.limits
+    this.plan = plan
+    this.bursts = new Bursts(plan, choice.fork("bursts"))
+    this.pacedNodes = terms.strategy === "mixed" ? scenario.declared?.adversaries ?? [] : []
     this.session = scenario.session()
+    this.session.onStart?.(terms.keeps ?? [])
     const skew = choice.fork("skew")
     const ofNode = (id: NodeId): Choice => choice.fork(`node-${id}`)
     const liars = plan.byzantine === 0
@@ -79,9 +80,8 @@ export class Cluster<P extends Vocabulary> implements Target<P> {
       return new SimulatedNode<P>(this, id, i, liars.get(id)?.protocol ?? scenario.protocol(id), ofNode(id), percent)
     })
     this.tearing = scenario.nodes.map((id) => ofNode(id).fork("tornFlush"))
-    this.byId = new Map(this.nodes.map((node) => [node.id, node]))
     this.members = this.nodes.map(({ durable, id }) => ({ id, state: undefined, durable, isLiar: liars.has(id) }))
-    this.links = new Links(this.nodes.length, plan, choice.fork("link"))
+    this.network = new Network(this, choice.fork("link"))
     this.nemesis = new Nemesis(this, choice.fork("nemesis"))
     for (const node of this.nodes) node.boot()
     this.hasStarted = true
@@ -96,14 +96,20 @@ export class Cluster<P extends Vocabulary> implements Target<P> {
       from: undefined,
       to: undefined,
       message: undefined,
+      incarnation: 0,
       next: undefined
     })
   }
 
   /** Runs all events up to a time, or until the first violation. */
   runUntil(time: number): void {
+    this.guarded(() => this.runEvents(time))
+  }
+
+  /** Runs code of the nodes. An error of theirs is a violation. */
+  private guarded(run: () => void): void {
     try {
-      this.runEvents(time)
+      run()
     } catch (error) {
       if (error instanceof TapeMismatch) throw error
       this.violate("HandlersAreTotal", error instanceof Error ? error.message : String(error))
@@ -126,56 +132,45 @@ export class Cluster<P extends Vocabulary> implements Target<P> {
       }
       this.now = next.time
       this.events++
-      if (next.run === undefined) this.deliver(next)
+      if (next.run === undefined) this.network.deliver(next)
       else next.run()
     }
   }
 
   /** Sends a message of a node over the network. */
   send(from: SimulatedNode<P>, to: NodeId, message: P["message"]): void {
-    const target = this.byId.get(to)
-    const { digest, healed, links, now } = this
     this.session.onSend?.(this.members[from.index]!, to, message)
-    digest.int(stamp(Mark.send | from.index << 12 | (target?.index ?? 0xfff), now, this.scenario.digest(message)))
-    if (
-      target === undefined || (now < this.nemesis.spoiledUntil && this.nemesis.loses(from.index, target.index)) ||
-      (!healed && links.drops())
-    ) {
-      digest.int(Mark.lost)
-      this.counters.dropped++
-      this.watcher?.happens({ _tag: "Lost", from: from.id, to, message })
-      return
-    }
-    const copies = !healed && links.duplicates() ? 2 : 1
-    if (copies === 2) {
-      this.counters.duplicated++
-      this.watcher?.happens({ _tag: "Duplicated", from: from.id, to, message })
-    }
-    for (let i = 0; i < copies; i++) {
-      const time = now + links.latency(from.index, target.index, now, healed)
-      this.agenda.add({ time, run: undefined, from, to: target, message, next: undefined })
-    }
+    this.network.send(from, to, message)
   }
 
   sendsToSelf(node: SimulatedNode<P>, message: P["message"]): void {
     this.session.onSendToSelf?.(this.members[node.index]!, message)
   }
 
-  private deliver({ from, message, to }: Scheduled<P>): void {
-    if (from === undefined || to === undefined) return
-    if (this.now < this.nemesis.spoiledUntil && this.nemesis.cuts(from.index, to.index)) {
-      this.digest.int(Mark.lost)
-      this.counters.dropped++
-      this.missed(from.id, to, message)
-      return
-    }
-    this.counters.delivered++
-    this.digest.int(stamp(Mark.deliver | to.index << 12 | from.index, this.now))
-    to.receive(from.id, message)
+  missed(
+    to: SimulatedNode<P>,
+    messages: ReadonlyArray<{ readonly from: NodeId; readonly message: P["message"] }>
+  ): void {
+    this.network.missed(to, messages)
   }
 
-  missed(from: NodeId, to: SimulatedNode<P>, message: P["message"]): void {
-    this.watcher?.happens({ _tag: "Lost", from, to: to.id, message })
+  restarted(): void {
+    this.network.retry()
+  }
+
+  handled(node: SimulatedNode<P>): void {
+    this.network.afterStep(node)
+    this.nemesis.afterStep(node)
+    this.bursts.step()
+  }
+
+  isAwaited(node: SimulatedNode<P>): boolean {
+    return this.hasStarted && this.clients.awaits(node)
+  }
+
+  restOf(node: SimulatedNode<P>): number {
+    if (this.limits.isInRounds) return Math.max(1, this.limits.delay(this.now, 0, "endOfBatch"))
+    return this.pacedNodes.includes(node.id) ? adversaryRest : 0
   }
 
   emit(node: SimulatedNode<P>, event: P["event"]): void {
@@ -222,8 +217,12 @@ export class Cluster<P extends Vocabulary> implements Target<P> {
 
   heal(): void {
     this.healed = true
+    this.bursts.end()
     this.session.onHeal?.()
-    this.nemesis.heal()
+    this.guarded(() => {
+      this.nemesis.heal()
+      this.network.heal()
+    })
   }
 
   /** Runs up to a time, and checks the `eventually` properties on the way. */
@@ -244,7 +243,9 @@ export class Cluster<P extends Vocabulary> implements Target<P> {
   }
 
   finish(): ReadonlyArray<Violation> {
+    for (const { lies } of this.liars.values()) this.counters.lies += lies.length
     if (this.violation !== undefined) return [this.violation]
+    if (this.limits.hasStoppedTimer) return []
     const atMillis = Math.floor(this.now / 1000)
     return this.session.atEnd(this.members).map((found) => ({ ...found, atMillis }))
   }

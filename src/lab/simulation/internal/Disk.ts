@@ -62,6 +62,12 @@ export class Disk<P extends Vocabulary> {
     return count
   }
 
+  /** Flushes all written frames in no time. Returns their number. */
+  writeThrough(): number {
+    this.inFlight = this.frames.length
+    return this.end()
+  }
+
   /** Handles a crash. Returns how many frames of the flush in progress are on the disk. */
   crash(): number {
     if (this.truth !== undefined) this.contents = this.truth.contents

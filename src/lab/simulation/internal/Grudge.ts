@@ -67,6 +67,14 @@ export const named = (grudge: Grudge, ids: ReadonlyArray<NodeId>): ReadonlyMap<N
     return unheard.length === 0 ? [] : [[id, new Set(unheard)]]
   }))
 
+/**
+ * Returns the grudge of a partition that names its nodes.
+ *
+ * @internal
+ */
+export const ofCut = (unheard: ReadonlyMap<NodeId, ReadonlySet<NodeId>>, ids: ReadonlyArray<NodeId>): Grudge =>
+  Uint8Array.from(ids.flatMap((to) => ids.map((from) => unheard.get(to)?.has(from) === true ? 1 : 0)))
+
 type Cut = readonly [senders: ReadonlyArray<number>, receivers: ReadonlyArray<number>]
 
 const between = (n: number, cuts: ReadonlyArray<Cut>): Grudge => {

@@ -19,7 +19,13 @@ export class Links {
   private readonly reordering: Choice
   private readonly slow: Choice
 
-  constructor(private readonly size: number, private readonly plan: FaultPlan, choice: Choice) {
+  constructor(
+    private readonly size: number,
+    private readonly plan: FaultPlan,
+    private readonly longestDelay: number,
+    private readonly counters: { reordered: number },
+    choice: Choice
+  ) {
     this.latest = Array.from({ length: size * size }, () => 0)
     this.delay = choice.fork("delay")
     this.dropping = choice.fork("drop")
@@ -40,11 +46,14 @@ export class Links {
   latency(from: number, to: number, now: number, isCalm: boolean): number {
     const link = from * this.size + to
     const { plan } = this
-    let arrival = now + 200 + this.delay.below(5_000, "delay")
+    let arrival = now + Math.min(200 + this.delay.below(5_000, "delay"), this.longestDelay)
     if (!isCalm && plan.slowLink > 0 && chance(this.slow, "slowLink")) arrival += this.slow.below(1_000_000, "slow")
     const last = this.latest[link]!
     if (arrival <= last) {
-      if (!isCalm && plan.reorder > 0 && chance(this.reordering, "reorder")) return arrival - now
+      if (!isCalm && plan.reorder > 0 && chance(this.reordering, "reorder")) {
+        this.counters.reordered++
+        return arrival - now
+      }
       arrival = last + 1
     }
     this.latest[link] = arrival

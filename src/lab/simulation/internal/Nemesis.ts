@@ -10,6 +10,7 @@ import type { Vocabulary } from "../../../core/Protocol.js"
 import type { FaultPlan } from "../Faults.js"
 import type { Member, Scenario } from "../Scenario.js"
 import type { Watcher } from "../Watcher.js"
+import type { Bursts } from "./Bursts.js"
 import type { Grudge } from "./Grudge.js"
 import * as Grudges from "./Grudge.js"
 import { Mark, stamp } from "./marks.js"
@@ -28,7 +29,10 @@ export const noCounters = () => ({
   damagedDisks: 0,
   flushes: 0,
   tornFlushes: 0,
-  lateReplies: 0
+  lateReplies: 0,
+  holds: 0,
+  reordered: 0,
+  lies: 0
 })
 
 /** The maximum duration of a gray failure, in microseconds. */
@@ -40,7 +44,12 @@ export interface Target<P extends Vocabulary> extends Host<P> {
   readonly scenario: Scenario<P>
   readonly members: ReadonlyArray<Member<P>>
   readonly counters: ReturnType<typeof noCounters>
+  readonly bursts: Bursts
   readonly watcher?: Watcher | undefined
+  /** Returns whether a client waits for an answer of this node. */
+  isAwaited(node: SimulatedNode<P>): boolean
+  /** Delivers the messages that have waited for a node. */
+  restarted(): void
 }
 
 /** @internal */
@@ -59,6 +68,10 @@ export class Nemesis<P extends Vocabulary> {
   private readonly damaging: Choice
   private readonly robbing: Choice
   private hasLostDisk = false
+  /** Whether the present partition is one that the model declares. */
+  private isDeclared = false
+  /** Whether the present step is a restart. A crash after it could repeat for the whole burst. */
+  private isRestarting = false
 
   constructor(private readonly cluster: Target<P>, private readonly choice: Choice) {
     const { length } = cluster.nodes
@@ -86,12 +99,7 @@ export class Nemesis<P extends Vocabulary> {
       node.slow(factor, cluster.now + 1 + own.below(longest, "length"))
       if (node.isUp) cluster.watcher?.happens({ _tag: "Slow", node: node.id })
     })
-    this.recur("clockJump", (own) => {
-      cluster.counters.grayFailures++
-      const node = this.pick(own)
-      node.jump(1 + own.below(1_000_000, "ahead"))
-      if (node.isUp) cluster.watcher?.happens({ _tag: "ClockJump", node: node.id })
-    })
+    this.recur("clockJump", (own) => this.jump(this.pick(own), own))
     this.recur("cutLink", (own) => this.spoil(this.cutUntil, own))
     this.recur("lossyLink", (own) => this.spoil(this.lossyUntil, own))
   }
@@ -103,6 +111,11 @@ export class Nemesis<P extends Vocabulary> {
     return (grudge !== undefined && grudge[link] === 1) || cluster.now < cutUntil[link]!
   }
 
+  /** Returns whether a link is cut by a partition of the model, whose losses count against no budget. */
+  partitions(from: number, to: number): boolean {
+    return this.isDeclared && this.grudge?.[to * this.cluster.nodes.length + from] === 1
+  }
+
   /** Returns whether a message that is sent at this time is lost to a cut or lossy link. */
   loses(from: number, to: number): boolean {
     const { cluster, lossyUntil, losing } = this
@@ -110,13 +123,37 @@ export class Nemesis<P extends Vocabulary> {
     return cluster.now < lossyUntil[to * cluster.nodes.length + from]! && losing.below(2, "lost") === 1
   }
 
+  /** Injects the faults of a burst after a step of a node. */
+  afterStep(node: SimulatedNode<P>): void {
+    const { cluster } = this
+    if (this.isRestarting) return
+    const jumping = cluster.bursts.strikes("burstClockJump")
+    if (jumping !== undefined) this.jump(node, jumping)
+
+    const crashing = cluster.bursts.strikes("burstCrash")
+    if (crashing !== undefined) return this.crashSoon(node, crashing, crashing.below(2, "stays") === 0 ? 1 : undefined)
+
+    // requests survive these restarts, so they can be frequent
+    if (cluster.now === 0 || node.isWriting || cluster.isAwaited(node)) return
+    const restarting = cluster.bursts.strikes("burstRestart")
+    if (restarting !== undefined) this.crashSoon(node, restarting, 1)
+  }
+
+  /** Crashes a node when its present step has ended. */
+  private crashSoon(node: SimulatedNode<P>, choice: Choice, down: number | undefined): void {
+    const { incarnation } = node
+    this.cluster.at(1, () => {
+      if (node.incarnation === incarnation && !this.cluster.healed) this.crash(node, choice, down)
+    })
+  }
+
   /**
-   * Crashes a node. It restarts soon or late, possibly with a blank disk. If its disk is damaged, it stays down until
+   * Crashes a node. It restarts soon, late or after `down` microseconds, possibly with a blank disk. If its disk is damaged, it stays down until
    * the faults end and the disk is repaired.
    */
-  crash(node: SimulatedNode<P>, choice: Choice): void {
-    if (!node.isUp) return
+  crash(node: SimulatedNode<P>, choice: Choice, down?: number): void {
     const { cluster } = this
+    if (!node.isUp || !cluster.limits.spends("crashes")) return
     cluster.counters.crashes++
     node.crash()
     const { incarnation } = node
@@ -129,16 +166,16 @@ export class Nemesis<P extends Vocabulary> {
       cluster.digest.int(stamp(Mark.damage | node.index << 12, cluster.now))
       return
     }
-    const down = choice.below(2, "long") === 0 ? 50_000 : 3_000_000
-    cluster.at(1 + choice.below(down, "down"), () => {
+    const micros = down ?? 1 + choice.below(choice.below(2, "long") === 0 ? 50_000 : 3_000_000, "down")
+    cluster.at(cluster.limits.delay(cluster.now, micros, "between"), () => {
       if (node.incarnation === incarnation) this.restart(node)
     })
   }
 
-  /** Ends all faults, restores the network, and restarts the nodes that are down. */
+  /** Ends all faults, restores the network, and restarts the nodes that are down, as far as the limits allow. */
   heal(): void {
-    this.grudge = undefined
-    this.spoiledUntil = 0
+    if (this.mayRejoin()) this.grudge = undefined
+    this.spoiledUntil = this.grudge === undefined ? 0 : Infinity
     this.spoiledLinksUntil = 0
     this.cutUntil.fill(0)
     this.lossyUntil.fill(0)
@@ -167,7 +204,13 @@ export class Nemesis<P extends Vocabulary> {
   private partition(own: Choice): void {
     const { cluster } = this
     const { nodes } = cluster
-    this.grudge = this.grudge === undefined ? Grudges.draw(nodes.length, this.leader(), own) : undefined
+    if (this.grudge === undefined) {
+      const drawn = Grudges.draw(nodes.length, this.leader(), own)
+      const declared = cluster.limits.partitionLike(drawn, cluster.scenario.nodes)
+      this.isDeclared = declared !== undefined
+      this.grudge = declared ?? drawn
+    } else if (this.mayRejoin()) this.grudge = undefined
+    else return
     this.spoiledUntil = this.grudge === undefined ? this.spoiledLinksUntil : Infinity
     cluster.digest.int(stamp(Mark.partition, cluster.now))
     if (this.grudge === undefined) {
@@ -177,6 +220,17 @@ export class Nemesis<P extends Vocabulary> {
     cluster.watcher?.happens({ _tag: "Partition", unheard: Grudges.named(this.grudge, nodes.map(({ id }) => id)) })
     cluster.counters.partitions++
     cluster.digest.bytes(this.grudge)
+  }
+
+  private mayRejoin(): boolean {
+    return this.grudge === undefined || !this.isDeclared || this.cluster.limits.spends("heals")
+  }
+
+  private jump(node: SimulatedNode<P>, own: Choice): void {
+    const { cluster } = this
+    cluster.counters.grayFailures++
+    node.jump(1 + own.below(1_000_000, "ahead"))
+    if (node.isUp) cluster.watcher?.happens({ _tag: "ClockJump", node: node.id })
   }
 
   /** Impairs one link in one direction for a while. */
@@ -208,7 +262,12 @@ export class Nemesis<P extends Vocabulary> {
   }
 
   private restart(node: SimulatedNode<P>): void {
-    this.cluster.counters.restarts++
+    const { cluster } = this
+    if (!cluster.limits.spends("restarts")) return
+    cluster.counters.restarts++
+    this.isRestarting = true
     node.boot()
+    this.isRestarting = false
+    cluster.restarted()
   }
 }

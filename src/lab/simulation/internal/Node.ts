@@ -16,6 +16,7 @@ import type { Effect } from "../../../core/Recorder.js"
 import { Recorder } from "../../../core/Recorder.js"
 import type { FaultPlan } from "../Faults.js"
 import { Disk } from "./Disk.js"
+import type { Limits } from "./Limits.js"
 import { Mark, stamp } from "./marks.js"
 import type { Clock, Slot } from "./Timers.js"
 import { Timers } from "./Timers.js"
@@ -24,14 +25,19 @@ import { Timers } from "./Timers.js"
 export interface Host<P extends Vocabulary> extends Clock {
   readonly scenario: { readonly nodes: ReadonlyArray<NodeId> }
   readonly plan: FaultPlan
+  readonly limits: Limits
   readonly healed: boolean
   readonly digest: Digest
   send(from: SimulatedNode<P>, to: NodeId, message: P["message"]): void
   sendsToSelf(node: SimulatedNode<P>, message: P["message"]): void
   emit(node: SimulatedNode<P>, event: P["event"]): void
   reply(node: SimulatedNode<P>, id: RequestId, reply: P["reply"]): void
-  /** Called for a message that reached the node but will not be handled. */
-  missed(from: NodeId, to: SimulatedNode<P>, message: P["message"]): void
+  /** Called with the messages that the node had received and not handled when it crashed. */
+  missed(to: SimulatedNode<P>, messages: ReadonlyArray<{ readonly from: NodeId; readonly message: P["message"] }>): void
+  /** Called when the node has handled a batch of inputs. */
+  handled(node: SimulatedNode<P>): void
+  /** Returns the microseconds that a timer of 0 ms waits at this node. With 0 it fires at the end of the batch. */
+  restOf(node: SimulatedNode<P>): number
   /** Called when the node's state or disk may have changed. */
   stepped(node: SimulatedNode<P>): void
   /** Called when the effects of a step have left the node, or wait for its disk. */
@@ -150,7 +156,7 @@ export class SimulatedNode<P extends Vocabulary> {
     this.host.digest.int(stamp(Mark.crash | this.index << 12 | Math.min(survived, 0xfff), this.host.now))
     this.host.stepped(this)
     this.host.settled()
-    for (const input of this.inbox) if (input._tag === "Message") this.host.missed(input.from, this, input.message)
+    this.host.missed(this, this.inbox.filter((input) => input._tag === "Message"))
   }
 
   /** Replaces the disk by a blank one while the node is down. */
@@ -192,8 +198,8 @@ export class SimulatedNode<P extends Vocabulary> {
     this.wakeLater()
   }
 
+  /** Handles a message, now or in a later batch. The node must be up. */
   receive(from: NodeId, message: P["message"]): void {
-    if (!this.up) return this.host.missed(from, this, message)
     if (!this.isFree) return this.enqueue({ _tag: "Message", from, message })
     this.begin()
     this.after(this.protocol.onMessage(this.state, from, message, this.recorder))
@@ -271,6 +277,7 @@ export class SimulatedNode<P extends Vocabulary> {
     const stalls = plan.stall > 0 && !healed && chance(this.stalling, "stall")
     this.busyUntil = now + this.cost(inputs) + (stalls ? this.stalling.below(5_000, "length") : 0)
     this.wakeLater()
+    this.host.handled(this)
   }
 
   private handle(input: Input<P>): void {
@@ -296,6 +303,7 @@ export class SimulatedNode<P extends Vocabulary> {
   private fire(slot: Slot<P["timer"]>): void {
     if (!slot.isArmed || slot.deadline > this.host.now) return
     slot.isArmed = false
+    if (!slot.isImmediate && !this.host.limits.fires(slot.timer)) return
     this.host.digest.int(stamp(Mark.timer | this.index << 12, this.host.now))
     if (this.protocol.onTimer === undefined) return
     this.after(nextState(this.protocol.onTimer(this.state, slot.timer, this.recorder), this.state))
@@ -309,7 +317,8 @@ export class SimulatedNode<P extends Vocabulary> {
       this.interpret()
       this.recorder.clear()
     }
-    this.host.settled()
+    if (this.host.limits.isAtomic && !this.gate.isOpen) this.flushAtOnce()
+    else this.host.settled()
   }
 
   /** Performs the effects in the order of the calls. Effects after a record of this step wait for its frame. */
@@ -337,7 +346,7 @@ export class SimulatedNode<P extends Vocabulary> {
         if (effect.to !== this.id) return this.host.send(this, effect.to, effect.message)
         this.host.digest.int(stamp(Mark.send | this.index << 12 | this.index, this.host.now))
         this.host.sendsToSelf(this, effect.message)
-        return this.enqueue({ _tag: "Message", from: this.id, message: effect.message })
+        return this.receiveOwn(effect.message)
       case "Reply":
         return this.host.reply(this, effect.id, effect.reply)
       case "Emit":
@@ -345,16 +354,35 @@ export class SimulatedNode<P extends Vocabulary> {
     }
   }
 
+  /** Receives a message of the node itself: with the next batch, or in the next round. */
+  private receiveOwn(message: P["message"]): void {
+    const { host, id, incarnation } = this
+    if (!host.limits.isInRounds) return this.enqueue({ _tag: "Message", from: id, message })
+    host.at(host.limits.delay(host.now, 0, "messages") + this.index, () => {
+      if (this.incarnation === incarnation) this.receive(id, message)
+    })
+  }
+
   private arm(timer: P["timer"], min: number, max: number): void {
     const slot = this.timers.slot(timer)
-    const { now } = this.host
+    const { limits, now } = this.host
+    slot.isImmediate = max <= 0
     if (max <= 0) {
+      const rest = this.host.restOf(this)
+      if (rest > 0) return this.timers.arm(slot, now + rest)
       slot.isArmed = true
       slot.deadline = now
       if (!this.atEndOfBatch.includes(slot)) this.atEndOfBatch.push(slot)
       return
     }
-    this.timers.arm(slot, now + Math.max(1, Math.round(this.delay(min, max) * 10 * this.clockPercent)))
+    const micros = Math.max(1, Math.round(this.delay(min, max) * 10 * this.clockPercent))
+    this.timers.arm(slot, now + limits.delay(now, micros + this.lateness(slot), "timers"))
+  }
+
+  private lateness(slot: Slot<P["timer"]>): number {
+    if (this.host.plan.lateTimer === 0 || this.host.healed) return 0
+    const own = this.timing.fork("lateTimer")
+    return slot.lateness ??= chance(own, "lateTimer") ? own.below(200_000, "late") : 0
   }
 
   /**
@@ -379,6 +407,13 @@ export class SimulatedNode<P extends Vocabulary> {
     const micros = this.disk.begin(plan.slowDisk > 0 && !healed, plan.lostFlush > 0 && !healed)
     this.host.at(micros, this.endFlush)
     this.host.flushing(this, micros)
+  }
+
+  /** Makes the writes of a step durable within that step. */
+  private flushAtOnce(): void {
+    const frames = this.disk.writeThrough()
+    this.host.stepped(this)
+    this.handle({ _tag: "Flushed", frames })
   }
 
   private onFlushed(): void {

@@ -19,6 +19,10 @@ export interface Clock {
  */
 export class Slot<T> {
   isArmed = false
+  /** Whether it was set to 0 ms. */
+  isImmediate = false
+  /** The microseconds by which it fires late while there are faults, once they are drawn. */
+  lateness: number | undefined
   deadline = 0
   /** The time of its event in the queue, or Infinity. Events with another time are outdated. */
   queuedFor = Infinity

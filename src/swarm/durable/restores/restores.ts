@@ -111,7 +111,7 @@ class Trial {
       const faults = ["kill", "kill-all", "pause", "partition", "lossy-link"] as const
       const duration = draws.between(2, 4) * lostAfter
       yield* together([
-        bank.network.nemesis({ duration, nodes, faults }),
+        Effect.map(bank.network.nemesis({ duration, nodes, faults }), (drawn) => drawn.forEach(this.observations.used)),
         Effect.delay(this.round([bank.names]), draws.between(1, duration))
       ])
     }

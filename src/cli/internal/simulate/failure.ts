@@ -1,0 +1,65 @@
+/** Chooses the failure that `synod simulate` shows, shrinks it, and describes it. */
+import type { Opened } from "../../../catalogue/scenarios/Catalog.js"
+import * as SimulationTrace from "../../../lab/explorer/SimulationTrace.js"
+import type { Recording } from "../../../lab/simulation/Recording.js"
+import type { Assumption } from "../../../lab/simulation/Scenario.js"
+import * as Shrink from "../../../lab/simulation/Shrink.js"
+import type { Outcome } from "./seeds.js"
+
+/** The effort for shrinking one failure. It counts events and not time, so that the result is the same on every machine. */
+const eventsForShrinking = 1_000_000
+const fewestRuns = 20
+const mostRuns = 1_000
+
+/** The number of failures that are shrunk in search of one within the model. */
+const maxCandidates = 3
+
+/** A longer run is not printed, because its page shows it better. */
+const maxSteps = 40
+
+/** Returns a shrunk failure: one within the model if there is any, and otherwise the first. */
+export const shrinkFailure = (scenario: Opened, { failures, withinModel }: Outcome): Shrink.Shrunk | undefined => {
+  const propertyOf = ({ outcome }: Recording) => outcome.violations[0]?.property
+  const distinct = failures.filter((one, i) =>
+    failures.findIndex((other) => propertyOf(other) === propertyOf(one)) === i
+  )
+  let first: Shrink.Shrunk | undefined
+  for (const recording of withinModel === undefined ? distinct.slice(0, maxCandidates) : [withinModel]) {
+    const runs = Math.floor(eventsForShrinking / Math.max(1, recording.outcome.events))
+    const maxRuns = Math.max(fewestRuns, Math.min(mostRuns, runs))
+    const shrunk = scenario.use((one) => Shrink.shrink(one, recording, { maxRuns }))
+    if (shrunk.beyond.length === 0) return shrunk
+    first ??= shrunk
+  }
+  return first
+}
+
+/** Returns a line for each step of a short run, or a line that tells how to see a long one. */
+export const stepsOf = (scenario: Opened, recording: Recording): ReadonlyArray<string> => {
+  const { steps } = scenario.use((one) => SimulationTrace.make(one, recording, { steps: maxSteps + 1 })).trace
+  return steps.length > maxSteps + 1
+    ? [`it has more than ${maxSteps} steps; add --html FILE to the command below to draw them`]
+    : steps.slice(1).map(({ label }) => label)
+}
+
+const breaches: { readonly [A in Assumption]: string } = {
+  crashes: "more crashes than `faults.crashes`",
+  restarts: "more restarts than `faults.restarts`",
+  drops: "more lost messages than `network` and `faults` allow",
+  duplicates: "more duplicated messages than `faults.duplicates`",
+  order: "messages that overtake each other on an ordered network",
+  timers: "more timeouts than `faults.timers`",
+  inFlightAtCrash: "a crash that loses messages in flight, which `inFlightAtCrash` keeps",
+  durability: "a write that takes time, although `durability` is atomic",
+  time: "delays or clocks that `time` does not allow",
+  patience: "a client that gives up, or asks a node that is down",
+  history: "a delivery that its receiver ignores, which the checker keeps out of `history`"
+}
+
+/** Returns the sentence for a failure that breaks these assumptions of its model. */
+export const describeBeyond = (beyond: ReadonlyArray<Assumption>): string =>
+  beyond.length === 0
+    ? "This failure needs only faults that the model declares."
+    : `This failure needs faults beyond those that the model declares: ${
+      beyond.map((assumption) => breaches[assumption]).join("; ")
+    }. To leave them out, pass --faults declared.`

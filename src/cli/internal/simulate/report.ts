@@ -1,0 +1,154 @@
+/** The end of `synod simulate`: it writes the tapes, prints the report, and fails if a seed has failed. */
+import * as Effect from "effect/Effect"
+import type * as Option from "effect/Option"
+import type { Opened } from "../../../catalogue/scenarios/Catalog.js"
+import type { FaultKind, Strategy } from "../../../lab/simulation/Faults.js"
+import * as Recording from "../../../lab/simulation/Recording.js"
+import type { Shrunk } from "../../../lab/simulation/Shrink.js"
+import * as Simulation from "../../../lab/simulation/Simulation.js"
+import { CheckFailed } from "../../Errors.js"
+import { printJson, printLine, printNote } from "../../Output.js"
+import { writeText } from "../output/outputs.js"
+import { describeBeyond, shrinkFailure, stepsOf } from "./failure.js"
+import { describeLies } from "./lies.js"
+import type { Outcome } from "./seeds.js"
+import { fileFor, replayLine } from "./tapes.js"
+import { describeFaults, plural } from "./tried.js"
+
+/** What the user has asked for. */
+interface Request {
+  readonly protocol: string
+  /** The user's file, if the scenario is in one. */
+  readonly model: string | undefined
+  readonly nodes: number
+  readonly faults: FaultKind
+  readonly strategy: Strategy
+  readonly bug: Option.Option<string>
+  readonly requested: number
+  readonly tapes: string
+  readonly coverage: boolean
+  readonly json: boolean
+}
+
+/** `seconds` is the CPU time that the seeds have taken. */
+export const conclude = (request: Request, scenario: Opened, summary: Outcome, seconds: number) =>
+  Effect.gen(function*() {
+    const { requested } = request
+    const violations = (yield* Effect.forEach(summary.failures, (one) => keep(request, scenario, one))).flat()
+    const shrunk = shrinkFailure(scenario, summary)
+    const failure = shrunk === undefined ? undefined : yield* keepShrunk(request, scenario, shrunk)
+    const isInterrupted = summary.seeds < requested
+    const unjudged = scenario.unjudged ?? []
+    const rate = Math.round(summary.events / Math.max(seconds, 0.001))
+
+    if (unjudged.length > 0) printNote(`synod: only synod check can check these properties: ${unjudged.join(", ")}`)
+    if (scenario.judgesNothing === true) printNote("synod: warning: the simulation checked no property of the model")
+    if (request.json) {
+      printJson({
+        protocol: request.protocol,
+        nodes: request.nodes,
+        faults: request.faults,
+        strategy: request.strategy,
+        ...(request.bug._tag === "Some" ? { bug: request.bug.value } : {}),
+        seeds: summary.seeds,
+        seedsWithinModel: summary.seedsWithinModel,
+        ...(isInterrupted ? { interrupted: true, requested } : {}),
+        events: summary.events,
+        operations: summary.operations,
+        virtualMillis: summary.virtualMillis,
+        failedSeeds: summary.failed,
+        violations,
+        ...(failure === undefined ? {} : { failure }),
+        ...(unjudged.length === 0 ? {} : { unjudged }),
+        traceHash: summary.traceHash,
+        eventsPerCpuSecond: rate,
+        cpuMillis: Math.round(seconds * 1000),
+        counters: summary.counters
+      })
+    } else {
+      if (request.coverage) printCoverage(summary, rate)
+      printLine(describeSearch(request, summary))
+      printFailedSeeds(violations)
+      if (shrunk !== undefined && failure !== undefined) printFailure(failure, stepsOf(scenario, shrunk.recording))
+    }
+
+    const untold = isInterrupted ? `interrupted after ${summary.seeds} of ${requested} seeds` : undefined
+    if (failure !== undefined) {
+      const beyond = failure.beyondModel.length > 0 ? "; this one needs faults beyond the model" : ""
+      const failed = `${summary.failed} of ${summary.seeds} seeds failed${beyond}; again: ${failure.replay}`
+      return yield* new CheckFailed({ message: untold === undefined ? failed : `${untold}; ${failed}` })
+    }
+    if (untold !== undefined) return yield* new CheckFailed({ message: `${untold}; none of them failed` })
+  })
+
+/** Writes the tape of a failed run, and returns its violations, each with the command that repeats it. */
+const keep = ({ model, tapes }: Request, scenario: Opened, recording: Recording.Recording) => {
+  const tape = fileFor(tapes, recording)
+  const liars = recording.plan.byzantine === 0 ? [] : scenario.use((one) => Simulation.replay(one, recording).liars)
+  const violations = recording.outcome.violations.map(({ atMillis, detail, property }) => ({
+    seed: recording.seed,
+    property,
+    detail,
+    atMillis,
+    ...(liars.length === 0 ? {} : { lies: describeLies(liars) }),
+    tape,
+    replay: replayLine(tape, model)
+  }))
+  const written = writeText({ option: "--tapes", file: tape, makesFolders: true }, Recording.encode(recording))
+  return Effect.as(written, violations)
+}
+
+const keepShrunk = (request: Request, scenario: Opened, { after, before, beyond, property, recording }: Shrunk) =>
+  Effect.map(keep(request, scenario, recording), (violations) => ({
+    ...violations.find((violation) => violation.property === property)!,
+    before,
+    after,
+    beyondModel: beyond,
+    ...(scenario.use(({ declared }) => declared === undefined) ? {} : { note: describeBeyond(beyond) })
+  }))
+
+type Failure = Effect.Effect.Success<ReturnType<typeof keepShrunk>>
+
+const describeSearch = ({ strategy }: Request, summary: Outcome): string => {
+  const { counters, events, failed, operations, seeds, seedsWithinModel } = summary
+  const within = seedsWithinModel === 0 ? "" : ` (${seedsWithinModel} within the model's faults)`
+  const tried = `${plural(seeds, "seed")} of the strategy ${strategy}`
+  if (failed > 0) return `${failed} of ${tried} failed`
+  const faults = describeFaults({
+    crashes: counters.crashes,
+    restarts: counters.restarts,
+    partitions: counters.partitions,
+    pauses: counters.pauses,
+    "gray failures": counters.grayFailures,
+    "torn writes": counters.tornFlushes,
+    "damaged disks": counters.damagedDisks,
+    drops: counters.dropped,
+    duplicates: counters.duplicated,
+    reorderings: counters.reordered,
+    "held links": counters.holds,
+    lies: counters.lies
+  })
+  return `${tried}${within} passed, with ${plural(events, "event")} and ${plural(operations, "operation")}; ${faults}`
+}
+
+const printCoverage = ({ counters, events, operations, traceHash, virtualMillis }: Outcome, rate: number): void => {
+  const rows = Object.entries({ events, operations, virtualMillis, eventsPerCpuSecond: rate, ...counters, traceHash })
+  const width = Math.max(...rows.map(([name]) => name.length))
+  for (const [name, value] of rows) printLine(`${name.padEnd(width)}  ${value}`)
+}
+
+/** Prints the first failed seeds of each property. */
+const printFailedSeeds = (violations: ReadonlyArray<Pick<Failure, "property" | "seed">>): void => {
+  for (const name of new Set(violations.map(({ property }) => property))) {
+    const seeds = violations.filter(({ property }) => property === name).map(({ seed }) => seed)
+    printLine(`  ${name}: ${seeds.length === 1 ? "seed" : "seeds"} ${seeds.join(", ")}`)
+  }
+}
+
+const printFailure = (failure: Failure, steps: ReadonlyArray<string>): void => {
+  const { after, atMillis, before, detail, lies = [], note, property, replay, seed } = failure
+  printLine(`the run of seed ${seed}, shrunk from ${before.decisions} to ${plural(after.decisions, "random choice")}:`)
+  for (const step of steps) printLine(`  ${step}`)
+  printLine(`seed ${seed}: ${property} at ${atMillis} ms: ${detail}`)
+  for (const line of [...lies, ...note === undefined ? [] : [note], replay]) printLine(`  ${line}`)
+}
