@@ -160,12 +160,15 @@ const summary = (table: Table, mutant: string | undefined, times: object): objec
   pack: table.pack,
   ...(mutant === undefined ? {} : { mutant }),
   results: table.rows.flatMap(({ results }) =>
-    results.map(({ assumptions, faults, isExpected, limit, loop, property, reason, trace, traceLength, verdict }) => ({
+    results.map((
+      { assumptions, caveat, faults, isExpected, limit, loop, property, reason, trace, traceLength, verdict }
+    ) => ({
       property,
       faults,
       verdict,
       ...(traceLength === undefined ? {} : { traceLength }),
       ...(assumptions === undefined ? {} : { assumptions }),
+      ...(caveat === undefined ? {} : { caveat }),
       ...(reason === undefined ? {} : { reason }),
       expected: isExpected,
       ...(limit === undefined ? {} : { limit }),
@@ -211,7 +214,7 @@ const people = (table: Table, cpuMillis: number): void => {
   for (const line of lines) printLine(line.map((text, column) => text.padEnd(widths[column]!)).join("  ").trimEnd())
   for (const [at, { neverHappened, results }] of rows.entries()) {
     if (neverHappened !== undefined) printLine(`[${at + 1}] ${neverLine(neverHappened)}`)
-    for (const { property, reason } of results) {
+    for (const { caveat, property, reason = caveat } of results) {
       if (reason !== undefined) printLine(`[${at + 1}] ${property}: ${reason}`)
     }
     const clauses = new Set(results.map(({ assumptions }) => assuming(assumptions)).filter((text) => text !== ""))

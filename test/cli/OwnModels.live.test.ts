@@ -98,7 +98,7 @@ export default ActionModel.make<{ readonly n: number }>({
     assert.strictEqual(table.status, 0)
     assert.match(
       table.stdout,
-      /\n\[2\] 1 crash, 1 restart: 23 states\n[^]*printed {2}holds \* {2}holds \*\n(.*network repeats.*\n){2}every cell/
+      /\n\[2\] 1 crash, 1 restart: 30 states\n[^]*printed {2}holds \* {2}holds \*\n(.*network repeats.*\n){2}every cell/
     )
     const simulated = await call(["simulate", queue, "--seeds", "1..20", "--json"])
     assert.deepInclude(JSON.parse(simulated.stdout), { seeds: 20, failedSeeds: 0, operations: 20 })
@@ -200,7 +200,7 @@ export default ActionModel.make<{ readonly votes: PersistentMap<string>; readonl
     )
     assert.match(stdout, /\nnever reached: queue\.ts:41: throw new Error\(\)/)
     const again = await synod(["check", queue, "--checkpoint", kept, "--json"])
-    assert.deepInclude(JSON.parse(again.stdout), { distinctStates: 23, generatedStates: 59, depth: 7, complete: true })
+    assert.deepInclude(JSON.parse(again.stdout), { distinctStates: 30, generatedStates: 77, depth: 8, complete: true })
     assert.match(refusal(await call(["check", counters, "--checkpoint", kept])), /exports/)
     assert.match(refusal(await call(["check", `${counters}#small`, "--checkpoint", kept])), /belongs to another model/)
   })

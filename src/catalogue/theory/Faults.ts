@@ -54,11 +54,12 @@ export const rows: ReadonlyArray<Row> = [
       },
       {
         claim: "f + 1 crashes that recover: Paxos decides",
-        bounds: "1 proposer, 3 acceptors, 2 of which crash and restart",
+        bounds: "1 proposer, 3 acceptors, 2 of which crash and restart; no message is lost",
         predicted: "Holds",
         run: () => {
           const model = alone({ faults: { crashes: 2, restarts: 2 } })
-          return system({ ...model, fairness: recovering }, "termination")
+          // this proposer never sends a message again
+          return system({ ...model, fairness: recovering, inFlightAtCrash: "kept" }, "termination")
         }
       },
       {

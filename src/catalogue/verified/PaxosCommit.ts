@@ -21,7 +21,9 @@ const row = (options: Options, limits: Row["limits"] = {}): Row => {
     ...(isSettled === true ? ["the client repeats its request"] : []),
     ...(isSuspected === true ? ["a store suspects the coordinator"] : [])
   ].join(", ")
-  return system(paxosCommit(options), claims(participants), { setting, limits })
+  // only a new leader recovers a lost vote, so a row that allows none keeps the messages of a crashed node
+  const inFlightAtCrash = options.takeovers === 0 ? "kept" : "lost"
+  return system({ ...paxosCommit(options), inFlightAtCrash }, claims(participants), { setting, limits })
 }
 
 /** The protocol to verify. */

@@ -2,7 +2,7 @@
  * Verifies registers of the catalogue with crashes and partitions: one with quorums (Attiya, Bar-Noy and Dolev), and
  * copies that answer alone.
  *
- * Guarantee with quorums: linearizable in every row, and available while the client's server reaches a majority. Two
+ * Guarantee with quorums: linearizable in every row, and available while the client's server is free and reaches a majority. Two
  * copies are available in every partition, and not linearizable even without one. Together they show the CAP theorem.
  */
 import type { Vocabulary } from "../../core/Protocol.js"
@@ -63,6 +63,7 @@ const register = <P extends Vocabulary>(
 }
 
 const notAnswered = { "operations return": "a client sends its request to one server, which may crash" }
+const busy = { "operations return": "a server of this model ignores a request while it works on another" }
 const cutOff = { "operations return": "a server without a connection to a majority does not answer" }
 const stale = { linearizable: "each server answers from its own copy" }
 
@@ -80,7 +81,7 @@ export const quorums: Subject = {
         options
       )
     return [
-      row({ servers: 2, clients: 2 }),
+      row({ servers: 2, clients: 2, limits: busy }),
       row({ servers: 2, clients: 2, faults: { crashes: 1 }, limits: notAnswered }),
       row({ servers: 3, clients: 1 }),
       row({ servers: 3, clients: 1, faults: { crashes: 1 }, limits: notAnswered }),

@@ -51,6 +51,12 @@ export interface Result {
    * @since 0.3.0
    */
   readonly assumptions?: ReadonlyArray<string> | undefined
+  /**
+   * Why the trace may be impossible in reality. Otherwise absent.
+   *
+   * @since 0.8.0
+   */
+  readonly caveat?: string | undefined
 }
 
 /**
@@ -279,6 +285,7 @@ const resultOf = (row: Prepared, name: string, kind: Result["kind"], report: Rep
   return {
     ...(assumptions.length === 0 ? {} : { assumptions }),
     ...(verdict === "unknown" && open?.reason !== undefined ? { reason: open.reason } : {}),
+    ...(worst?.caveat === undefined ? {} : { caveat: worst.caveat }),
     property: name,
     kind,
     faults: row.faults,

@@ -9,6 +9,7 @@ import type { NodeId } from "../../core/NodeId.js"
 import type { Vocabulary } from "../../core/Protocol.js"
 import type { Event } from "../model/Event.js"
 import { describe } from "../model/Event.js"
+import { unmarked } from "../model/internal/Flight.js"
 import type { Envelope, System, SystemModel } from "../model/SystemModel.js"
 import * as Transitions from "../model/Transitions.js"
 import { claimsOf } from "./internal/claims.js"
@@ -43,12 +44,17 @@ export const make = <P extends Vocabulary, H>(
 ): Trace => {
   const states = steps.map(({ state }) => state)
   const witness = new Witness<P>()
-  const watched = watch(model, witness)
+  // the run may come from a check of other claims, and only those about progress make all losses a step
+  const widest: SystemModel<P, H> = {
+    ...model,
+    properties: [{ name: "progress", kind: "noDeadlock", done: () => true }]
+  }
+  const watched = watch(widest, witness)
   const messages = new Messages(model.network.kind === "set")
   for (const envelope of states[0]?.network ?? []) messages.send(envelope, 0)
   const events = steps.slice(1).map((step, i) => {
     const before = states[i]!
-    const event = eventOf(model, before, step, i + 1)
+    const event = eventOf(widest, before, step, i + 1)
     witness.forget()
     Transitions.apply(watched, before, event)
     follow(messages, witness, event, before, step.state, i + 1)
@@ -86,11 +92,11 @@ const eventOf = <P extends Vocabulary, H>(
   throw new RangeError(`${model.name}: the model does not allow step ${step}: ${event ?? "an event without a name"}`)
 }
 
-/** A text that identifies a state. It ignores the order of messages if the network is unordered. */
+/** A text that identifies a state. It ignores the marks of crashes, and the order of messages on an unordered network. */
 const keyOf = <P extends Vocabulary, H>({ network }: SystemModel<P, H>, system: System<P, H>): string => {
   const channel = ({ from, to }: Envelope<unknown>) => encode([from, to])
   const sortKey = network.kind === "ordered" ? channel : encode
-  const keyed = system.network.map((envelope) => [sortKey(envelope), envelope] as const)
+  const keyed = system.network.map(unmarked).map((envelope) => [sortKey(envelope), envelope] as const)
   const inOrder = keyed.sort(([a], [b]) => a < b ? -1 : a > b ? 1 : 0).map(([, envelope]) => envelope)
   return encode({ ...system, network: inOrder })
 }
@@ -162,7 +168,9 @@ const labelOf = <P extends Vocabulary, H>(
     case "Ignore":
     case "Drop":
     case "Duplicate":
-      return `${kinds[event._tag]} ${passage(event.envelope)}`
+      return event.crashed === undefined
+        ? `${kinds[event._tag]} ${passage(event.envelope)}`
+        : `lose ${passage(event.envelope)} in the crash of ${event.crashed}`
     case "Request":
       return `request of client ${event.client} at ${event.node}: ${shown(event.request)}${choice(event.outcome)}`
     case "Fire":

@@ -9,7 +9,7 @@
  */
 import { encode } from "../../core/Canonical.js"
 import type { NodeId } from "../../core/NodeId.js"
-import type { Protocol, Vocabulary } from "../../core/Protocol.js"
+import type { Outbox, Protocol, Vocabulary } from "../../core/Protocol.js"
 import type { Stepping } from "./internal/Steps.js"
 import * as Steps from "./internal/Steps.js"
 import type { Local } from "./SystemModel.js"
@@ -28,8 +28,8 @@ export interface Powers<M> {
   /** The nodes to which it sends. */
   readonly targets: ReadonlyArray<NodeId>
   /**
-   * Whether it may send one message to each target in each round, under synchronous time. Otherwise it sends one
-   * message at a time. Defaults to false.
+   * Whether it sends at most one message to each target in each round, under synchronous time. That saves states.
+   * Otherwise it may send any of its messages in any round. Defaults to false.
    */
   readonly inRounds?: boolean
   /** Returns the signatures of other nodes in a message, each as a text. Defaults to none. */
@@ -44,8 +44,8 @@ interface Known {
 }
 
 /**
- * Its only timer. It has a delay of 0 ms, so it does not count against a timer budget. Under synchronous time it is set
- * for the next round.
+ * Its only timer. It has a delay of 0 ms, so it does not count against a timer budget. With `inRounds` it is set for the
+ * next round. It can always fire without effect, so no fairness forces a lie.
  */
 const act = "act"
 
@@ -81,34 +81,43 @@ export const protocol = <P extends Vocabulary>(powers: Powers<P["message"]>): Pr
   const { alphabet, inRounds = false, sends, targets } = powers
   const signatures = powers.signatures ?? (() => [])
   const wait = inRounds ? 1 : 0
+  /** Sends one message, or one to each target, or nothing. */
+  const lie = (known: Known, out: Outbox<ProtocolTypes>): Known => {
+    const sayable = alphabet.filter((message) => signatures(message).every((one) => known.seen.includes(one)))
+    let { sent } = known
+    if (inRounds) {
+      for (const target of targets) {
+        const said = sent < sends ? out.choose(sayable.length + 1, "message") : 0
+        if (said === 0) continue
+        out.send(target, sayable[said - 1]!)
+        sent++
+      }
+    } else if (sayable.length > 0) {
+      // the last choice is silence
+      const target = targets[out.choose(targets.length + 1, "target")]
+      if (target !== undefined) {
+        out.send(target, sayable[out.choose(sayable.length, "message")]!)
+        sent++
+      }
+    }
+    // the timer fires again for the next message
+    if (sent < sends) out.setTimer(act, wait)
+    return sent === known.sent ? known : { ...known, sent }
+  }
   const adversary: Protocol<ProtocolTypes> = {
     name: "adversary",
     start: (_, __, out) => {
-      if (sends > 0 && alphabet.length > 0) out.setTimer(act, wait)
-      return { sent: 0, seen: [] }
+      const known = { sent: 0, seen: [] }
+      if (sends <= 0 || alphabet.length === 0) return known
+      if (inRounds) return lie(known, out)
+      out.setTimer(act, wait)
+      return known
     },
     onMessage: (known, _, message) => {
       const fresh = signatures(message).filter((signature) => !known.seen.includes(signature))
       return fresh.length === 0 ? known : { ...known, seen: [...known.seen, ...fresh].toSorted() }
     },
-    onTimer: (known, _, out) => {
-      const sayable = alphabet.filter((message) => signatures(message).every((one) => known.seen.includes(one)))
-      let { sent } = known
-      if (inRounds) {
-        for (const target of targets) {
-          const said = sent < sends ? out.choose(sayable.length + 1, "message") : 0
-          if (said === 0) continue
-          out.send(target, sayable[said - 1]!)
-          sent++
-        }
-      } else if (sayable.length > 0) {
-        out.send(targets[out.choose(targets.length, "target")]!, sayable[out.choose(sayable.length, "message")]!)
-        sent++
-      }
-      // the timer fires again for the next message
-      if (sent < sends) out.setTimer(act, wait)
-      return { ...known, sent }
-    }
+    onTimer: (known, _, out) => lie(known, out)
   }
   // the model needs only encodings of a node's states and timers, and the messages have the type of P
   return adversary as unknown as Protocol<P>

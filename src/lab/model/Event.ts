@@ -23,7 +23,8 @@ export type Part =
   | { readonly _tag: "Restart"; readonly node: NodeId; readonly outcome: number }
 
 /**
- * - `Ignore`: a node consumes the first message of an ordered channel without effect.
+ * - `Ignore`: a node consumes a message without effect.
+ * - `Drop`: a message is lost. If `crashed` names a node, its crash has lost the message, which needs no budget.
  * - `Durable`: the first `frames` writes of a node are reported as durable.
  * - `Crash`: the node crashes. `left` is the number of the resulting disk, which has some of the unfinished writes.
  * - `Stabilise`: the global stabilisation time (GST). `Tick`: the clock advances.
@@ -33,7 +34,12 @@ export type Part =
  */
 export type Event<P extends Vocabulary> =
   | { readonly _tag: "Deliver"; readonly envelope: Envelope<P["message"]>; readonly outcome: number }
-  | { readonly _tag: "Ignore" | "Drop" | "Duplicate"; readonly envelope: Envelope<P["message"]> }
+  | {
+    readonly _tag: "Ignore" | "Drop" | "Duplicate"
+    readonly envelope: Envelope<P["message"]>
+    /** @since 0.8.0 */
+    readonly crashed?: NodeId
+  }
   | {
     readonly _tag: "Request"
     readonly client: number
@@ -62,7 +68,9 @@ export const describe = <P extends Vocabulary>(event: Event<P>): string => {
     case "Ignore":
     case "Drop":
     case "Duplicate":
-      return `${event._tag.toLowerCase()} ${envelope(event.envelope)}`
+      return event.crashed === undefined
+        ? `${event._tag.toLowerCase()} ${envelope(event.envelope)}`
+        : `lose ${envelope(event.envelope)} in the crash of ${event.crashed}`
     case "Request":
       return `request of client ${event.client} at ${event.node} ${encode(event.request)}${choice(event.outcome)}`
     case "Fire":
@@ -96,7 +104,7 @@ export const kindOf = <P extends Vocabulary>(event: Event<P>): string => {
     case "Ignore":
     case "Drop":
     case "Duplicate":
-      return `${event._tag.toLowerCase()} ${nameOf(event.envelope.message)}`
+      return `${"crashed" in event ? "lose" : event._tag.toLowerCase()} ${nameOf(event.envelope.message)}`
     case "Fire":
       return `timer ${nameOf(event.timer)}`
     default:

@@ -74,6 +74,9 @@ export const together = exactly(
  * client request, each timer that is set, each node that is down or has an unfinished write, and the partition. Other
  * faults have no fairness. Time (`Tick`, GST, rounds) always advances.
  *
+ * A timer that can fire without any effect need not have one. Under weak fairness, a timer that is set again and again
+ * need not fire.
+ *
  * @since 0.1.0
  * @category models
  */

@@ -11,6 +11,7 @@ import type { NodeId } from "../../core/NodeId.js"
 import type { Protocol, Vocabulary } from "../../core/Protocol.js"
 import type { Effect } from "../../core/Recorder.js"
 import type { SystemFairness } from "./Fairness.js"
+import { asksProgress } from "./internal/Losses.js"
 import * as TimerBudget from "./internal/TimerBudget.js"
 import type { TimerCount } from "./internal/TimerBudget.js"
 import type { NetworkModel } from "./NetworkModel.js"
@@ -33,6 +34,12 @@ export interface Envelope<M> {
   readonly message: M
   /** Under partial synchrony, the number of ticks after GST until it must arrive. */
   readonly left?: number
+  /**
+   * On a set network: the sender has crashed since it sent the message, so it need not arrive.
+   *
+   * @since 0.8.0
+   */
+  readonly mayBeLost?: true
 }
 
 /**
@@ -174,6 +181,14 @@ export interface SystemModel<P extends Vocabulary, H> {
   readonly durability: "atomic" | "delayed"
   /** How often each fault may happen. `drops` applies to any network. With 0, a lossy one loses any number. */
   readonly faults: Used
+  /**
+   * What a crash does to messages in flight. `lost`, the default: any messages of the node may be lost, and so may
+   * those that reach it while it is down. On an ordered network, its messages are lost from the last one on. `kept`:
+   * the network keeps them, and each verdict says so.
+   *
+   * @since 0.8.0
+   */
+  readonly inFlightAtCrash?: "lost" | "kept" | undefined
   readonly partitions: Partitions
   /** Nodes that may return with an older disk: a crash leaves any prefix of everything that they ever wrote. */
   readonly forgetful: ReadonlyArray<NodeId>
@@ -281,6 +296,13 @@ export const make = <P extends Vocabulary, H>(
   }
   for (const [isWrong, reason] of conflicts(model)) {
     if (isWrong) throw new RangeError(`${model.name}: ${reason}`)
+  }
+  const { heals, partitions } = model.faults
+  if (model.time.kind === "partiallySynchronous" && heals < partitions && asksProgress(model)) {
+    throw new RangeError(
+      `${model.name}: the network cannot become stable while a partition lasts: ` +
+        `allow \`heals: ${partitions}\` in \`faults\`, or use asynchronous time`
+    )
   }
   return model
 }

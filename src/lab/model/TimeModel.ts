@@ -12,7 +12,8 @@ import type { Millis } from "../../core/Protocol.js"
  *   has sent its messages to some of their receivers.
  * - `partiallySynchronous`: asynchronous until the global stabilisation time (GST), which may come at any moment. After
  *   it, a clock ticks. A message that affects its receiver arrives at most `delta` after GST or after it was sent,
- *   whichever is later. A timer fires within the range with which it was set. Nothing is lost.
+ *   whichever is later. A timer fires within the range with which it was set. Only a crash loses messages. Every
+ *   run reaches GST, so each partition heals.
  *
  * @since 0.1.0
  * @category models
@@ -26,6 +27,12 @@ export type TimeModel =
     readonly delta: number
     /** The duration of one tick of the clock. The range of a timer is widened to whole ticks. */
     readonly tick: Millis
+    /**
+     * The given `delta`, if it had to be rounded.
+     *
+     * @since 0.8.0
+     */
+    readonly deltaMillis?: Millis | undefined
   }
 
 /**
@@ -66,5 +73,7 @@ export const partiallySynchronous = (options: { readonly delta: Millis; readonly
         `ms and ${options.tick} ms`
     )
   }
-  return { kind: "partiallySynchronous", delta: Math.ceil(options.delta / options.tick), tick: options.tick }
+  const { delta, tick } = options
+  const rounded = Number.isInteger(delta / tick) ? {} : { deltaMillis: delta }
+  return { kind: "partiallySynchronous", delta: Math.ceil(delta / tick), tick, ...rounded }
 }

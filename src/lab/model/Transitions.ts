@@ -8,6 +8,7 @@
  * @since 0.1.0
  */
 import { encode } from "../../core/Canonical.js"
+import type { NodeId } from "../../core/NodeId.js"
 import type { Vocabulary } from "../../core/Protocol.js"
 import { requestId } from "../../core/Protocol.js"
 import type { Event } from "./Event.js"
@@ -16,12 +17,13 @@ import * as Armed from "./internal/Armed.js"
 import * as Flight from "./internal/Flight.js"
 import { crash, follow } from "./internal/Follow.js"
 import { hooksOf } from "./internal/Hooks.js"
+import { lossesOf } from "./internal/Losses.js"
 import { roundsOf } from "./internal/Rounds.js"
 import type { Outcome } from "./internal/Steps.js"
 import * as Steps from "./internal/Steps.js"
 import * as TimerBudget from "./internal/TimerBudget.js"
 import { blocks } from "./Partition.js"
-import type { Envelope, System, SystemModel, Used } from "./SystemModel.js"
+import type { Envelope, Local, System, SystemModel, Used } from "./SystemModel.js"
 import { noFaults } from "./SystemModel.js"
 
 /** An event and its effect on the system. */
@@ -122,13 +124,20 @@ const transitions = <P extends Vocabulary, H>(
   system: System<P, H>
 ): ReadonlyArray<Transition<P, H>> =>
   model.time.kind === "synchronous"
-    ? [...ofClients(model, system), ...roundsOf(model, system)]
-    : [
+    ? [
+      ...ofClients(model, system),
+      ...roundsOf(model, system),
+      // a crash between two rounds can lose what the node has sent at its start or for a request
+      ...lossesOf(model).byCrash ? model.nodes.flatMap((_, slot) => crashesOf(model, system, slot)) : [],
+      ...ofCrashed(model, system)
+    ]
+    : withIgnored(model, system, [
       ...ofNetwork(model, system),
       ...ofClients(model, system),
       ...ofNodes(model, system),
-      ...ofWorld(model, system)
-    ]
+      ...ofWorld(model, system),
+      ...ofCrashed(model, system)
+    ])
 
 const spend = (used: Used, fault: Exclude<keyof Used, "timers">): Used => ({ ...used, [fault]: used[fault] + 1 })
 
@@ -158,7 +167,7 @@ const ofNetwork = <P extends Vocabulary, H>(
         after: () =>
           follow(
             model,
-            { ...taken, last, history: model.history.onDeliver(system.history, envelope) },
+            { ...taken, last, history: model.history.onDeliver(system.history, Flight.unmarked(envelope)) },
             slot,
             made
           )
@@ -179,6 +188,58 @@ const ofNetwork = <P extends Vocabulary, H>(
     }
   }
   return found
+}
+
+/** Returns the losses of messages from a node that is down, and to a node that is down and can restart. */
+const ofCrashed = <P extends Vocabulary, H>(
+  model: SystemModel<P, H>,
+  system: System<P, H>
+): ReadonlyArray<Transition<P, H>> => {
+  if (!lossesOf(model).byCrash) return []
+  const { network, nodes, used } = system
+  const isOrdered = model.network.kind === "ordered"
+  const isDown = (node: NodeId): boolean => nodes[model.nodes.indexOf(node)]?.up === false
+  // a round itself removes the messages to such a node
+  const mayMiss = used.restarts < model.faults.restarts && model.time.kind !== "synchronous"
+  const found: Array<Transition<P, H>> = []
+  const lose = (at: number, crashed: NodeId): void => {
+    const after = () => ({ ...system, network: network.toSpliced(at, 1) })
+    found.push({ event: { _tag: "Drop", envelope: network[at]!, crashed }, after })
+  }
+  for (const [first, { from, to }] of Flight.ready(model, network)) {
+    const last = isOrdered ? network.findLastIndex((other) => other.from === from && other.to === to) : first
+    if (isDown(from)) lose(last, from)
+    if (mayMiss && isDown(to)) lose(first, to)
+  }
+  return found
+}
+
+/** Adds the consumption of each ignored message that may be heeded now, or after one of the other steps. */
+const withIgnored = <P extends Vocabulary, H>(
+  model: SystemModel<P, H>,
+  system: System<P, H>,
+  others: ReadonlyArray<Transition<P, H>>
+): ReadonlyArray<Transition<P, H>> => {
+  if (!lossesOf(model).byIgnoring) return others
+  const ignored = Flight.ready(model, system.network).filter(([, envelope]) =>
+    (model.network.kind !== "set" || envelope.from === envelope.to) &&
+    deliveriesOf(model, system, envelope).some(({ isIgnored }) => isIgnored)
+  )
+  if (ignored.length === 0) return others
+  const soon = [system, ...others.map(({ after }) => after())]
+  const mayBeHeeded = (envelope: Envelope<P["message"]>): boolean =>
+    soon.some((next) =>
+      next.cut !== undefined && blocks(next.cut, envelope.from, envelope.to)
+        ? model.partitions.blocked === "delay"
+        : deliveriesOf(model, next, envelope).some(({ isIgnored }) => !isIgnored)
+    )
+  return [
+    ...others,
+    ...ignored.filter(([, envelope]) => mayBeHeeded(envelope)).map(([at, envelope]): Transition<P, H> => ({
+      event: { _tag: "Ignore", envelope },
+      after: () => ({ ...system, network: system.network.toSpliced(at, 1) })
+    }))
+  ]
 }
 
 /** Returns nothing if the receiver is not a node, is down, or is on the other side of a partition. */
@@ -238,11 +299,9 @@ const ofNodes = <P extends Vocabulary, H>(
         after: () => follow(model, back, slot, made)
       }))
     }
-    const before = encode(local)
     const fire = (timer: P["timer"], after: Used) => {
       for (const [outcome, made] of Steps.firings(stepping, local, timer).entries()) {
-        // the node only set its timer again and sent nothing, so nothing has happened
-        if (made.leaves.length + made.replies.length === 0 && encode(made.local) === before) continue
+        if (isIdle(local, made)) continue
         found.push({
           event: { _tag: "Fire", node, timer, outcome },
           after: () => follow(model, { ...system, used: after }, slot, made)
@@ -264,14 +323,27 @@ const ofNodes = <P extends Vocabulary, H>(
         })
       }
     }
-    if (used.crashes < faults.crashes) {
-      const crashing = { ...system, used: spend(used, "crashes") }
-      for (const [left, down] of Steps.crashes(stepping, local).entries()) {
-        found.push({ event: { _tag: "Crash", node, left }, after: () => crash(model, crashing, slot, down) })
-      }
-    }
-    return found
+    return [...found, ...crashesOf(model, system, slot)]
   })
+
+/** Whether a node has only set its timer again and sent nothing. That is not a step. */
+const isIdle = <P extends Vocabulary>(before: Local<P>, { leaves, local, replies }: Outcome<P>): boolean =>
+  leaves.length + replies.length === 0 && encode(local) === encode(before)
+
+const crashesOf = <P extends Vocabulary, H>(
+  model: SystemModel<P, H>,
+  system: System<P, H>,
+  slot: number
+): ReadonlyArray<Transition<P, H>> => {
+  const node = model.nodes[slot]!
+  const local = system.nodes[slot]!
+  if (!local.up || system.used.crashes >= model.faults.crashes) return []
+  const crashing = { ...system, used: spend(system.used, "crashes") }
+  return Steps.crashes(Steps.steppingOf(model, node), local).map((down, left) => ({
+    event: { _tag: "Crash", node, left },
+    after: () => crash(model, crashing, slot, down)
+  }))
+}
 
 // ---- network and time
 
@@ -315,7 +387,16 @@ const tick = <P extends Vocabulary, H>(
   model: SystemModel<P, H>,
   system: System<P, H>
 ): System<P, H> | undefined => {
-  const nodes = system.nodes.map(Armed.ticked)
+  const nodes = system.nodes.map((local, slot) =>
+    Armed.ticked(local, (timer) => {
+      if (!Armed.has(local.timers, timer)) {
+        const stepping = Steps.steppingOf(model, model.nodes[slot]!)
+        return !Steps.firings(stepping, local, timer).some((made) => isIdle(local, made))
+      }
+      const budget = TimerBudget.positionOf(model.faults.timers, timer)
+      return budget < 0 || TimerBudget.spend(model.faults.timers, system.used.timers, budget) !== undefined
+    })
+  )
   if (nodes.some((node) => node === undefined)) return undefined
   const isDue = ({ left }: Envelope<P["message"]>) => left === 0
   const isMinded = (e: Envelope<P["message"]>) => deliveriesOf(model, system, e).some(({ isIgnored }) => !isIgnored)

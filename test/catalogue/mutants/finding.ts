@@ -77,9 +77,10 @@ export const find = (entry: Catalog.Entry, mutant: string): Finding =>
     system: (model) => {
       const claims = always(model.properties)
       if (claims.length === 0) return lassoOf(model)
-      const report = checkSystem({ ...model, properties: [asOne(claims)] }, { exhaustive: false })
+      const searched = { ...model, properties: [asOne(claims)] }
+      const report = checkSystem(searched, { exhaustive: false })
       const trace = report.properties[0]?.trace
-      if (trace !== undefined) expect(replay(model, trace).length).toBe(trace.length - 1)
+      if (trace !== undefined) expect(replay(searched, trace).length).toBe(trace.length - 1)
       const isSafe = trace === undefined && report.failure === undefined
       return isSafe && model.properties.some((one) => isLiveness(one)) ? lassoOf(model) : findingOf(claims, report)
     }

@@ -51,11 +51,11 @@ describe("a message that its receiver ignores", () => {
   const early = { onMessage: (n, from) => from === "a" ? 1 : n === 1 ? 2 : n }
   const got = ({ nodes }) => nodes[0].state === 2
 
-  it("gets a run stuck on a channel, and is an assumption about progress elsewhere", () => {
+  it("gets a run stuck, on a channel and elsewhere", () => {
     for (const claim of [{ kind: "eventually", holds: got }, { kind: "noDeadlock", done: got }]) {
       const properties = [{ name: "got", ...claim }]
       expect(verdictOf(early, { network: NetworkModel.ordered(), properties }).verdict).toBe("violated")
-      expect(verdictOf(early, { properties })).toMatchObject(alsoAssuming(/can arrive again/))
+      expect(verdictOf(early, { properties }).verdict).toBe("violated")
       expect(verdictOf({}, { properties })).not.toMatchObject(alsoAssuming(/can arrive again/))
     }
   })

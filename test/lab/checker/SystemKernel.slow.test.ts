@@ -169,9 +169,35 @@ describe("a search of a system with the kernel", () => {
     for (const model of variants) {
       const ends: Array<unknown> = []
       const properties = [{ name: "ends", kind: "noDeadlock", done: (end: unknown) => ends.push(end) > 0 }] as const
-      expect(agree({ ...model, properties }).isUseful).toBe(true)
+      // a node that uses its outbox ignores no message, so the kernel need not hand over
+      const protocol = (id: typeof a): Protocol.Protocol<Count> => {
+        const own = SystemModel.protocolOf(model, id)
+        return {
+          ...own,
+          onMessage: (count, from, message, out) => {
+            out.emit(undefined as never)
+            return own.onMessage(count, from, message, out)
+          }
+        }
+      }
+      expect(agree({ ...model, protocol, properties }).isUseful).toBe(true)
       expect(ends.length).toBeGreaterThan(10)
       expect(ends.slice(0, ends.length / 2)).toEqual(ends.slice(ends.length / 2))
+    }
+  })
+
+  it("law: agrees on the messages that crashes lose, and hands over a state with an ignored message", () => {
+    const claims = [
+      { name: "reads all", kind: "always", holds: () => true },
+      { name: "ends", kind: "noDeadlock", done: () => true }
+    ] as const
+    for (const network of [NetworkModel.unordered(), NetworkModel.ordered()]) {
+      for (const claim of claims) {
+        const votes = voting({ candidates: [a, b, c], network, faults: { crashes: 2, restarts: 1 } })
+        const model = { ...votes, properties: [claim] }
+        const handsOver = claim.kind === "noDeadlock" && network.kind === "unordered"
+        expect(agree(model, upTo(model, 6_000)).isUseful, `${network.kind}, ${claim.kind}`).toBe(!handsOver)
+      }
     }
   })
 

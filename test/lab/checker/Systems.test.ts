@@ -19,6 +19,7 @@ interface Options {
   readonly network?: NetworkModel.NetworkModel
   readonly faults?: Partial<SystemModel.Used>
   readonly fairness?: Partial<SystemFairness>
+  readonly inFlightAtCrash?: Model["inFlightAtCrash"]
   readonly repeats?: boolean
   readonly partitions?: Model["partitions"]
   readonly onMessage?: (state: Say["state"]) => Say["state"]
@@ -54,6 +55,7 @@ const saying = (options: Options = {}): Model =>
     }),
     network: options.network ?? NetworkModel.unordered(),
     faults: options.faults ?? {},
+    inFlightAtCrash: options.inFlightAtCrash,
     partitions: options.partitions ?? { cuts: [], blocked: "delay" },
     history: SystemModel.noHistory,
     fairness: options.fairness === undefined ? undefined : { ...ofSystems, ...options.fairness },
@@ -83,7 +85,9 @@ describe("default fairness of systems", () => {
     }
     expect(judge({ faults: { crashes: 1 } })).toBe("violated: crash b | ")
     expect(judge({ faults: { crashes: 1, restarts: 1 } })).toBe("violated: crash b | ")
-    expect(judge({ faults: { crashes: 1, restarts: 1 }, fairness: { restarts: "weak" } })).toBe("holds")
+    const recovering = { faults: { crashes: 1, restarts: 1 }, fairness: { restarts: "weak" } } as const
+    expect(judge(recovering)).toBe("violated: crash b, lose in the crash of b, restart b | ")
+    expect(judge({ ...recovering, inFlightAtCrash: "kept" })).toBe("holds")
   })
 
   it("a message need not cross a partition that never heals", () => {
@@ -126,7 +130,15 @@ describe("properties of steps and final states of systems", () => {
       }]
     }))
     expect(report.properties[0]?.verdict).toBe("holds")
-    expect([...seen].toSorted()).toEqual(["crash a", "crash b", "deliver a -> b \"hello\"", "restart a", "restart b"])
+    expect([...seen].toSorted()).toEqual([
+      "crash a",
+      "crash b",
+      "deliver a -> b \"hello\"",
+      "lose a -> b \"hello\" in the crash of a",
+      "lose a -> b \"hello\" in the crash of b",
+      "restart a",
+      "restart b"
+    ])
   })
 
   it("noDeadlock", () => {

@@ -21,13 +21,13 @@ const maxStates = 21_000
 describe("breadth-first search over partitions", () => {
   const spaces = [
     ["2 partitions, whatever was said may be heard again", {}, 20_053],
-    ["3 partitions, a message comes twice", { partitions: 3, network: "unordered", duplicates: 1 }, 14_481],
-    ["a message gets lost", { network: "unordered", drops: 1, asks: 1 }, 1_137],
-    ["a node crashes and begins again", { network: "unordered", crashes: 1, asks: 1 }, 133_107],
+    ["3 partitions, a message comes twice", { partitions: 3, network: "unordered", duplicates: 1 }, 14_513],
+    ["a message gets lost", { network: "unordered", drops: 1, asks: 1 }, 1_221],
+    ["a node crashes and begins again", { network: "unordered", crashes: 1, asks: 1 }, 163_675],
     [
       "a node crashes and goes on from its checkpoint",
       { network: "unordered", crashes: 1, asks: 1, every: 1, durability: "delayed" },
-      105_956
+      109_155
     ]
   ] as const
   for (const [says, other, states] of spaces) {

@@ -24,8 +24,8 @@ describe("reliable link, checked to exhaustion", () => {
     [{}, 190],
     [{ nodes: 3, messages: 2 }, 1_288],
     [{ messages: 4, window: 3 }, 467],
-    [{ crashes: 1 }, 920],
-    [{ crashes: 2, drops: 1 }, 625]
+    [{ crashes: 1 }, 1_532],
+    [{ crashes: 2, drops: 1 }, 1_518]
   ])("%j: all messages arrive, once and in order", (parameters, distinctStates) => {
     expect(check(parameters)).toEqual({ distinctStates, end: "exhausted", wrong: [] })
   })

@@ -74,11 +74,12 @@ export const countsOf = (report: Report<unknown>, unreached: ReadonlyArray<Unrea
     frontier: report.frontier,
     ...(walks === undefined ? {} : { walks }),
     ...(coverage === undefined ? {} : { coverage: { ...coverage, unreached } }),
-    properties: report.properties.map(({ assumptions, kind, loop, name, reason, trace, verdict }) => ({
+    properties: report.properties.map(({ assumptions, caveat, kind, loop, name, reason, trace, verdict }) => ({
       name,
       kind,
       verdict,
       ...(assumptions === undefined ? {} : { assumptions }),
+      ...(caveat === undefined ? {} : { caveat }),
       // the number of steps, without the initial state
       ...(trace === undefined ? {} : { traceLength: trace.length - 1 }),
       ...(loop === undefined ? {} : { loop }),

@@ -64,8 +64,11 @@ const subject = <S, R>(
 }
 
 /** Returns the verdict on a property as a line. */
-export const sentence = ({ assumptions, kind, name, reason, verdict }: Report<unknown>["properties"][number]): string =>
-  `${kind} ${name}: ${verdict}${reason === undefined ? "" : `: ${reason}`}${assuming(assumptions)}`
+export const sentence = (
+  { assumptions, caveat, kind, name, reason, verdict }: Report<unknown>["properties"][number]
+): string =>
+  `${kind} ${name}: ${verdict}${reason === undefined ? "" : `: ${reason}`}${assuming(assumptions)}` +
+  (caveat === undefined ? "" : `, but ${caveat}`)
 
 /** Returns the words that follow "holds". */
 export const assuming = (assumptions: ReadonlyArray<string> | undefined): string =>

@@ -195,6 +195,7 @@ const systemModel = (node: Rule): Rule => {
     })),
     durability: optional(oneOf("atomic", "delayed")),
     faults: optional(object),
+    inFlightAtCrash: optional(oneOf("lost", "kept")),
     partitions: optional(record({ cuts: list(cut), blocked: oneOf("delay", "drop") })),
     forgetful: optional(list(node)),
     clients: optional(list(record({ asks: code, onReply: code, onLost: optional(code) }, handler))),

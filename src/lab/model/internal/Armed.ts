@@ -52,13 +52,20 @@ export const disarm = <P extends Vocabulary>(local: Local<P>, timer: P["timer"])
 export const stabilised = <P extends Vocabulary>(local: Local<P>): Local<P> =>
   local.deadlines === undefined ? local : { ...local, deadlines: local.deadlines.map(([, latest]) => [0, latest]) }
 
-/** Returns the node one tick later, or nothing if a timer must fire first. */
-export const ticked = <P extends Vocabulary>(local: Local<P>): Local<P> | undefined => {
-  if ((local.endOfBatch?.length ?? 0) > 0) return undefined
-  if (local.deadlines === undefined) return local
-  if (local.deadlines.some(([, latest]) => latest <= 0)) return undefined
+/**
+ * Returns the node one tick later, or nothing if a timer must fire first. `holdsClock` is false for a due timer that
+ * would stop the time forever, because its budget is used up or because it can fire without any effect.
+ */
+export const ticked = <P extends Vocabulary>(
+  local: Local<P>,
+  holdsClock: (timer: P["timer"]) => boolean
+): Local<P> | undefined => {
+  const { deadlines, endOfBatch = [], timers } = local
+  if (endOfBatch.some(holdsClock)) return undefined
+  if (deadlines === undefined) return local
+  if (deadlines.some(([, latest], at) => latest <= 0 && holdsClock(timers[at]))) return undefined
   return {
     ...local,
-    deadlines: local.deadlines.map(([earliest, latest]) => [Math.max(0, earliest - 1), latest - 1])
+    deadlines: deadlines.map(([earliest, latest]) => [Math.max(0, earliest - 1), Math.max(0, latest - 1)])
   }
 }

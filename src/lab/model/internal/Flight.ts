@@ -30,9 +30,15 @@ export const put = <M>(
   }
   const key = encode(envelope)
   if (network.kind === "set" && flight.some((other) => encode(other) === key)) return flight
-  const at = flight.findIndex((other) => encode(other) > key)
-  return flight.toSpliced(at < 0 ? flight.length : at, 0, envelope)
+  // a message that is sent again must arrive
+  const others = flight.filter((other) => other.mayBeLost !== true || encode(unmarked(other)) !== key)
+  const at = others.findIndex((other) => encode(other) > key)
+  return others.toSpliced(at < 0 ? others.length : at, 0, envelope)
 }
+
+/** Returns a message as it was sent, without the mark of a crash. */
+export const unmarked = <M>(envelope: Envelope<M>): Envelope<M> =>
+  envelope.mayBeLost === true ? { from: envelope.from, to: envelope.to, message: envelope.message } : envelope
 
 /**
  * Returns the messages that an event may concern, with their positions: each distinct message once, or the first one of

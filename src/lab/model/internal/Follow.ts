@@ -4,6 +4,7 @@ import { blocks } from "../Partition.js"
 import type { Envelope, Local, System, SystemModel } from "../SystemModel.js"
 import * as Flight from "./Flight.js"
 import { hooksOf } from "./Hooks.js"
+import { lossesOf } from "./Losses.js"
 import type { Outcome } from "./Steps.js"
 
 export const follow = <P extends Vocabulary, H>(
@@ -64,6 +65,11 @@ export const crash = <P extends Vocabulary, H>(
     history = hooksOf(model.history).onLost(history, client, open.request)
     return { ...local, state: model.clients[client]!.onLost(local.state, open), open: undefined }
   })
-  const network = system.network.filter(({ from, to }) => from !== id || to !== id)
+  let network: Flight.Flight<P["message"]> = system.network.filter(({ from, to }) => from !== id || to !== id)
+  if (lossesOf(model).byMark) {
+    const sent = network.filter(({ from }) => from === id)
+    network = network.filter(({ from }) => from !== id)
+    for (const envelope of sent) network = Flight.put(model, network, { ...envelope, mayBeLost: true })
+  }
   return { ...system, nodes: system.nodes.with(slot, down), network, clients, history }
 }

@@ -82,7 +82,7 @@ export const options = <P extends Vocabulary>(
 
 /** Whether anything happens in a round. */
 const isDue = <P extends Vocabulary, H>(model: SystemModel<P, H>, { network, nodes, used }: System<P, H>): boolean =>
-  network.some(({ to }) => nodes[model.nodes.indexOf(to)]?.up === true) ||
+  network.length > 0 ||
   nodes.some(({ endOfBatch, timers, up }) =>
     up ? timers.length + (endOfBatch?.length ?? 0) > 0 : used.restarts < model.faults.restarts
   )

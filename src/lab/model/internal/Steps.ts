@@ -6,7 +6,7 @@ import { encode } from "../../../core/Canonical.js"
 import { Gate } from "../../../core/Gate.js"
 import { nextState } from "../../../core/internal/nextState.js"
 import type { NodeId } from "../../../core/NodeId.js"
-import type { NodeContext, Outbox, Protocol, RequestId, Vocabulary } from "../../../core/Protocol.js"
+import type { Millis, NodeContext, Outbox, Protocol, RequestId, Vocabulary } from "../../../core/Protocol.js"
 import { emptyDurable } from "../../../core/Protocol.js"
 import type { Effect } from "../../../core/Recorder.js"
 import { Recorder } from "../../../core/Recorder.js"
@@ -24,8 +24,12 @@ export interface Stepping<P extends Vocabulary> {
   readonly isSet: boolean
   /** The length of a tick in milliseconds, if timers have deadlines. */
   readonly tick: number | undefined
+  /** Whether time is synchronous. */
+  readonly isInRounds?: boolean
   /** Called for a write of a protocol without `durable`. */
   readonly onLostWrite?: () => void
+  /** Called for each timer that is set. */
+  readonly onSetTimer?: (timer: P["timer"], min: Millis, max: Millis) => void
 }
 
 /** What a node sends to the network, its clients or the world. */
@@ -40,6 +44,8 @@ export interface Outcome<P extends Vocabulary> {
   readonly replies: ReadonlyArray<{ readonly id: RequestId; readonly reply: P["reply"] }>
   /** The state is the same, and the outbox is empty. */
   readonly isIgnored: boolean
+  /** The encodings of the timers that were set again before they had fired. */
+  readonly restarted?: ReadonlyArray<string>
 }
 
 /** Maximum number of outcomes of one event. */
@@ -57,7 +63,8 @@ export const steppingOf = <P extends Vocabulary, H>(model: SystemModel<P, H>, id
   isDelayed: model.durability === "delayed",
   isForgetful: model.forgetful.includes(id),
   isSet: model.network.kind === "set",
-  tick: model.time.kind === "partiallySynchronous" ? model.time.tick : undefined
+  tick: model.time.kind === "partiallySynchronous" ? model.time.tick : undefined,
+  isInRounds: model.time.kind === "synchronous"
 })
 
 /** A node that was never started. */
@@ -80,7 +87,11 @@ export const starts = <P extends Vocabulary>(of: Stepping<P>, before: Local<P>):
     written: before.written,
     deadlines: of.tick === undefined ? undefined : []
   }
-  return outcomes(of, booting, [], (run) => run.step((_, out) => of.protocol.start(of.context, before.durable, out)))
+  return outcomes(of, booting, [], (run) => {
+    run.step((_, out) => of.protocol.start(of.context, before.durable, out))
+    // the others send the messages of the first round now, and so may an adversary
+    if (of.isInRounds === true) run.endBatch((timer) => mayIdle(of, run.local, timer))
+  })
 }
 
 export const deliveries = <P extends Vocabulary>(
@@ -109,6 +120,15 @@ export const firings = <P extends Vocabulary>(
   before: Local<P>,
   timer: P["timer"]
 ): ReadonlyArray<Outcome<P>> => outcomes(of, before, [], (run) => run.fire(timer))
+
+/** Whether a timer can fire without any effect. An adversary stays silent in this way. */
+const mayIdle = <P extends Vocabulary>(of: Stepping<P>, before: Local<P>, timer: P["timer"]): boolean =>
+  firings(of, before, timer).some(({ leaves, local }) => leaves.length === 0 && isSame(before, local))
+
+/** Whether a node has the very same state and disk, and the same timers. */
+const isSame = <P extends Vocabulary>(before: Local<P>, after: Local<P>): boolean =>
+  before.state === after.state && before.durable === after.durable &&
+  encode([before.timers, before.endOfBatch]) === encode([after.timers, after.endOfBatch])
 
 /** Returns the number of frames that were written and not reported. */
 export const frames = <P extends Vocabulary>({ unfinished }: Local<P>): number =>
@@ -166,11 +186,7 @@ export const rounds = <P extends Vocabulary>(
     for (const timer of before.timers) {
       if (!run.hasArmed(timer) && Armed.has(run.local.timers, timer)) run.fire(timer)
     }
-    for (;;) {
-      const [timer] = run.local.endOfBatch ?? []
-      if (timer === undefined) return
-      run.fire(timer)
-    }
+    run.endBatch(() => true)
   })
 
 // ---- steps
@@ -222,11 +238,15 @@ class NodeRun<P extends Vocabulary> {
   private readonly leaves: Array<Leaving<P>> = []
   private readonly replies: Array<{ readonly id: RequestId; readonly reply: P["reply"] }> = []
   private readonly armed = new Set<string>()
+  private readonly restarted: Array<string> = []
   private isTouched = false
   private taken = 0
+  /** The timers that were set before the event, and have not fired in it. */
+  private waiting: ReadonlyArray<P["timer"]>
 
   constructor(private readonly of: Stepping<P>, public local: Local<P>, draw: (n: number) => number) {
     this.recorder = new Recorder<P>(draw)
+    this.waiting = local.timers
   }
 
   hasArmed(timer: P["timer"]): boolean {
@@ -235,7 +255,22 @@ class NodeRun<P extends Vocabulary> {
 
   fire(timer: P["timer"]): void {
     this.local = Armed.disarm(this.local, timer)
+    this.waiting = this.local.timers
     this.step((state, out) => nextState(this.of.protocol.onTimer?.(state, timer, out), state))
+  }
+
+  /** Fires the chosen timers of 0 ms, each until it is no longer set or has fired without effect. */
+  endBatch(isChosen: (timer: P["timer"]) => boolean): void {
+    const idle: Array<P["timer"]> = []
+    for (;;) {
+      const before = this.local
+      const at = before.endOfBatch?.findIndex((timer) => !Armed.has(idle, timer) && isChosen(timer)) ?? -1
+      if (at < 0) return
+      const timer = before.endOfBatch![at]
+      const sent = this.leaves.length
+      this.fire(timer)
+      if (this.leaves.length === sent && isSame(before, this.local)) idle.push(timer)
+    }
   }
 
   step(call: (state: P["state"], out: Outbox<P>) => P["state"]): void {
@@ -271,14 +306,20 @@ class NodeRun<P extends Vocabulary> {
         this.write(gate, records.slice())
         isFramed = true
       }
-      if (effect._tag === "SetTimer") {
-        this.armed.add(encode(effect.timer))
-        this.local = Armed.arm(this.local, effect.timer, effect.min, effect.max, this.of.tick)
-      } else if (effect._tag === "CancelTimer") this.local = Armed.disarm(this.local, effect.timer)
+      if (effect._tag === "SetTimer") this.setTimer(effect.timer, effect.min, effect.max)
+      else if (effect._tag === "CancelTimer") this.local = Armed.disarm(this.local, effect.timer)
       else if (effect.gated && !gate.isOpen) this.hold(gate, effect)
       else this.leave(effect)
     }
     if (!isFramed) this.write(gate, records.slice())
+  }
+
+  private setTimer(timer: P["timer"], min: Millis, max: Millis): void {
+    const key = encode(timer)
+    if (!this.armed.has(key) && Armed.has(this.waiting, timer)) this.restarted.push(key)
+    this.armed.add(key)
+    this.of.onSetTimer?.(timer, min, max)
+    this.local = Armed.arm(this.local, timer, min, max, this.of.tick)
   }
 
   private write(gate: Gate<Effect<P>>, records: ReadonlyArray<P["record"]>): void {
@@ -315,7 +356,8 @@ class NodeRun<P extends Vocabulary> {
       local: this.local,
       leaves: this.leaves,
       replies: this.replies,
-      isIgnored: this.local.state === before.state && !this.isTouched
+      isIgnored: this.local.state === before.state && !this.isTouched,
+      restarted: this.restarted
     }
   }
 }

@@ -7,6 +7,8 @@
  * number of components, and not with the number of their combinations.
  */
 import type { Vocabulary } from "../../../../core/Protocol.js"
+import { fairnessOf } from "../space/Labels.js"
+import { mayMiss } from "../space/LostMessages.js"
 import type { Asking, Move, Moves } from "../space/Moves.js"
 import { none } from "../space/Moves.js"
 import { maxParts } from "../space/Space.js"
@@ -23,6 +25,11 @@ export const systemPrograms =
     programs.start(next.head, moves.model.network.kind === "set", [ask, root])
     return undefined
   }
+
+/** After any error in a question, the slow twin expands this state and all later ones. */
+const handOver = (task: string): never => {
+  throw new Error(`the kernel cannot ${task}`)
+}
 
 /** Questions by a number. */
 type Shared = Array<Question | undefined>
@@ -63,6 +70,9 @@ class SystemPrograms<P extends Vocabulary, H> {
       program.push(ask, programs.question(slot, (inner, local) => this.node(inner, conditions, slot, local)))
     }
     this.world(program, conditions)
+    if (moves.losses.byCrash && next.conditions.values[conditions]!.used.crashes > 0) {
+      program.push(each, programs.question(next.head, (inner, part) => this.losses(inner, conditions, part)))
+    }
   }
 
   // ---- events
@@ -91,6 +101,26 @@ class SystemPrograms<P extends Vocabulary, H> {
     program.push(end)
   }
 
+  /** The losses of a message, or at the ends of a queue, through a crash. */
+  private losses(program: Program, conditions: number, part: number): void {
+    const { isOrdered, moves, next, programs } = this
+    const envelope = isOrdered ? next.channels.shift(part).envelope : part
+    if (envelope === none) return
+    const whileDown = (slot: number, side: "shift" | "pop"): Question =>
+      programs.question(slot, (inner, local) => {
+        if (moves.nodes[slot]!.locals.values[local]!.up) return
+        this.beginFault(inner)
+        if (isOrdered) this.write(inner, this.channelOf(envelope), part, next.channels[side](part).rest)
+        else this.take(inner, envelope)
+        inner.push(end)
+      })
+    program.push(ask, whileDown(moves.senders[envelope]!, "pop"))
+    const receiver = moves.receivers[envelope]!
+    if (receiver !== none && mayMiss(moves.model, next.conditions.values[conditions]!)) {
+      program.push(ask, whileDown(receiver, "shift"))
+    }
+  }
+
   private delivery(envelope: number, cut: number): Question {
     const { moves, next, programs } = this
     const { kind, remembersLast } = moves.model.network
@@ -98,6 +128,7 @@ class SystemPrograms<P extends Vocabulary, H> {
     const node = moves.nodes[slot]!
     return programs.question(slot, (program, local) => {
       const made = moves.deliveryOf(node, local, envelope)
+      if (node.ignored.get(local, envelope) >= 0) handOver("look ahead for an ignored message")
       for (const move of made) {
         program.push(begin)
         if (kind !== "set" || moves.isOwn[envelope]!) this.take(program, envelope)
@@ -134,14 +165,17 @@ class SystemPrograms<P extends Vocabulary, H> {
     const { durability, faults } = moves.model
     const { cut, used } = next.conditions.values[conditions]!
     const node = moves.nodes[slot]!
+    const { up } = node.locals.values[local]!
+    const mayStayDown = !up && fairnessOf(moves.model).restarts === "none"
     const take = (made: ReadonlyArray<Move>, after: number): void => {
       for (const move of made) {
-        program.push(begin)
+        if (mayStayDown) this.beginFault(program)
+        else program.push(begin)
         this.write(program, next.conditionsAt, conditions, after)
         this.finish(program, cut, slot, local, move)
       }
     }
-    if (!node.locals.values[local]!.up) {
+    if (!up) {
       if (used.restarts < faults.restarts) take(moves.restartOf(node, local), next.afterFault(conditions, "restarts"))
       return
     }
@@ -181,7 +215,7 @@ class SystemPrograms<P extends Vocabulary, H> {
     const now = next.conditions.values[conditions]!
     const change = (cut: number, kind: Fault): void => {
       const after = next.afterFault(next.conditions.intern({ ...now, cut }), kind)
-      if (kind === "heals") program.push(begin)
+      if (kind === "heals" && fairnessOf(this.moves.model).heals !== "none") program.push(begin)
       else this.beginFault(program)
       this.write(program, next.conditionsAt, conditions, after)
       if (cut !== none && partitions.blocked === "drop") {
@@ -204,6 +238,7 @@ class SystemPrograms<P extends Vocabulary, H> {
   /** Applies the outcome of an event to a node, and reports the edge. */
   private finish(program: Program, cut: number, slot: number, before: number, move: Move): void {
     const { moves, next, programs } = this
+    if (move.waiver?.isOptional === true) handOver("see whether an optional step has left its state")
     this.write(program, slot, before, move.local)
     this.tell(program, move.hook)
     for (const envelope of move.sends) {

@@ -56,6 +56,13 @@ export interface Verdict<S> {
    * @since 0.3.0
    */
   readonly assumptions?: ReadonlyArray<string> | undefined
+  /**
+   * Why the trace may be impossible in reality, and how to find out: it relies on a duration that was rounded to whole
+   * ticks. Otherwise absent.
+   *
+   * @since 0.8.0
+   */
+  readonly caveat?: string | undefined
 }
 
 /**

@@ -140,6 +140,8 @@ export class Explored<S, R> implements Exploration<S> {
       ...(isCut === undefined ? {} : { reachedBoundary: isCut }),
       end,
       properties: properties.map((verdict, at) => {
+        const caveat = verdict.trace && this.states.caveat?.(verdict.trace)
+        if (caveat !== undefined) return { ...verdict, caveat }
         if (verdict.verdict !== "holds") return verdict
         if (this.claims.needsStep(at) && !this.elsewhere.has(stepped)) {
           return { ...verdict, verdict: "unknown", reason: isCut === true ? cutOff : vacuous.step }
@@ -197,7 +199,7 @@ export class Explored<S, R> implements Exploration<S> {
     const concern = property.kind === "noDeadlock" ? "ends" : isLiveness(property) ? "runs" : "states"
     const needsProgress = concern !== "states"
     for (const premise of this.states.premises(concern)) assumptions.push(premise)
-    if (this.elsewhere.has(needsProgress ? keptIgnored : seesNetwork(property.name))) {
+    if (this.elsewhere.has(seesNetwork(property.name))) {
       assumptions.push("a message that its receiver ignores stays in the network and can arrive again")
     }
     if (property.kind === "alwaysStep" && this.elsewhere.has(stuttered)) {

@@ -11,6 +11,7 @@ export class Channels<P extends Vocabulary, H> {
   private readonly numbers: Array<ReadonlyArray<number> | undefined> = []
   private readonly appended = new PairTable()
   private readonly shifted: Array<{ readonly envelope: number; readonly rest: number } | undefined> = []
+  private readonly popped: Array<{ readonly envelope: number; readonly rest: number } | undefined> = []
 
   constructor(private readonly moves: Moves<P, H>) {
     this.queues = new Interner(false, moves.audit)
@@ -43,6 +44,14 @@ export class Channels<P extends Vocabulary, H> {
     return this.shifted[queue] = first === undefined
       ? { envelope: none, rest: queue }
       : { envelope: this.moves.envelope(first), rest: this.queues.intern(rest) }
+  }
+
+  /** Returns the last message of a queue that is not empty, and the queue without it. */
+  pop(queue: number): { readonly envelope: number; readonly rest: number } {
+    return this.popped[queue] ??= {
+      envelope: this.envelopesOf(queue).at(-1)!,
+      rest: this.queues.intern(this.queues.values[queue]!.slice(0, -1))
+    }
   }
 
   /** Returns the queue with its first message repeated. */

@@ -94,7 +94,7 @@ export const watchedText = (text: string, onField: (name: string) => void): stri
     }
   })
 
-export const envelopeFields = ["from", "to", "message", "left"]
+export const envelopeFields = ["from", "to", "message", "left", "mayBeLost"]
 
 /** Calls a function with guarded arguments, and drops its result, so that no guard becomes part of a state. */
 export const rehearse = (run: () => unknown): void => {

@@ -4,18 +4,51 @@
  */
 import { encode } from "../../../../core/Canonical.js"
 import type { Vocabulary } from "../../../../core/Protocol.js"
-import type { Event } from "../../../model/Event.js"
+import type { Event, Part } from "../../../model/Event.js"
 import { describe, kindOf } from "../../../model/Event.js"
-import type { Strength, SystemFairness } from "../../../model/Fairness.js"
-import type { Envelope } from "../../../model/SystemModel.js"
+import { ofSystems, type Strength, type SystemFairness } from "../../../model/Fairness.js"
+import type { Envelope, SystemModel } from "../../../model/SystemModel.js"
+
+/** How the fairness of one step differs from that of its event. */
+export interface Waiver {
+  /** Equal for equal waivers. */
+  readonly key: string
+  /** Whether no fairness forces the step. It is then no way out of a deadlock either. */
+  readonly isOptional: boolean
+  /** The fair classes of the timers that the step sets again. Their waits begin anew, so they need not fire. */
+  readonly timers: ReadonlyArray<string>
+}
+
+export const waiverOf = (isOptional: boolean, timers: ReadonlyArray<string> = []): Waiver | undefined =>
+  isOptional || timers.length > 0 ? { key: `${isOptional} ${timers}`, isOptional, timers } : undefined
+
+export const optional = waiverOf(true)
+
+/** Returns the name of the fair class of a timer, which is given by its encoding. */
+export const timerClass = (node: string, timer: string): string => `timer ${node} ${timer}`
+
+/** An event, and the waiver of its step. */
+export type Labelled<P extends Vocabulary> = Event<P> & { readonly waiver?: Waiver | undefined }
+
+/**
+ * Returns the fairness of a model. Under partial synchrony each run reaches GST, so partitions heal whatever the model
+ * declares.
+ */
+export const fairnessOf = <P extends Vocabulary, H>(
+  { fairness = ofSystems, time }: SystemModel<P, H>
+): SystemFairness =>
+  time.kind === "partiallySynchronous" && fairness.heals === "none" ? { ...fairness, heals: "weak" } : fairness
 
 export class Labels<P extends Vocabulary> {
   /** For each label, the first event that has it. */
-  readonly events: Array<Event<P>> = []
+  readonly events: Array<Labelled<P>> = []
   private readonly names: Array<string> = []
   private readonly kinds: Array<string> = []
   private readonly actors: Array<string> = []
   private readonly classes: Array<ReadonlyArray<number>> = []
+  private readonly waived: Array<ReadonlyArray<number>> = []
+  /** By the label of an event: the labels of its steps with a waiver. */
+  private readonly variants: Array<Map<string, number> | undefined> = []
   private readonly strong: Array<boolean> = []
   /** Labels of deliveries by envelope, and of other events by a key. Each distinct envelope is a single object. */
   private readonly delivered = new Map<Envelope<P["message"]>, number>()
@@ -24,7 +57,16 @@ export class Labels<P extends Vocabulary> {
 
   constructor(private readonly fairness: SystemFairness, private readonly isOrdered: boolean) {}
 
-  of(event: Event<P>): number {
+  of(event: Event<P>, waiver?: Waiver): number {
+    const plain = this.plain(event)
+    if (waiver === undefined) return plain
+    const variants = this.variants[plain] ??= new Map()
+    const label = variants.get(waiver.key) ?? this.add({ ...event, waiver })
+    variants.set(waiver.key, label)
+    return label
+  }
+
+  private plain(event: Event<P>): number {
     if (event._tag !== "Deliver") return this.other(event)
     const known = this.delivered.get(event.envelope)
     if (known !== undefined) return known
@@ -49,6 +91,10 @@ export class Labels<P extends Vocabulary> {
     return this.classes[label]!
   }
 
+  waivedBy(label: number): ReadonlyArray<number> {
+    return this.waived[label]!
+  }
+
   isStrong(fairClass: number): boolean {
     return this.strong[fairClass]!
   }
@@ -62,13 +108,17 @@ export class Labels<P extends Vocabulary> {
     return label
   }
 
-  private add(event: Event<P>): number {
+  private add(event: Labelled<P>): number {
     const name = event._tag === "Round" ? "round" : describe("outcome" in event ? { ...event, outcome: 0 } : event)
     this.events.push(event)
     this.kinds.push(kindOf(event))
     this.actors.push(actorOf(event))
     const [strength, fairClass] = this.owed(event)
-    this.classes.push(strength === "none" ? [] : [this.fairClass(strength, fairClass)])
+    const own = strength === "none" ? [] : [this.fairClass(strength, fairClass)]
+    const { isOptional = false, timers = [] } = event.waiver ?? {}
+    const restarted = this.fairness.timers === "weak" ? timers.map((name) => this.fairClass("weak", name)) : []
+    this.classes.push(isOptional ? [] : own)
+    this.waived.push(isOptional ? [...own, ...restarted] : restarted)
     return this.names.push(name) - 1
   }
 
@@ -93,17 +143,21 @@ export class Labels<P extends Vocabulary> {
       case "Request":
         return [requests, `request ${event.client}`]
       case "Fire":
-        return [timers, `timer ${event.node} ${encode(event.timer)}`]
+        return [timers, timerClass(event.node, encode(event.timer))]
       case "Durable":
         return [writes, `write ${event.node}`]
       case "Restart":
         return [restarts, `restart ${event.node}`]
       case "Heal":
         return [heals, "heal"]
-      case "Round":
+      case "Round": {
+        const node = restartedIn(event)
+        return node === undefined ? ["weak", "round"] : [restarts, `restart ${node}`]
+      }
+      // strong, so that steps that are due at once cannot stop the clock forever
       case "Stabilise":
       case "Tick":
-        return ["weak", "time"]
+        return ["strong", "time"]
       case "Drop":
       case "Duplicate":
       case "Crash":
@@ -112,6 +166,10 @@ export class Labels<P extends Vocabulary> {
     }
   }
 }
+
+/** Returns the first node that restarts in a round. */
+const restartedIn = ({ parts }: { readonly parts: ReadonlyArray<Part> }): string | undefined =>
+  parts.find(({ _tag }) => _tag === "Restart")?.node
 
 /** Who takes the step: a node, a client, or the environment. */
 const actorOf = <P extends Vocabulary>(event: Event<P>): string => {
@@ -137,7 +195,7 @@ const keyOf = <P extends Vocabulary>(event: Event<P>): string => {
     case "Durable":
       return `d${event.node}/${event.frames}`
     case "Round":
-      return "round"
+      return `round ${restartedIn(event) ?? ""}`
     default:
       return describe("outcome" in event ? { ...event, outcome: 0 } : event)
   }

@@ -2,10 +2,13 @@
  * Computes what events do to nodes and clients, and caches it. A handler runs once for each pair of local state and
  * event. After that, only integers are used.
  */
+import { encode } from "../../../../core/Canonical.js"
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { RequestId, Vocabulary } from "../../../../core/Protocol.js"
 import { requestId } from "../../../../core/Protocol.js"
+import { unmarked } from "../../../model/internal/Flight.js"
 import { envelopeOf } from "../../../model/internal/Follow.js"
+import { asksProgress, type Losses, lossesOf } from "../../../model/internal/Losses.js"
 import type { Outcome, Stepping } from "../../../model/internal/Steps.js"
 import * as Steps from "../../../model/internal/Steps.js"
 import * as TimerBudget from "../../../model/internal/TimerBudget.js"
@@ -19,8 +22,10 @@ import { checked, withGuardedContext } from "./handlers.js"
 import type { Note } from "./Histories.js"
 import { Stories } from "./Histories.js"
 import { assertUnchanged, Interner, SlotKeys } from "./Interner.js"
+import { timerClass, type Waiver, waiverOf } from "./Labels.js"
 import { refuseResult, shown, truthOf } from "./ModelError.js"
 import type { Purity } from "./Purity.js"
+import { Rounding } from "./Rounding.js"
 
 /** One outcome of an event at a node. */
 export interface Move {
@@ -33,6 +38,8 @@ export interface Move {
   readonly hook: number
   /** Whether the node only consumes a message. */
   readonly isIgnored: boolean
+  /** Only in models with claims about progress. */
+  readonly waiver: Waiver | undefined
 }
 
 /** The events of one kind in a local state, with their outcomes. */
@@ -46,6 +53,8 @@ export interface NodeMemo<P extends Vocabulary> {
   readonly locals: Interner<Local<P>>
   readonly keys: SlotKeys
   readonly deliveries: PairTable
+  /** The pairs of a state and a message that the node can ignore, if that can be a step. */
+  readonly ignored: PairTable
   readonly requests: PairTable
   readonly timers: Array<Choices<TimerOf> | undefined>
   readonly flushes: Array<Choices<{ readonly frames: number }> | undefined>
@@ -61,6 +70,8 @@ interface TimerOf {
   readonly budget: number
   /** After GST: whether the timer may fire yet. */
   readonly isRipe: boolean
+  /** Whether the timer can fire without any effect. */
+  readonly mayIdle: boolean
 }
 
 /** The cached results of one client, by its state. */
@@ -125,6 +136,14 @@ export class Moves<P extends Vocabulary, H> {
   readonly envelopes: Interner<Envelope<P["message"]>>
   /** By envelope: the index of the receiver, or `none`. */
   readonly receivers: Array<number> = []
+  /** By envelope: the index of the sender. */
+  readonly senders: Array<number> = []
+  /** By envelope: the same one with `mayBeLost`, if a crash has marked it in some state. */
+  readonly marked: Array<number | undefined> = []
+  readonly losses: Losses
+  readonly asksProgress: boolean
+  /** Only under partial synchrony. */
+  readonly rounding: Rounding | undefined
   /** By envelope: whether a node sent it to itself. */
   readonly isOwn: Array<boolean> = []
   /** Whether any node has sent a message to itself. */
@@ -142,6 +161,9 @@ export class Moves<P extends Vocabulary, H> {
   private readonly lists: Array<ReadonlyArray<Move>> = []
 
   constructor(readonly model: SystemModel<P, H>, private readonly purity: Purity, readonly audit: Audit) {
+    this.losses = lossesOf(model)
+    this.asksProgress = asksProgress(model)
+    this.rounding = model.time.kind === "partiallySynchronous" ? new Rounding(model.nodes, model.time) : undefined
     this.envelopes = new Interner(purity.isOn, audit, true)
     this.questions = new Interner(false, audit, true)
     this.answers = new Interner(false, audit, true)
@@ -153,14 +175,16 @@ export class Moves<P extends Vocabulary, H> {
       const stepping = Steps.steppingOf(model, id)
       const onLostWrite = () =>
         audit.assumed.add(`${stepping.protocol.name} needs no \`durable\`, although it persists records`)
+      const onSetTimer: Stepping<P>["onSetTimer"] = (timer, min, max) => this.rounding?.note(id, timer, min, max)
       const mayBeEmpty = () => locals.values.some(({ state, up }) => up && state === undefined)
       return {
         id,
         slot,
-        stepping: { ...stepping, protocol: checked(stepping.protocol, audit, mayBeEmpty), onLostWrite },
+        stepping: { ...stepping, protocol: checked(stepping.protocol, audit, mayBeEmpty), onLostWrite, onSetTimer },
         locals,
         keys: new SlotKeys(locals, slot),
         deliveries: new PairTable(),
+        ignored: new PairTable(),
         requests: new PairTable(),
         timers: [],
         flushes: [],
@@ -252,6 +276,8 @@ export class Moves<P extends Vocabulary, H> {
       if (this.receivers[number] === none) this.strangers.add(envelope.to)
       this.isOwn[number] = envelope.from === envelope.to
       this.hasOwn ||= envelope.from === envelope.to
+      this.senders[number] = this.index.get(envelope.from)!
+      if (envelope.mayBeLost === true) this.marked[this.envelope(unmarked(envelope))] = number
     }
     return number
   }
@@ -259,8 +285,9 @@ export class Moves<P extends Vocabulary, H> {
   move(
     node: NodeMemo<P>,
     first: ReadonlyArray<Note<P>>,
-    { leaves, local, replies }: Outcome<P>,
-    outcome: number
+    { leaves, local, replies, restarted = [] }: Outcome<P>,
+    outcome: number,
+    need: "forced" | "optional" = "forced"
   ): Move {
     const sends: Array<number> = []
     const notes = [...first]
@@ -283,7 +310,10 @@ export class Moves<P extends Vocabulary, H> {
       sends,
       replies: replies.map(({ id, reply }) => this.answers.intern({ id, reply, state: local.state })),
       hook: this.stories.hook(notes),
-      isIgnored: false
+      isIgnored: false,
+      waiver: this.asksProgress
+        ? waiverOf(need === "optional", restarted.map((timer) => timerClass(node.id, timer)))
+        : undefined
     }
   }
 
@@ -306,8 +336,10 @@ export class Moves<P extends Vocabulary, H> {
   }
 
   private deliver(node: NodeMemo<P>, local: number, envelope: number): ReadonlyArray<Move> {
-    const { from, message } = this.envelopes.values[envelope]!
+    const { from, mayBeLost, message } = this.envelopes.values[envelope]!
     const before = node.locals.values[local]!
+    const sent = mayBeLost === true ? this.envelope(unmarked(this.envelopes.values[envelope]!)) : envelope
+    const need = mayBeLost === true ? "optional" : "forced"
     return this.purity
       .call(
         () => locationOf("onMessage", node),
@@ -315,13 +347,15 @@ export class Moves<P extends Vocabulary, H> {
         () => Steps.deliveries(node.stepping, before, from, message)
       )
       .flatMap((outcome, i) => {
-        if (!outcome.isIgnored) return [this.move(node, [{ _tag: "Deliver", envelope }], outcome, i)]
-        this.stories.skip(envelope)
+        if (!outcome.isIgnored) return [this.move(node, [{ _tag: "Deliver", envelope: sent }], outcome, i, need)]
+        this.stories.skip(sent)
         if (this.model.network.kind === "ordered") {
-          return [{ local, outcome: i, sends: [], replies: [], hook: 0, isIgnored: true }]
+          return [{ local, outcome: i, sends: [], replies: [], hook: 0, isIgnored: true, waiver: undefined }]
         }
         // the message stays, which saves states and hides no state of a node
-        this.keepsIgnored ||= this.model.network.kind === "unordered" || this.isOwn[envelope]!
+        if (this.model.network.kind === "set" && !this.isOwn[envelope]!) return []
+        this.keepsIgnored = true
+        if (this.losses.byIgnoring) node.ignored.set(local, envelope, 1)
         return []
       })
   }
@@ -347,24 +381,26 @@ export class Moves<P extends Vocabulary, H> {
 
   private fire(node: NodeMemo<P>, local: number): Choices<TimerOf> {
     const before = node.locals.values[local]!
-    const fire = (timer: P["timer"], budget: number, isRipe: boolean) => ({
+    const isIdle = ({ leaves, local: after, replies }: Outcome<P>): boolean =>
+      leaves.length + replies.length === 0 && node.locals.intern(after) === local
+    const firings = [...before.timers, ...before.endOfBatch ?? []].map((timer) => ({
       timer,
-      budget,
-      isRipe,
-      moves: this.call("onTimer", node, before, () => Steps.firings(node.stepping, before, timer)).flatMap(
-        (outcome, i) => {
-          const move = this.move(node, [], outcome, i)
-          // the node is unchanged, its timer is set again and it sends nothing: this is not a step
-          return move.local === local && outcome.leaves.length + outcome.replies.length === 0 ? [] : [move]
-        }
-      )
+      outcomes: this.call("onTimer", node, before, () => Steps.firings(node.stepping, before, timer))
+    }))
+    // a firing that changes nothing is not a step, but it can set other timers again forever
+    const postponed = firings.flatMap(({ outcomes }) => outcomes.filter(isIdle).flatMap((one) => one.restarted ?? []))
+    return firings.map(({ outcomes, timer }, at) => {
+      const mayIdle = outcomes.some(isIdle)
+      const isPostponed = postponed.length > 0 && postponed.includes(encode(timer))
+      const need = mayIdle || isPostponed ? "optional" : "forced"
+      return {
+        timer,
+        budget: at < before.timers.length ? TimerBudget.positionOf(this.model.faults.timers, timer) : none,
+        isRipe: (before.deadlines?.[at]?.[0] ?? 0) <= 0,
+        mayIdle,
+        moves: outcomes.flatMap((outcome, i) => isIdle(outcome) ? [] : [this.move(node, [], outcome, i, need)])
+      }
     })
-    return [
-      ...before.timers.map((timer, i) =>
-        fire(timer, TimerBudget.positionOf(this.model.faults.timers, timer), (before.deadlines?.[i]?.[0] ?? 0) <= 0)
-      ),
-      ...(before.endOfBatch ?? []).map((timer) => fire(timer, none, true))
-    ]
   }
 
   flushesOf(node: NodeMemo<P>, local: number): Choices<{ readonly frames: number }> {

@@ -5,6 +5,7 @@ import { inboxOf, options } from "../../../model/internal/Rounds.js"
 import type { Entry } from "../search/Frontier.js"
 import { PairTable } from "../tables/PairTable.js"
 import type { Site } from "./Audit.js"
+import { fairnessOf, optional } from "./Labels.js"
 import type { Move, Moves, NodeMemo } from "./Moves.js"
 import { none } from "./Moves.js"
 import type { Conditions, Successor } from "./Successor.js"
@@ -16,6 +17,26 @@ interface Option {
   readonly move: Move | undefined
   /** The node's state if it crashes at the end of the round, or `none`. */
   readonly down: number
+}
+
+/** Visits each combination of one option for each node that has at most these numbers of crashes and restarts. */
+const combine = (
+  choices: ReadonlyArray<ReadonlyArray<Option>>,
+  mostCrashes: number,
+  mostRestarts: number,
+  visit: (chosen: ReadonlyArray<Option>) => void
+): void => {
+  const chosen: Array<Option> = []
+  const choose = (slot: number, crashes: number, restarts: number): void => {
+    if (crashes > mostCrashes || restarts > mostRestarts) return
+    if (slot === choices.length) return visit(chosen)
+    for (const option of choices[slot]!) {
+      chosen[slot] = option
+      const isRestart = option.part._tag === "Restart"
+      choose(slot + 1, crashes + (option.down === none ? 0 : 1), restarts + (isRestart ? 1 : 0))
+    }
+  }
+  choose(0, 0, 0)
 }
 
 export class Rounds<P extends Vocabulary, H> {
@@ -48,32 +69,36 @@ export class Rounds<P extends Vocabulary, H> {
     const { used } = conditions
     if (!this.isDue(state, conditions)) return
     const choices = moves.nodes.map((_, slot) => this.optionsOf(state, slot, conditions))
-    const chosen: Array<Option> = []
-    const choose = (slot: number, crashes: number, restarts: number): void => {
-      if (crashes > faults.crashes || restarts > faults.restarts) return
-      if (slot === choices.length) return this.round(state, chosen)
-      for (const option of choices[slot]!) {
-        chosen[slot] = option
-        const isRestart = option.part._tag === "Restart"
-        choose(slot + 1, crashes + (option.down === none ? 0 : 1), restarts + (isRestart ? 1 : 0))
-      }
+    // if a round without faults can change nothing, as with a silent adversary, then no other round is forced
+    let mayIdle = false
+    if (moves.asksProgress) {
+      combine(choices, 0, 0, (chosen) => {
+        this.build(state, chosen)
+        mayIdle ||= !next.isChanged
+      })
     }
-    choose(0, used.crashes, used.restarts)
+    // messages that are delivered and sent again leave the state as it is, but that is no deadlock
+    if (mayIdle && state.length > next.head) next.faultEdges--
+    combine(choices, faults.crashes - used.crashes, faults.restarts - used.restarts, (chosen) => {
+      const parts = chosen.map(({ part }) => part)
+      const hasCrash = chosen.some(({ down }) => down !== none)
+      const hasRestart = parts.some(({ _tag }) => _tag === "Restart")
+      const isOptional = hasCrash || (hasRestart ? fairnessOf(moves.model).restarts === "none" : mayIdle)
+      this.build(state, chosen)
+      next.end(next.isWatched && { _tag: "Round", parts }, isOptional ? optional : undefined)
+    })
   }
 
   private isDue({ length, vector }: Entry, { used }: Conditions): boolean {
-    const { model, nodes, receivers } = this.moves
-    for (let at = this.next.head; at < length; at++) {
-      const slot = receivers[vector[at]!]!
-      if (slot !== none && nodes[slot]!.locals.values[vector[slot]!]!.up) return true
-    }
+    const { model, nodes } = this.moves
+    if (length > this.next.head) return true
     return nodes.some(({ locals }, slot) => {
       const { endOfBatch, timers, up } = locals.values[vector[slot]!]!
       return up ? timers.length + (endOfBatch?.length ?? 0) > 0 : used.restarts < model.faults.restarts
     })
   }
 
-  private round(state: Entry, chosen: ReadonlyArray<Option>): void {
+  private build(state: Entry, chosen: ReadonlyArray<Option>): void {
     const { next } = this
     next.from(state, none)
     next.clear()
@@ -85,9 +110,6 @@ export class Rounds<P extends Vocabulary, H> {
       next.spend("crashes")
       next.crash(slot, down)
     }
-    if (chosen.some(({ down }) => down !== none)) next.faultEdges++
-    const parts = chosen.map(({ part }) => part)
-    next.end(next.isWatched && { _tag: "Round", parts })
   }
 
   private optionsOf(state: Entry, slot: number, { used }: Conditions): ReadonlyArray<Option> {

@@ -16,7 +16,7 @@ import { Entry } from "../search/Frontier.js"
 import { PairTable } from "../tables/PairTable.js"
 import { Channels } from "./Channels.js"
 import { Fingerprint, Interner, SlotKeys } from "./Interner.js"
-import type { Labels } from "./Labels.js"
+import type { Labels, Waiver } from "./Labels.js"
 import type { Move, Moves } from "./Moves.js"
 import { none } from "./Moves.js"
 import type { Sink } from "./Space.js"
@@ -58,8 +58,10 @@ export class Successor<P extends Vocabulary, H> {
   readonly inside = new Set<number>()
   sink!: Sink
   edges = 0
-  /** The number of these that are a crash, a drop, a duplicate or a partition. */
+  /** The number of these that leave the state and need not happen, such as faults and lies. */
   faultEdges = 0
+  /** If set, it receives each node that a step changes, followed by its new state. */
+  changes: Array<number> | undefined = undefined
   watch: Watch<P> | undefined = undefined
   /** Set only if the labels of edges are needed. */
   labels: Labels<P> | undefined = undefined
@@ -76,6 +78,8 @@ export class Successor<P extends Vocabulary, H> {
   private vector = new Int32Array(256)
   private length = 0
   private isOutside = false
+  /** The state of which this is a successor. */
+  private origin = new Entry()
 
   constructor(
     private readonly moves: Moves<P, H>,
@@ -133,6 +137,7 @@ export class Successor<P extends Vocabulary, H> {
   /** Starts with a copy of the state, without the message at index `without`. */
   from(state: Entry, without: number): void {
     this.print.set(state)
+    this.origin = state
     this.isOutside = false
     const { length, vector } = state
     if (this.vector.length < length + 64) this.vector = new Int32Array(length * 2 + 64)
@@ -169,6 +174,7 @@ export class Successor<P extends Vocabulary, H> {
 
   /** Applies the outcome of an event to a node. */
   move(slot: number, { hook, local, replies, sends }: Move): void {
+    this.changes?.push(slot, local)
     this.set(slot, local)
     this.tell(hook)
     for (let i = 0; i < sends.length; i++) this.send(sends[i]!)
@@ -192,6 +198,9 @@ export class Successor<P extends Vocabulary, H> {
       if (channel >= 0) this.set(at, this.channels.append(this.vector[at]!, envelope))
       return
     }
+    // a message that is sent again must arrive
+    const marked = this.moves.losses.byMark ? this.moves.marked[envelope] : undefined
+    if (marked !== undefined) this.keep((other) => other !== marked)
     this.insert(envelope)
   }
 
@@ -239,6 +248,17 @@ export class Successor<P extends Vocabulary, H> {
       this.set(this.clientsAt + client, lost.client)
     }
     if (moves.hasOwn) this.keep((envelope) => !(moves.isOwn[envelope]! && moves.receivers[envelope] === slot))
+    if (moves.losses.byMark) this.mark(slot)
+  }
+
+  /** Marks the messages of a node on a set network, so that they need not arrive. */
+  private mark(slot: number): void {
+    const { moves } = this
+    const sent = this.vector.slice(this.head, this.length).filter((envelope) => moves.senders[envelope] === slot)
+    this.keep((envelope) => moves.senders[envelope] !== slot)
+    for (const envelope of sent) {
+      this.insert(moves.marked[envelope] ?? moves.envelope({ ...moves.envelopes.values[envelope]!, mayBeLost: true }))
+    }
   }
 
   /** Counts one more fault of this kind. */
@@ -302,13 +322,19 @@ export class Successor<P extends Vocabulary, H> {
     return this.labels !== undefined || this.watch !== undefined
   }
 
+  /** Whether the successor differs from its state. */
+  get isChanged(): boolean {
+    return this.print.low !== this.origin.low || this.print.high !== this.origin.high
+  }
+
   /** Reports the successor as an edge. */
-  end(event: Event<P> | false): void {
+  end(event: Event<P> | false, waiver?: Waiver): void {
     const index = this.edges++
+    if (waiver?.isOptional === true && this.isChanged) this.faultEdges++
     if (event === false) this.offer(index)
     else {
       this.watch?.(index, event)
-      this.offer(index, this.labels === undefined ? 0 : this.labels.of(event))
+      this.offer(index, this.labels === undefined ? 0 : this.labels.of(event, waiver))
     }
   }
 

@@ -5,19 +5,21 @@
 import { isSupported } from "../../../../core/internal/webAssembly.js"
 import type { Vocabulary } from "../../../../core/Protocol.js"
 import { describe, type Event, nameOf } from "../../../model/Event.js"
-import { ofSystems } from "../../../model/Fairness.js"
+import type { SystemFairness } from "../../../model/Fairness.js"
 import * as Steps from "../../../model/internal/Steps.js"
 import { type Envelope, noFaults, type System, type SystemModel } from "../../../model/SystemModel.js"
 import type { Ask } from "../../../model/Workload.js"
 import { Kernel, largestPart } from "../kernel/Kernel.js"
 import { systemPrograms } from "../kernel/SystemPrograms.js"
 import type { Entry } from "../search/Frontier.js"
+import type { Step } from "../search/Report.js"
 import type { Part } from "./Audit.js"
 import { Audit } from "./Audit.js"
 import { boundaryOf } from "./boundary.js"
 import { Clock } from "./Clock.js"
 import type { Interner } from "./Interner.js"
-import { Labels } from "./Labels.js"
+import { fairnessOf, type Labelled, Labels, optional } from "./Labels.js"
+import { LostMessages } from "./LostMessages.js"
 import type { Move } from "./Moves.js"
 import { Moves, none } from "./Moves.js"
 import { type Concern, premisesOfSystem } from "./premises.js"
@@ -39,6 +41,8 @@ export class SystemSpace<P extends Vocabulary, H>
   private readonly next: Successor<P, H>
   private readonly clock: Clock<P, H>
   private readonly rounds: Rounds<P, H>
+  private readonly lost: LostMessages<P, H>
+  private readonly fairness: SystemFairness
   private readonly labels: Labels<P>
   private readonly states: SystemStates<P, H>
   private readonly isOrdered: boolean
@@ -63,7 +67,9 @@ export class SystemSpace<P extends Vocabulary, H>
     this.clock = new Clock(this.moves, this.next)
     this.rounds = new Rounds(this.moves, this.next)
     this.states = new SystemStates(model, this.moves, this.next)
-    this.labels = new Labels(model.fairness ?? ofSystems, this.isOrdered)
+    this.lost = new LostMessages(this.moves, this.next)
+    this.fairness = fairnessOf(model)
+    this.labels = new Labels(this.fairness, this.isOrdered)
   }
 
   // ---- initial states
@@ -103,17 +109,23 @@ export class SystemSpace<P extends Vocabulary, H>
     next.sink = sink
     next.edges = 0
     next.faultEdges = 0
+    const conditions = next.conditions.values[state.vector[next.conditionsAt]!]!
+    const { byCrash, byIgnoring } = this.moves.losses
+    next.changes = byIgnoring ? [] : undefined
     if (this.model.time.kind === "synchronous") {
       this.expandClients(state)
       this.rounds.expand(state)
-      return
+      // a crash between two rounds can lose what the node has sent at its start or for a request
+      if (byCrash) { for (const slot of this.nodes.keys()) this.expandCrashes(state, slot, conditions) }
+    } else {
+      if (this.isOrdered) this.expandChannels(state, conditions)
+      else this.expandMessages(state, conditions)
+      this.expandClients(state)
+      this.expandNodes(state, conditions)
+      if (this.hasWorld) this.expandWorld(state, conditions)
     }
-    const conditions = next.conditions.values[state.vector[next.conditionsAt]!]!
-    if (this.isOrdered) this.expandChannels(state, conditions)
-    else this.expandMessages(state, conditions)
-    this.expandClients(state)
-    this.expandNodes(state, conditions)
-    if (this.hasWorld) this.expandWorld(state, conditions)
+    if (byCrash) this.lost.byCrash(state, conditions)
+    if (byIgnoring) this.lost.byIgnoring(state, conditions, next.changes!)
   }
 
   faultEdges(): number {
@@ -123,6 +135,7 @@ export class SystemSpace<P extends Vocabulary, H>
   batch(course: Course): Batch | undefined {
     const { model: { boundary, time }, moves, next, purity } = this
     if (purity.isOn || !isSupported || time.kind !== "asynchronous" || boundary !== undefined) return undefined
+    if (moves.losses.byMark) return undefined
     if (this.stores().some(({ values }) => values.length > largestPart)) return undefined
     return new Kernel(course, systemPrograms(moves, next, course.judge.ended !== undefined))
   }
@@ -168,7 +181,8 @@ export class SystemSpace<P extends Vocabulary, H>
     }
     if (this.model.network.remembersLast) next.set(next.lastAt, envelope)
     next.move(slot, move)
-    next.end(next.isWatched && { _tag: "Deliver", envelope: moves.envelopes.values[envelope]!, outcome: move.outcome })
+    const { outcome, waiver } = move
+    next.end(next.isWatched && { _tag: "Deliver", envelope: moves.envelopes.values[envelope]!, outcome }, waiver)
   }
 
   /** Drops are counted only if they have a budget. Otherwise the count would make equal states differ. */
@@ -220,7 +234,7 @@ export class SystemSpace<P extends Vocabulary, H>
           next.from(state, none)
           next.set(next.clientsAt + client, asking.client)
           next.move(slot, move)
-          next.end(next.isWatched && { _tag: "Request", client, node, request, outcome: move.outcome })
+          next.end(next.isWatched && { _tag: "Request", client, node, request, outcome: move.outcome }, move.waiver)
         }
       }
     }
@@ -235,8 +249,9 @@ export class SystemSpace<P extends Vocabulary, H>
     }
   }
 
-  private expandNode(state: Entry, slot: number, { isStable, used }: Conditions): void {
+  private expandNode(state: Entry, slot: number, conditions: Conditions): void {
     const { moves, next } = this
+    const { isStable, used } = conditions
     const { faults } = this.model
     const node = this.nodes[slot]!
     const local = state.vector[slot]!
@@ -246,7 +261,8 @@ export class SystemSpace<P extends Vocabulary, H>
         next.from(state, none)
         next.spend("restarts")
         next.move(slot, move)
-        next.end(next.isWatched && { _tag: "Restart", node: node.id, outcome: move.outcome })
+        const waiver = this.fairness.restarts === "none" ? optional : undefined
+        next.end(next.isWatched && { _tag: "Restart", node: node.id, outcome: move.outcome }, waiver)
       }
       return
     }
@@ -261,7 +277,7 @@ export class SystemSpace<P extends Vocabulary, H>
         next.from(state, none)
         next.set(next.conditionsAt, after)
         next.move(slot, move)
-        next.end(next.isWatched && { _tag: "Fire", node: node.id, timer, outcome: move.outcome })
+        next.end(next.isWatched && { _tag: "Fire", node: node.id, timer, outcome: move.outcome }, move.waiver)
       }
     }
     if (this.model.durability === "delayed") {
@@ -269,11 +285,18 @@ export class SystemSpace<P extends Vocabulary, H>
         for (const move of made) {
           next.from(state, none)
           next.move(slot, move)
-          next.end(next.isWatched && { _tag: "Durable", node: node.id, frames, outcome: move.outcome })
+          next.end(next.isWatched && { _tag: "Durable", node: node.id, frames, outcome: move.outcome }, move.waiver)
         }
       }
     }
-    if (used.crashes >= faults.crashes) return
+    this.expandCrashes(state, slot, conditions)
+  }
+
+  private expandCrashes(state: Entry, slot: number, { used }: Conditions): void {
+    const { moves, next } = this
+    const node = this.nodes[slot]!
+    const local = state.vector[slot]!
+    if (used.crashes >= this.model.faults.crashes || !node.locals.values[local]!.up) return
     for (const [left, down] of moves.crashOf(node, local).entries()) {
       next.from(state, none)
       next.spend("crashes")
@@ -290,7 +313,7 @@ export class SystemSpace<P extends Vocabulary, H>
       next.from(state, none)
       next.change({ cut: none })
       next.spend("heals")
-      next.end(next.isWatched && { _tag: "Heal" })
+      next.end(next.isWatched && { _tag: "Heal" }, this.fairness.heals === "none" ? optional : undefined)
     }
     if (cut === none && !isStable && used.partitions < faults.partitions) {
       for (let number = 0; number < partitions.cuts.length; number++) {
@@ -377,6 +400,10 @@ export class SystemSpace<P extends Vocabulary, H>
     return premisesOfSystem(this.model, concern, hasDisks)
   }
 
+  caveat(trace: ReadonlyArray<Step<System<P, H>>>): string | undefined {
+    return this.moves.rounding?.caveat(trace)
+  }
+
   kinds(): Iterable<string> {
     return expectedKinds(this.moves)
   }
@@ -387,6 +414,10 @@ export class SystemSpace<P extends Vocabulary, H>
 
   classesOf(label: number): ReadonlyArray<number> {
     return this.labels.classesOf(label)
+  }
+
+  waivedBy(label: number): ReadonlyArray<number> {
+    return this.labels.waivedBy(label)
   }
 
   isStrong(fairClass: number): boolean {
@@ -492,9 +523,10 @@ const storesOf = <P extends Vocabulary, H>(
     values: labels.events,
     // labels know an envelope by its object
     intern: (value) => {
-      const event = value as Event<P>
+      const event = value as Labelled<P>
       return labels.of(
-        "envelope" in event ? { ...event, envelope: moves.envelopes.values[moves.envelope(event.envelope)]! } : event
+        "envelope" in event ? { ...event, envelope: moves.envelopes.values[moves.envelope(event.envelope)]! } : event,
+        event.waiver
       )
     }
   }

@@ -19,7 +19,7 @@ export const premisesOfActions = (
 }
 
 export const premisesOfSystem = <P extends Vocabulary, H>(
-  { durability, fairness, faults, time }: SystemModel<P, H>,
+  { durability, fairness, faults, inFlightAtCrash, time }: SystemModel<P, H>,
   concern: Concern,
   hasDisks: boolean
 ): ReadonlyArray<string> => {
@@ -28,13 +28,15 @@ export const premisesOfSystem = <P extends Vocabulary, H>(
   if (hasDisks && durability === "atomic" && faults.crashes > 0) {
     found.push("no crash interrupts a write (atomic durability)")
   }
+  if (inFlightAtCrash === "kept" && faults.crashes > 0) found.push("a crash loses no message in flight")
   if (concern === "states") return found
   if (time.kind === "partiallySynchronous") {
     found.push(`from some time on, each message arrives within ${time.delta * time.tick} ms`)
   }
   if (concern === "ends") {
-    if (faults.crashes > 0 && faults.restarts > 0) found.push("a node that can restart does")
-    if (faults.partitions > 0 && faults.heals > 0) found.push("a partition that can heal does")
+    const { heals, restarts } = fairness ?? ofSystems
+    if (restarts !== "none" && faults.crashes > 0 && faults.restarts > 0) found.push("a node that can restart does")
+    if (heals !== "none" && faults.partitions > 0 && faults.heals > 0) found.push("a partition that can heal does")
   } else if (fairness === undefined || fairness === ofSystems) {
     found.push("no message, timer or client waits forever (default fairness)")
   } else if (Object.values(fairness).some((strength) => strength !== "none")) found.push(declared)
