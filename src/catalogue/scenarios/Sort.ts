@@ -27,6 +27,7 @@ export interface Shape {
 
 const clients = 2
 const most = 24
+const attempts = 10
 
 /** The details of a job consist of its name and its numbers. */
 const numbersOf = (details: string): ReadonlyArray<number> => details.split(" ").slice(1).map(Number)
@@ -38,7 +39,7 @@ const numbersOf = (details: string): ReadonlyArray<number> => details.split(" ")
  * @category constructors
  */
 export const make = ({ bug, nodes: count }: Shape): Scenario<Words> => {
-  const sort = planted(protocol<number>({ order: ascending, interval: 60, patience: 4 }), bug)
+  const sort = planted(protocol<number>({ order: ascending, interval: 60, patience: 4, attempts }), bug)
   const whole = withNumbers(sort, numbersOf, partsOf(bug))
   return {
     name: "sort",
@@ -57,6 +58,7 @@ class Outputs {
   private readonly written = new Map<string, Array<number>>()
   private readonly answered = new Set<string>()
   count = 0
+  crashes = 0
   broken: { readonly property: string; readonly detail: string } | undefined
 
   write({ at, details, keys }: Written): void {
@@ -66,12 +68,14 @@ class Outputs {
     if (this.answered.has(details)) this.judge(details)
   }
 
-  answer(details: string, reply: Reply): void {
+  /** `losses` is the number of attempts that faults may have cost: one for each crash, and one for each other node. */
+  answer(details: string, reply: Reply, losses: number): void {
     if (reply._tag === "Sorted") {
       this.answered.add(details)
       this.judge(details)
       this.count++
     } else if (reply._tag === "Failed" && !reply.reason.startsWith("given up")) {
+      if (reply.reason.startsWith("no attempt") && losses >= attempts) return
       this.broken ??= { property: "Exchange", detail: `${details}: ${reply.reason}` }
     }
   }
@@ -90,7 +94,10 @@ const session = (): Session<Words> => {
     clients: Array.from({ length: clients }, (_, i) => (api: ClientApi<Words>) => new Customer(api, i, outputs)),
     operations: () => outputs.count,
     onEvent: (_, event) => outputs.write(event),
-    always: () => outputs.broken,
+    always: (members, changed, before) => {
+      if (before.state !== undefined && members[changed]!.state === undefined) outputs.crashes++
+      return outputs.broken
+    },
     eventually: [],
     atEnd: () => outputs.broken === undefined ? [] : [outputs.broken]
   }
@@ -99,6 +106,7 @@ const session = (): Session<Words> => {
 class Customer implements Client<Words> {
   private sequence = 0
   private details = ""
+  private crashesBefore = 0
 
   constructor(
     private readonly api: ClientApi<Words>,
@@ -111,13 +119,15 @@ class Customer implements Client<Words> {
     if (api.isClosing()) return
     const numbers = Array.from({ length: api.choose(most, "size") }, () => api.choose(9, "number"))
     this.details = [`${this.index}.${++this.sequence}`, ...numbers].join(" ")
+    this.crashesBefore = this.outputs.crashes
     const algorithm = api.choose(2, "algorithm") === 0 ? "sample" : "merge"
     const node = api.nodes[this.index % api.nodes.length]!
     api.ask(node, { _tag: "Sort", algorithm, parts: 1 + api.choose(2, "parts"), details: this.details }, 2_000)
   }
 
   onReply(reply: Reply | undefined): void {
-    if (reply !== undefined) this.outputs.answer(this.details, reply)
+    const losses = this.outputs.crashes - this.crashesBefore + this.api.nodes.length - 1
+    if (reply !== undefined) this.outputs.answer(this.details, reply, losses)
     this.api.sleep(1 + this.api.choose(40, "think"))
   }
 }

@@ -178,10 +178,12 @@ export type Parameters = { readonly [name: string]: number | string }
  * @since 0.8.0
  * @category models
  */
-export interface Declared
-  extends Pick<SystemModel<Vocabulary, unknown>, "faults" | "network" | "partitions" | "durability" | "time">
+export interface Declared extends
+  Pick<
+    SystemModel<Vocabulary, unknown>,
+    "faults" | "network" | "partitions" | "inFlightAtCrash" | "durability" | "time"
+  >
 {
-  readonly inFlightAtCrash?: "lost" | "kept" | undefined
   /** The nodes that run `Adversary.protocol`. */
   readonly adversaries: ReadonlyArray<NodeId>
 }

@@ -8,11 +8,13 @@ import * as Tapes from "../../../src/core/Tape.js"
 import type { FaultPlan } from "../../../src/lab/simulation/Faults.js"
 import * as Faults from "../../../src/lab/simulation/Faults.js"
 import type { Cluster } from "../../../src/lab/simulation/internal/Cluster.js"
+import { ofSystem } from "../../../src/lab/simulation/ModelScenario.js"
 import type { Scenario } from "../../../src/lab/simulation/Scenario.js"
 import * as Simulation from "../../../src/lab/simulation/Simulation.js"
 import type { Journal, Register } from "./protocols.js"
 import { heartbeat, journal, register } from "./protocols.js"
 import { journals, start, under } from "./support.js"
+import { paxos, poll } from "./textbook.js"
 
 const leading = (): Scenario<Register> => ({ ...register(false, 3), leads: () => true })
 
@@ -36,7 +38,21 @@ describe("each kind of fault has its own streams", () => {
       }] as const
     )
 
-  const kinds = Faults.kinds.filter((kind) => kind !== "byzantine") // these scenarios do not support Byzantine nodes
+  /** The kinds that no named plan has, because the strategy `mixed` adds them. */
+  const ofMixed = Faults.kinds.filter((kind) => rates[kind] === 0 && kind !== "byzantine")
+  // these scenarios do not support Byzantine nodes
+  const kinds = Faults.kinds.filter((kind) => rates[kind] > 0)
+
+  it.each(ofMixed)("%s draws from a stream of its own, and only if the plan has it", (kind) => {
+    const others = { hurry: 1, burstCrash: 0.2, [kind]: 0 }
+    const draws = (plan: Partial<FaultPlan>) =>
+      [1, 2, 3, 4, 5].flatMap((seed) => [
+        ...ofKind(under(ofSystem(paxos("correct")), plan, 1_000, seed).tape, kind),
+        ...ofKind(under(ofSystem(poll("correct")), plan, 1_000, seed).tape, kind)
+      ])
+    expect(draws(others)).toEqual([])
+    expect(draws({ ...others, [kind]: 0.5 }).length).toBeGreaterThan(0)
+  })
 
   it.each(kinds)("%s draws the same choices, whatever other faults are possible", (kind) => {
     const isOfNetwork = ["drop", "duplicate", "reorder", "slowLink", "cutLink", "lossyLink"].includes(kind)
