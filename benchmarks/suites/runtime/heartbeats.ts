@@ -98,7 +98,7 @@ export const simulated = (carrier: Carrier) => async () => {
   let seed = 0
   return {
     run: async (n: number): Promise<Round> => {
-      const options = { seed: ++seed, maxTurns: Number.POSITIVE_INFINITY }
+      const options = { seed: ++seed, maxTurns: Number.POSITIVE_INFINITY, strategy: "random" } as const
       const { exit } = await Effect.runPromise(Deterministic.run(program(n, carrier), options))
       return Exit.getOrElse(exit, (cause) => {
         throw new Error(String(cause))

@@ -117,7 +117,7 @@ const program = (shape: Shape, n: number) =>
 
 /** Returns the costs of one of `n` operations, as the sums over all nodes. */
 export const count = async (shape: Shape, n: number): Promise<Round> => {
-  const options = { seed: 1, maxTurns: Number.POSITIVE_INFINITY }
+  const options = { seed: 1, maxTurns: Number.POSITIVE_INFINITY, strategy: "random" } as const
   const { exit } = await Effect.runPromise(Deterministic.run(Effect.scoped(program(shape, n)), options))
   return Exit.getOrElse(exit, (cause) => {
     throw new Error(Cause.pretty(cause))

@@ -87,7 +87,6 @@ export const withSlowOwners = (choice: Choice): Ranking => {
   }
   return {
     name: "slow fibers and actors",
-
     rank: (task) => task.rank ??= draw() + (isSlow(candidateOf(task)) ? ranks : 0)
   }
 }
