@@ -11,28 +11,37 @@ import { count, isReady, on, soon, Total, total } from "./support.js"
 
 const sim = () => ({ seeds: scaled(1), timeout: 280_000 })
 
-it.sim(
-  "new members advise no loss while the only copy is at a node that starts slowly",
-  sim(),
-  Effect.gen(function*() {
-    const [said, cluster] = [new Set<string>(), yield* Nodes.make()]
-    const a = yield* cluster.start("a", on(Total.layer))
-    yield* a.run(Effect.zipRight(count(7), Effect.sleep("2 seconds")))
-    yield* a.stop
-    const grown = on(Total.layer, { peers: ["a", "b", "c"], join: true })
-    const [b] = yield* Effect.forEach(["b", "c"], (name) => cluster.start(name, overheard(grown, said)))
-    const slowly = Effect.map(SimulatedNode, (node) => {
-      const open: typeof node.storage.open = (options) =>
-        Effect.delay(node.storage.open(options), options.journal === "Total" ? 4_000 : 0)
-      return { ...node, storage: { ...node.storage, open } }
+for (const journal of ["Total", "synod-past-data"]) {
+  it.sim(
+    `new members advise no loss while the only copy is at a node that is slow to open the journal ${journal}`,
+    sim(),
+    Effect.gen(function*() {
+      const [said, cluster] = [new Set<string>(), yield* Nodes.make()]
+      const a = yield* cluster.start("a", on(Total.layer))
+      yield* a.run(Effect.zipRight(count(7), Effect.sleep("2 seconds")))
+      yield* a.stop
+      const grown = on(Total.layer, { peers: ["a", "b", "c"], join: true })
+      const [b] = yield* Effect.forEach(["b", "c"], (name) => cluster.start(name, overheard(grown, said)))
+      const slowAt = (slow: string) =>
+        Layer.provide(
+          grown,
+          Layer.effect(
+            SimulatedNode,
+            Effect.map(SimulatedNode, (node) => {
+              const open: typeof node.storage.open = (options) =>
+                Effect.delay(node.storage.open(options), options.journal === slow ? 4_000 : 0)
+              return { ...node, storage: { ...node.storage, open } }
+            })
+          )
+        )
+      yield* a.restart({ layer: slowAt("Total") })
+      yield* Effect.delay(a.kill, "3 seconds")
+      yield* Effect.delay(a.restart({ layer: slowAt(journal) }), "3 seconds")
+      expect(yield* soon(b!.run(total))).toBe(7)
+      expect(ofLosses(said)).toEqual([])
     })
-    yield* a.restart({ layer: Layer.provide(grown, Layer.effect(SimulatedNode, slowly)) })
-    yield* Effect.delay(a.kill, "3 seconds")
-    yield* Effect.delay(a.restart(), "3 seconds")
-    expect(yield* soon(b!.run(total))).toBe(7)
-    expect(ofLosses(said)).toEqual([])
-  })
-)
+  )
+}
 
 it.sim(
   "a member is not added while a service with fixed members runs",

@@ -26,6 +26,7 @@ import type { OpenError } from "../../storage/StorageError.js"
 import type { Foundation } from "./foundation.js"
 import { type Journals, pastDataJournal } from "./journals.js"
 import * as Notes from "./notes.js"
+import { untilListed } from "./removalGuard.js"
 import type { BackupNote } from "./Services.js"
 import type { InvalidSettings } from "./settings/settings.js"
 
@@ -123,7 +124,7 @@ export const followPastData = (
         }
       }
       if (failure() !== undefined) request()
-      declarations.update(() => ({ serving, generations: [...generations] }))
+      declarations.update((own) => ({ serving, generations: [...generations], ...untilListed(own) }))
     }
     return {
       wasStored,

@@ -25,6 +25,13 @@ export interface Doubt {
 const ofIdleJournal = "Run the release that has this service at each node. If it is gone for good, move its journal " +
   "out of each data folder"
 
+/**
+ * Returns what a declaration must say about the folder while the node has not yet listed it. Otherwise the members would
+ * take the node for one without data. The first inventory replaces it.
+ */
+export const untilListed = ({ starting }: NodeDeclaration): Partial<Folder> =>
+  starting === undefined ? { folderError: "the node is still starting" } : {}
+
 export const doubtOfFolder = (owner: string, { folderError, idleJournals }: Folder): Doubt | undefined =>
   folderError !== null
     ? {

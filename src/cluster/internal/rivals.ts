@@ -16,6 +16,7 @@ import { listedIn } from "./consensus.js"
 import type { Foundation } from "./foundation.js"
 import { mayHaveJournal, rivalsJournal } from "./journals.js"
 import * as Notes from "./notes.js"
+import { untilListed } from "./removalGuard.js"
 import { advance, type Peer, problemOf } from "./rivalry.js"
 import type { InvalidSettings } from "./settings/settings.js"
 
@@ -97,7 +98,7 @@ class Watch implements Rivalry {
     const rivals = { peers: this.listed, standings, meetings }
     // an update decodes the whole declaration, which an idle node should not do at each look
     const text = JSON.stringify(rivals)
-    if (text !== this.declared) declarations.update(() => ({ rivals }))
+    if (text !== this.declared) declarations.update((own) => ({ rivals, ...untilListed(own) }))
     this.declared = text
   }
 }
