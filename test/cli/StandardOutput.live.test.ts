@@ -21,11 +21,12 @@ describe("a result on standard output", () => {
   })
 
   it("is the smaller tape if the tape came from standard input, and can be replayed", async () => {
-    await synod(["simulate", "raft", "--bug", "R32-minority-elects", "--seeds", "1..1", "--tapes", folder])
-    const [tape] = readdirSync(folder)
+    const bug = ["--bug", "R32-minority-elects", "--seeds", "1..1", "--strategy", "random"]
+    await synod(["simulate", "raft", ...bug, "--tapes", folder])
+    const tapes = readdirSync(folder)
     const command = `"$0" "$1" shrink --runs 3 - < "$2" | "$0" "$1" replay --json -`
-    const { stdout } = await run("sh", ["-c", command, process.execPath, built, join(folder, tape!)])
+    const { stdout } = await run("sh", ["-c", command, process.execPath, built, join(folder, tapes[0]!)])
     assert.isAbove(JSON.parse(stdout).violations.length, 0)
-    assert.deepStrictEqual(readdirSync(folder), [tape])
+    assert.deepStrictEqual(readdirSync(folder), tapes)
   })
 })
