@@ -171,7 +171,7 @@ const features = {
     node: ["admin", "process"],
     check: ["arguments", "models", "output", "process"],
     explore: ["process"],
-    simulate: ["arguments", "models"],
+    simulate: ["arguments", "models", "output"],
     demo: ["arguments", "models", "process"],
     sort: ["output", "process"],
     graph: ["process"]
@@ -274,7 +274,8 @@ const shared = {
   "lab/checker/internal/vacuity": ["cli/Verify"],
   "lab/consistency/internal/registerHistory": ["lab/explorer/", "catalogue/published/"],
   "lab/model/internal/Hooks": ["lab/(checker|explorer|simulation)/"],
-  "lab/model/internal/(?!Hooks)": ["lab/checker/"]
+  "lab/model/internal/TimerBudget": ["lab/(checker|simulation)/"],
+  "lab/model/internal/(?!Hooks|TimerBudget)": ["lab/checker/"]
 }
 
 const pure = "^src/(core|protocols|lab/(model|simulation|checker|consistency)|catalogue)/"
