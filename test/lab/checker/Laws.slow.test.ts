@@ -32,8 +32,12 @@ describe.each([0, 1, 2, 3].map((at) => 1 + at * block))("generated protocols fro
     expect(tried(Laws.liesInAnyRound, first, block)).toEqual(kinds.toSorted())
   })
 
-  it("law: each run becomes stable, and a finding that needs rounding names an exact tick", () => {
-    tried(Laws.timeIsReal, first, block)
+  it("law: each run becomes stable", () => {
+    expect(tried(Laws.becomesStable, first, block)).toEqual(["eventually"])
+  })
+
+  it("law: a violation that needs rounding names an exact tick", () => {
+    expect(tried(Laws.roundingIsNamed, first, block)).toEqual(["eventuallyAlways"])
   })
 })
 

@@ -59,11 +59,12 @@ const endOfRun = (model: Model, choice: Choice.Choice): Reached => {
   return system.history
 }
 
-export const generate = (seed: number, shape: "any" | "asymmetric" = "any"): Generated => {
+/** If `last` is given, it returns the protocol of the last node, and no claim counts crashes. */
+export const generate = (seed: number, last?: (others: ReadonlyArray<NodeId>) => Protocol.Protocol<Words>): Generated => {
   const choice = Choice.random(seed)
   const oneIn = (n: number) => choice.below(n, "chance") === 0
   const nodes = oneIn(5) ? [a, b, c] : [a, b]
-  const isSymmetric = oneIn(4) && shape === "any"
+  const isSymmetric = oneIn(4) && last === undefined
   const millis = pick(choice, [10, 15, 20, 25])
   const reaction = (): Reaction => ({
     advances: !oneIn(3),
@@ -85,6 +86,7 @@ export const generate = (seed: number, shape: "any" | "asymmetric" = "any"): Gen
   const protocol = (id: NodeId): Protocol.Protocol<Words> => {
     const { persists, phases, start } = tables.get(id)!
     const others = nodes.filter((node) => node !== id)
+    if (last !== undefined && id === nodes.at(-1)) return last(others)
     const react = (
       state: Words["state"],
       input: "x" | "y" | "t",
@@ -144,7 +146,7 @@ export const generate = (seed: number, shape: "any" | "asymmetric" = "any"): Gen
   const excuse = pick<(system: System) => boolean>(choice, [
     () => false,
     ({ nodes: locals }) => judged.some((_, slot) => !locals[slot]!.up),
-    ({ used }) => shape === "any" && used.crashes > 0
+    ({ used }) => last === undefined && used.crashes > 0
   ])
   const goal = (system: System) => second(system.history) || excuse(system)
   const begun = ({ history }: System) => first(history)

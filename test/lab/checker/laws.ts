@@ -4,6 +4,7 @@
  * 1. Allowing more never repairs a violated claim.
  * 2. A model allows what can really happen, and a verdict names what it leaves out.
  */
+import type { NodeId } from "synod/core/NodeId"
 import type * as Protocol from "synod/core/Protocol"
 import type { Options } from "synod/lab/checker/Checker"
 import { checkSystem, startSystem } from "synod/lab/checker/Checker"
@@ -134,12 +135,16 @@ const scripted = (rounds: number, send: (out: Protocol.Outbox<Words>) => void): 
   }
 }
 
+/** A node that greets these nodes at its start. */
+const greeting = (nodes: ReadonlyArray<NodeId>) =>
+  scripted(0, (out) => {
+    for (const node of nodes) out.send(node, "x")
+  })
+
 /** The second law: a node that crashes during its start is a node that has reached only some of the others. */
 export const crashCutsBroadcast = (seed: number, tally: Tally): ReadonlyArray<string> => {
-  const of = generate(seed, "asymmetric")
-  const others = of.nodes.slice(0, -1)
-  const reached = others.filter(() => of.choice.below(2, "reached") === 0)
-  const sending = (to: typeof others) => withLast(of, scripted(0, (out) => to.forEach((node) => out.send(node, "x"))))
+  const of = generate(seed, greeting)
+  const reached = of.nodes.slice(1, -1).filter(() => of.choice.below(2, "reached") === 0)
   const settings: ReadonlyArray<Settings> = [
     { network: NetworkModel.unordered() },
     { network: NetworkModel.ordered() },
@@ -148,49 +153,76 @@ export const crashCutsBroadcast = (seed: number, tally: Tally): ReadonlyArray<st
     { time: stable }
   ]
   const one = settings[seed % settings.length]!
-  const crashing = of.model({ ...one, ...sending(others), faults: { crashes: 1 } })
-  return lost(of.model({ ...one, ...sending(reached) }), crashing, tally)
+  const crashing = of.model({ ...one, faults: { crashes: 1 }, nodeBoundary: ({ up }, id) => up || id === of.nodes.at(-1) })
+  return lost(of.model({ ...one, ...withLast(of, greeting(reached)) }), crashing, tally)
     .map((kind) => `seed ${seed}: no crash violates ${kind} with ${JSON.stringify(one)}`)
 }
 
 /** The second law: an adversary can do what a node does that lies in one round. */
 export const liesInAnyRound = (seed: number, tally: Tally): ReadonlyArray<string> => {
-  const of = generate(seed, "asymmetric")
-  const time = TimeModel.synchronous
-  const message = pick(of.choice, ["x", "y"] as const)
   const round = seed % 3
-  const liar = of.model({ time, ...withLast(of, scripted(round, (out) => out.send(of.nodes[0]!, message))) })
+  const of = generate(seed, ([first]) => scripted(round, (out) => out.send(first!, "x")))
+  const time = TimeModel.synchronous
   return [false, true].flatMap((inRounds) =>
-    lost(liar, of.model({ time, ...adversary(of, 1, inRounds) }), tally)
+    lost(of.model({ time }), of.model({ time, ...adversary(of, 1, inRounds) }), tally)
       .map((kind) => `seed ${seed}: no adversary violates ${kind} in round ${round}`)
   )
 }
 
-/** The second law: each run reaches the stable time, and a finding that needs rounding names a tick without it. */
-export const timeIsReal = (seed: number, tally: Tally): ReadonlyArray<string> => {
-  const of = generate(seed, "asymmetric")
-  const wrong: Array<string> = []
-  const [stabilises] = checkSystem(
-    of.model({
-      time: stable,
-      partitions: { cuts: Partition.halves(of.nodes), blocked: "drop" },
-      faults: { partitions: 1, heals: 1 },
-      properties: [{ name: "stable", kind: "eventually", holds: ({ isStable }) => isStable }]
-    }),
-    { maxStates }
-  ).properties
-  if (stabilises!.verdict === "violated") wrong.push(`seed ${seed}: a run never becomes stable`)
+/** The second law: each run reaches the stable time. */
+export const becomesStable = (seed: number, tally: Tally): ReadonlyArray<string> => {
+  const of = generate(seed)
+  const model = of.model({
+    time: stable,
+    partitions: { cuts: Partition.halves(of.nodes), blocked: pick(of.choice, ["delay", "drop"] as const) },
+    faults: { partitions: 1, heals: 1 },
+    properties: [{ name: "stable", kind: "eventually", holds: ({ isStable }) => isStable }]
+  })
+  const found = findings(model)
+  if (found !== undefined) tally.set("eventually", (tally.get("eventually") ?? 0) + 1)
+  return (found ?? []).map(() => `seed ${seed}: a run never becomes stable`)
+}
 
-  const withTick = (tick: number) => of.model({ time: TimeModel.partiallySynchronous({ delta: 10, tick }) })
-  const exact = findings(withTick(5))
-  for (
-    const { caveat, name, trace } of exact === undefined
-      ? []
-      : checkSystem(withTick(20), { maxStates }).properties
-  ) {
-    if (trace === undefined || exact!.includes(name)) continue
-    tally.set("rounding", (tally.get("rounding") ?? 0) + 1)
-    if (!/rounded .* `tick: (5|10)`/.test(caveat ?? "")) wrong.push(`seed ${seed}: ${name} needs rounding: ${caveat}`)
+/**
+ * The second law: a violation that needs rounding names a tick without it. A timeout is right exactly if it is longer
+ * than the period of the heartbeats and their delay together.
+ */
+export const roundingIsNamed = (seed: number, tally: Tally): ReadonlyArray<string> => {
+  const of = generate(seed)
+  const period = pick(of.choice, [15, 20, 30])
+  const delta = pick(of.choice, [5, 10, 20])
+  const timeout = period + delta + pick(of.choice, [-5, 0, 5, 10])
+  const [monitor, sender] = of.nodes as [NodeId, NodeId]
+  const wait = (out: Protocol.Outbox<Words>, millis: number) => {
+    out.setTimer("t", millis)
+    return { phase: 0, bit: false }
   }
-  return wrong
+  const beats: Protocol.Protocol<Words> = {
+    ...greeting([]),
+    start: (_, __, out) => wait(out, period),
+    onTimer: (_, __, out) => {
+      out.send(monitor, "x")
+      return wait(out, period)
+    }
+  }
+  const watches: Protocol.Protocol<Words> = {
+    ...greeting([]),
+    onMessage: (_, __, ___, out) => wait(out, timeout),
+    onTimer: () => ({ phase: 0, bit: true })
+  }
+  const verdictWith = (tick: number) =>
+    checkSystem(of.model({
+      nodes: [monitor, sender],
+      symmetry: undefined,
+      protocol: (node) => node === sender ? beats : watches,
+      time: TimeModel.partiallySynchronous({ delta, tick }),
+      boundary: ({ network }) => network.length <= 3,
+      properties: [{ name: "trusts", kind: "eventuallyAlways", holds: ({ nodes }) => !nodes[0]!.state.bit }]
+    })).properties[0]!
+  const { caveat, verdict } = verdictWith(pick(of.choice, [10, 15]))
+  if (timeout <= period + delta) return verdict === "violated" ? [] : [`seed ${seed}: rounding hides a violation`]
+  if (verdict !== "violated") return []
+  tally.set("eventuallyAlways", (tally.get("eventuallyAlways") ?? 0) + 1)
+  const tick = /`tick: (\d+)`/.exec(caveat ?? "")?.[1]
+  return tick !== undefined && verdictWith(Number(tick)).verdict === "holds" ? [] : [`seed ${seed}: names no exact tick`]
 }
