@@ -32,7 +32,7 @@ export default SystemModel.make<Beats, undefined>({
   network: NetworkModel.unordered(),
   time: TimeModel.partiallySynchronous({ delta: 100, tick: 50 }),
   history: SystemModel.noHistory,
-  boundary: ({ network }) => network.length <= 3,
+  boundary: ({ isStable, network }) => isStable || network.length <= 3, // until then, beats pile up without limit
   properties: [{
     name: "false suspicions end",
     kind: "eventuallyAlways",

@@ -348,7 +348,7 @@ const conflicts = <P extends Vocabulary, H>(
       faults.partitions > 0 ||
       forgetful.length > 0),
     "synchronous time allows crashes only: use an unordered network without loss, duplicates and " +
-    "partitions, and no forgetful nodes"
+    "partitions, and remove the option `forgetful`"
   ],
   [
     time.kind === "synchronous" && TimerBudget.bounds(faults.timers).some(Number.isFinite),

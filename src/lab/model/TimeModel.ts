@@ -8,7 +8,7 @@ import type { Millis } from "../../core/Protocol.js"
 /**
  * - `asynchronous`: there is no clock. Any enabled event may be next, and a timer that is set may fire at any moment.
  * - `synchronous`: rounds in lock-step. In a round, every live node receives all messages that were sent to it in the
- *   last round, ordered by sender and then by encoding. Then each of its timers fires. A node that crashes in a round
+ *   last round, in any order. Then its timers fire, in any order. A node that crashes in a round
  *   has sent its messages to some of their receivers.
  * - `partiallySynchronous`: asynchronous until the global stabilisation time (GST), which may come at any moment. After
  *   it, a clock ticks. A message that affects its receiver arrives at most `delta` after GST or after it was sent,

@@ -190,17 +190,18 @@ const ofNetwork = <P extends Vocabulary, H>(
   return found
 }
 
-/** Returns the losses of messages from a node that is down, and to a node that is down and can restart. */
+/** Returns the losses of messages from and to nodes that are down. */
 const ofCrashed = <P extends Vocabulary, H>(
   model: SystemModel<P, H>,
   system: System<P, H>
 ): ReadonlyArray<Transition<P, H>> => {
-  if (!lossesOf(model).byCrash) return []
+  const { byCrash, toDeadNodes } = lossesOf(model)
+  if (!byCrash) return []
   const { network, nodes, used } = system
   const isOrdered = model.network.kind === "ordered"
   const isDown = (node: NodeId): boolean => nodes[model.nodes.indexOf(node)]?.up === false
   // a round itself removes the messages to such a node
-  const mayMiss = used.restarts < model.faults.restarts && model.time.kind !== "synchronous"
+  const mayMiss = toDeadNodes || (used.restarts < model.faults.restarts && model.time.kind !== "synchronous")
   const found: Array<Transition<P, H>> = []
   const lose = (at: number, crashed: NodeId): void => {
     const after = () => ({ ...system, network: network.toSpliced(at, 1) })
@@ -214,13 +215,14 @@ const ofCrashed = <P extends Vocabulary, H>(
   return found
 }
 
-/** Adds the consumption of each ignored message that may be heeded now, or after one of the other steps. */
+/** Adds the steps that consume ignored messages. */
 const withIgnored = <P extends Vocabulary, H>(
   model: SystemModel<P, H>,
   system: System<P, H>,
   others: ReadonlyArray<Transition<P, H>>
 ): ReadonlyArray<Transition<P, H>> => {
-  if (!lossesOf(model).byIgnoring) return others
+  const { byIgnoring } = lossesOf(model)
+  if (byIgnoring === "never") return others
   const ignored = Flight.ready(model, system.network).filter(([, envelope]) =>
     (model.network.kind !== "set" || envelope.from === envelope.to) &&
     deliveriesOf(model, system, envelope).some(({ isIgnored }) => isIgnored)
@@ -228,6 +230,7 @@ const withIgnored = <P extends Vocabulary, H>(
   if (ignored.length === 0) return others
   const soon = [system, ...others.map(({ after }) => after())]
   const mayBeHeeded = (envelope: Envelope<P["message"]>): boolean =>
+    byIgnoring === "always" ||
     soon.some((next) =>
       next.cut !== undefined && blocks(next.cut, envelope.from, envelope.to)
         ? model.partitions.blocked === "delay"
@@ -388,14 +391,11 @@ const tick = <P extends Vocabulary, H>(
   system: System<P, H>
 ): System<P, H> | undefined => {
   const nodes = system.nodes.map((local, slot) =>
-    Armed.ticked(local, (timer) => {
-      if (!Armed.has(local.timers, timer)) {
-        const stepping = Steps.steppingOf(model, model.nodes[slot]!)
-        return !Steps.firings(stepping, local, timer).some((made) => isIdle(local, made))
-      }
-      const budget = TimerBudget.positionOf(model.faults.timers, timer)
-      return budget < 0 || TimerBudget.spend(model.faults.timers, system.used.timers, budget) !== undefined
-    })
+    Armed.ticked(
+      local,
+      (timer) =>
+        Steps.firings(Steps.steppingOf(model, model.nodes[slot]!), local, timer).some((made) => isIdle(local, made))
+    )
   )
   if (nodes.some((node) => node === undefined)) return undefined
   const isDue = ({ left }: Envelope<P["message"]>) => left === 0

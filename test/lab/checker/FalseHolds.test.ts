@@ -4,6 +4,7 @@ import * as Checkpoint from "synod/lab/checker/Checkpoint"
 import * as SystemTrace from "synod/lab/explorer/SystemTrace"
 import * as Adversary from "synod/lab/model/Adversary"
 import * as Fairness from "synod/lab/model/Fairness"
+import * as Formula from "synod/lab/model/Formula"
 import * as NetworkModel from "synod/lab/model/NetworkModel"
 import * as Partition from "synod/lab/model/Partition"
 import * as SystemModel from "synod/lab/model/SystemModel"
@@ -133,6 +134,29 @@ describe("a crash", () => {
   )
 })
 
+describe("a round", () => {
+  const time = TimeModel.synchronous
+  const keepsFirst = (state, input) => state === "waits" ? input : state
+  const claim = { kind: "always", holds: ({ nodes }) => nodes[0].state !== "z" }
+
+  it("delivers its messages in any order", () => {
+    const a = { onMessage: (state, _, message) => keepsFirst(state, message) }
+    expect(verdictOf({ a, b: sends(["a", "y"]), c: sends(["a", "z"]) }, claim, { time }).verdict).toBe("violated")
+  })
+
+  it("fires its timers in any order", () => {
+    const a = { start: (_, __, out) => (out.setTimer("y", 1), out.setTimer("z", 1), "waits"), onTimer: keepsFirst }
+    expect(verdictOf({ a }, claim, { time }).verdict).toBe("violated")
+  })
+
+  it("with many messages names the orders that it leaves out", () => {
+    const many = sends(...[1, 2, 3, 4, 5, 6].map((number) => ["a", number]))
+    expect(verdictOf({ a: hears, b: many }, claim, { time }).assumptions).toContainEqual(
+      expect.stringContaining("the order of more than 5 messages")
+    )
+  })
+})
+
 describe("an adversary", () => {
   const liar = (inRounds = false) => Adversary.protocol({ alphabet: ["yes"], sends: 1, targets: ["a"], inRounds })
 
@@ -180,6 +204,33 @@ describe("without a clock", () => {
     }
   })
 
+  it("messages that nobody takes do not push a failing run over the boundary", () => {
+    const pings = {
+      start: (_, __, out) => (out.setTimer("again", 10), "waits"),
+      onTimer: (state, _, out) => (out.send("b", "ping"), out.setTimer("again", 10), state),
+      onMessage: (_, __, ___, out) => (out.cancelTimer("again"), "done")
+    }
+    const answers = { onMessage: (state, _, __, out) => (out.send("a", "pong"), state) }
+    const claim = { kind: "eventually", holds: (system) => isDone(system) || !system.nodes[0].up }
+    const boundary = ({ network }) => network.length <= 3
+    for (const network of [NetworkModel.unordered(), NetworkModel.ordered()]) {
+      expect(verdictOf({ a: pings, b: answers }, claim, { boundary, network }).verdict).toBe("holds")
+      expect(verdictOf({ a: pings, b: answers }, claim, { boundary, network, faults: { crashes: 1 } }).verdict)
+        .toBe("violated")
+      expect(verdictOf({ a: pings, b: {} }, claim, { boundary, network }).verdict).toBe("violated")
+    }
+  })
+
+  it("a node that can put its work off forever need not do it", () => {
+    const defers = {
+      ...sends(["a", "work"]),
+      onMessage: (state, _, __, out) => out.choose(2, "now") === 1 ? "done" : (out.send("a", "work"), state)
+    }
+    for (const claim of [progress(isDone)[0], { kind: "ltl", formula: Formula.eventually(Formula.state(isDone)) }]) {
+      expect(verdictOf({ a: defers }, claim).verdict).toBe("violated")
+    }
+  })
+
   it("a timer that messages set again and again need not fire, unless its fairness is strong", () => {
     const a = {
       start: (_, __, out) => (out.setTimer("timeout", 10), out.send("b", "ping"), "waits"),
@@ -189,6 +240,7 @@ describe("without a clock", () => {
     const b = { onMessage: (state, _, __, out) => (out.send("a", "pong"), state) }
     const [claim] = progress(isDone)
     expect(verdictOf({ a, b }, claim).verdict).toBe("violated")
+    expect(verdictOf({ a, b }, claim, { network: NetworkModel.set() }).verdict).toBe("violated")
     expect(verdictOf({ a, b }, claim, { fairness: { ...Fairness.ofSystems, timers: "strong" } }).verdict).toBe("holds")
   })
 })
@@ -231,14 +283,6 @@ describe("partial synchrony", () => {
     const cut = { ...timed, partitions: { cuts: Partition.halves(["a", "b"]), blocked: "drop" } }
     expect(verdictOf(detector(400), trusts, { ...cut, faults: { partitions: 1, heals: 1 } }).verdict).toBe("holds")
     expect(() => system(detector(400), trusts, { ...cut, faults: { partitions: 1 } })).toThrow("allow `heals: 1`")
-  })
-
-  it("lets the time pass when the budget of one timer is used up", () => {
-    const a = {
-      start: (_, __, out) => (out.setTimer("never", 100), out.setTimer("first", 100), "waits"),
-      onTimer: (state, timer, out) => timer === "first" ? (out.setTimer("next", 300), state) : "done"
-    }
-    expect(verdictOf({ a }, trusts, { time: stable, faults: { timers: { never: 0 } } }).verdict).toBe("holds")
   })
 })
 

@@ -60,7 +60,10 @@ const endOfRun = (model: Model, choice: Choice.Choice): Reached => {
 }
 
 /** If `last` is given, it returns the protocol of the last node, and no claim counts crashes. */
-export const generate = (seed: number, last?: (others: ReadonlyArray<NodeId>) => Protocol.Protocol<Words>): Generated => {
+export const generate = (
+  seed: number,
+  last?: (others: ReadonlyArray<NodeId>) => Protocol.Protocol<Words>
+): Generated => {
   const choice = Choice.random(seed)
   const oneIn = (n: number) => choice.below(n, "chance") === 0
   const nodes = oneIn(5) ? [a, b, c] : [a, b]

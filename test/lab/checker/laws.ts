@@ -10,6 +10,7 @@ import type { Options } from "synod/lab/checker/Checker"
 import { checkSystem, startSystem } from "synod/lab/checker/Checker"
 import * as Walks from "synod/lab/checker/Walks"
 import * as Adversary from "synod/lab/model/Adversary"
+import * as Fairness from "synod/lab/model/Fairness"
 import * as NetworkModel from "synod/lab/model/NetworkModel"
 import * as Partition from "synod/lab/model/Partition"
 import { isLiveness } from "synod/lab/model/Property"
@@ -57,6 +58,7 @@ export const pairsOf = (of: Generated): { readonly [name: string]: readonly [few
   const faults = pick(choice, [{}, { crashes: 1 }, { crashes: 1, restarts: 1 }])
   const partitions = { cuts: Partition.halves(nodes), blocked: pick(choice, ["delay", "drop"] as const) }
   const inRounds = any.time?.kind === "synchronous" && choice.below(2, "in rounds") === 0
+  const fairness = { ...Fairness.ofSystems, restarts: "weak" } as const
   const cut = { partitions: 1, heals: 1 }
   return {
     "a crash": [any, { ...any, faults: { crashes: 1 } }],
@@ -72,8 +74,8 @@ export const pairsOf = (of: Generated): { readonly [name: string]: readonly [few
     "a duplicate": [clocked, { ...clocked, faults: { duplicates: 1 } }],
     "a partition": [unclocked, { ...unclocked, partitions, faults: cut }],
     "a heal": [{ network, partitions, faults: { partitions: 1 } }, { network, partitions, faults: cut }],
-    "no rounds": [{ time: TimeModel.synchronous, faults }, { faults }],
-    "no stable time": [{ ...clocked, faults }, { network: clocked.network, faults }],
+    "no rounds": [{ time: TimeModel.synchronous, faults, fairness }, { faults, fairness }],
+    "no stable time": [{ ...clocked, faults, fairness }, { network: clocked.network, faults, fairness }],
     ...!of.isSymmetric &&
       { "lies": [{ ...any, ...adversary(of, 0, inRounds) }, { ...any, ...adversary(of, 2, inRounds) }] }
   }
@@ -153,7 +155,11 @@ export const crashCutsBroadcast = (seed: number, tally: Tally): ReadonlyArray<st
     { time: stable }
   ]
   const one = settings[seed % settings.length]!
-  const crashing = of.model({ ...one, faults: { crashes: 1 }, nodeBoundary: ({ up }, id) => up || id === of.nodes.at(-1) })
+  const crashing = of.model({
+    ...one,
+    faults: { crashes: 1 },
+    nodeBoundary: ({ up }, id) => up || id === of.nodes.at(-1)
+  })
   return lost(of.model({ ...one, ...withLast(of, greeting(reached)) }), crashing, tally)
     .map((kind) => `seed ${seed}: no crash violates ${kind} with ${JSON.stringify(one)}`)
 }
@@ -224,5 +230,7 @@ export const roundingIsNamed = (seed: number, tally: Tally): ReadonlyArray<strin
   if (verdict !== "violated") return []
   tally.set("eventuallyAlways", (tally.get("eventuallyAlways") ?? 0) + 1)
   const tick = /`tick: (\d+)`/.exec(caveat ?? "")?.[1]
-  return tick !== undefined && verdictWith(Number(tick)).verdict === "holds" ? [] : [`seed ${seed}: names no exact tick`]
+  return tick !== undefined && verdictWith(Number(tick)).verdict === "holds"
+    ? []
+    : [`seed ${seed}: names no exact tick`]
 }

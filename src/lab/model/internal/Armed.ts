@@ -53,19 +53,19 @@ export const stabilised = <P extends Vocabulary>(local: Local<P>): Local<P> =>
   local.deadlines === undefined ? local : { ...local, deadlines: local.deadlines.map(([, latest]) => [0, latest]) }
 
 /**
- * Returns the node one tick later, or nothing if a timer must fire first. `holdsClock` is false for a due timer that
- * would stop the time forever, because its budget is used up or because it can fire without any effect.
+ * Returns the node one tick later, or nothing if a timer must fire first. A timer of 0 ms that can fire without any
+ * effect, such as that of an adversary, does not stop the clock.
  */
 export const ticked = <P extends Vocabulary>(
   local: Local<P>,
-  holdsClock: (timer: P["timer"]) => boolean
+  mayIdle: (timer: P["timer"]) => boolean
 ): Local<P> | undefined => {
-  const { deadlines, endOfBatch = [], timers } = local
-  if (endOfBatch.some(holdsClock)) return undefined
+  const { deadlines, endOfBatch = [] } = local
+  if (!endOfBatch.every(mayIdle)) return undefined
   if (deadlines === undefined) return local
-  if (deadlines.some(([, latest], at) => latest <= 0 && holdsClock(timers[at]))) return undefined
+  if (deadlines.some(([, latest]) => latest <= 0)) return undefined
   return {
     ...local,
-    deadlines: deadlines.map(([earliest, latest]) => [Math.max(0, earliest - 1), Math.max(0, latest - 1)])
+    deadlines: deadlines.map(([earliest, latest]) => [Math.max(0, earliest - 1), latest - 1])
   }
 }

@@ -12,37 +12,43 @@ import type { SystemModel } from "../SystemModel.js"
 export interface Losses {
   /** Whether a message can be lost while its sender is down, or while its receiver waits for a restart. */
   readonly byCrash: boolean
+  /** Whether it can also be lost if its receiver stays down. Otherwise such messages pile up until the `boundary`. */
+  readonly toDeadNodes: boolean
   /**
    * Whether a crash marks the messages of its node with `mayBeLost`. A set network does this instead of removing them,
    * because claims read a set as all that was ever sent.
    */
   readonly byMark: boolean
   /**
-   * Whether a message that its receiver ignores can leave an unordered network. That makes a difference only if the
-   * receiver heeds it later, so it is a step only in a state from which one step leads there.
+   * When a message that its receiver ignores can leave an unordered network. `beforeHeeded` is only in a state from
+   * which one step lets the receiver heed it. That suffices, unless such messages can pile up until the `boundary`, or
+   * outlast a crash.
    */
-  readonly byIgnoring: boolean
+  readonly byIgnoring: "never" | "beforeHeeded" | "always"
 }
 
 /** Whether a claim of the model says that something must happen. */
 export const asksProgress = <P extends Vocabulary, H>({ properties }: SystemModel<P, H>): boolean =>
   properties.some((property) => property.kind === "noDeadlock" || isLiveness(property))
 
-/** Whether the model's crashes can lose messages. */
-export const crashesLose = <P extends Vocabulary, H>({ faults, inFlightAtCrash }: SystemModel<P, H>): boolean =>
-  faults.crashes > 0 && inFlightAtCrash !== "kept"
-
 export const lossesOf = <P extends Vocabulary, H>(model: SystemModel<P, H>): Losses => {
-  const { faults, network, properties, time } = model
+  const { boundary, faults, inFlightAtCrash, network, properties, time } = model
   const isSet = network.kind === "set"
   const isAsynchronous = time.kind === "asynchronous"
   const isForced = asksProgress(model) || !isAsynchronous
-  const isSeen = properties.some(({ kind, reads = "system" }) => kind === "alwaysStep" || reads === "system")
+  // a clock removes the messages that nobody takes
+  const mayPileUp = boundary !== undefined && isAsynchronous
+  const isSeen = mayPileUp ||
+    properties.some(({ kind, reads = "system" }) => kind === "alwaysStep" || reads === "system")
   const losesAnyway = network.lossy && faults.drops === 0 && isAsynchronous
-  const mayLose = crashesLose(model) && !losesAnyway
+  const isKept = inFlightAtCrash === "kept"
+  const mayLose = faults.crashes > 0 && !isKept && !losesAnyway
+  const mayIgnore = isForced && network.kind !== "ordered" && time.kind !== "synchronous"
+  const mayOutlastCrash = isKept && faults.crashes > 0 && faults.restarts > 0
   return {
     byCrash: mayLose && !isSet && (isForced || isSeen || network.kind === "ordered"),
+    toDeadNodes: mayPileUp,
     byMark: mayLose && isSet && isForced,
-    byIgnoring: isForced && network.kind !== "ordered" && time.kind !== "synchronous"
+    byIgnoring: !mayIgnore ? "never" : mayPileUp || mayOutlastCrash ? "always" : "beforeHeeded"
   }
 }

@@ -19,7 +19,7 @@ export interface Option<P extends Vocabulary> {
   readonly down: Local<P> | undefined
 }
 
-/** Returns the messages to a node in the order in which it receives them: by sender, then by encoding. */
+/** Returns the messages to a node in the first order that is tried: by sender, then by encoding. */
 export const inboxOf = <P extends Vocabulary>(
   nodes: ReadonlyArray<Envelope<unknown>["from"]>,
   network: ReadonlyArray<Envelope<P["message"]>>,

@@ -13,6 +13,7 @@ import { Recorder } from "../../../core/Recorder.js"
 import type { Local, SystemModel, Unfinished } from "../SystemModel.js"
 import { protocolOf } from "../SystemModel.js"
 import * as Armed from "./Armed.js"
+import { mostPermuted, ordersOf } from "./orders.js"
 
 /** How one node takes its steps. */
 export interface Stepping<P extends Vocabulary> {
@@ -28,6 +29,10 @@ export interface Stepping<P extends Vocabulary> {
   readonly isInRounds?: boolean
   /** Called for a write of a protocol without `durable`. */
   readonly onLostWrite?: () => void
+  /** Called if a round has too many messages or timers to try all their orders. */
+  readonly onUntriedOrder?: () => void
+  /** Returns equal texts for equal values. Defaults to the canonical encoding. */
+  readonly encode?: (value: unknown) => string
   /** Called for each timer that is set. */
   readonly onSetTimer?: (timer: P["timer"], min: Millis, max: Millis) => void
 }
@@ -172,22 +177,44 @@ export const crashes = <P extends Vocabulary>(of: Stepping<P>, before: Local<P>)
 }
 
 /**
- * A synchronous round: every message in order, then every timer that was set before and still is, then those of 0 ms.
+ * A synchronous round: every message, then every timer that was set before and still is, then those of 0 ms. The
+ * outcomes of the given order come first. Another order of messages or timers adds only outcomes that differ.
  */
 export const rounds = <P extends Vocabulary>(
   of: Stepping<P>,
   before: Local<P>,
   inbox: ReadonlyArray<{ readonly from: NodeId; readonly message: P["message"] }>
-): ReadonlyArray<Outcome<P>> =>
-  outcomes(of, before, [], (run) => {
-    for (const { from, message } of inbox) {
-      run.step((state, out) => of.protocol.onMessage(state, from, message, out))
-    }
-    for (const timer of before.timers) {
-      if (!run.hasArmed(timer) && Armed.has(run.local.timers, timer)) run.fire(timer)
-    }
-    run.endBatch(() => true)
-  })
+): ReadonlyArray<Outcome<P>> => {
+  const inOrder = (messages: typeof inbox, timers: ReadonlyArray<P["timer"]>) =>
+    outcomes(of, before, [], (run) => {
+      for (const { from, message } of messages) {
+        run.step((state, out) => of.protocol.onMessage(state, from, message, out))
+      }
+      for (const timer of timers) {
+        if (!run.hasArmed(timer) && Armed.has(run.local.timers, timer)) run.fire(timer)
+      }
+      run.endBatch(() => true)
+    })
+  if (Math.max(inbox.length, before.timers.length) > mostPermuted) of.onUntriedOrder?.()
+  const [first, ...others] = ordersOf(inbox).flatMap((messages) =>
+    ordersOf(before.timers).map((timers) => inOrder(messages, timers))
+  )
+  if (others.length === 0) return first!
+
+  const text = of.encode ?? encode
+  const keyOf = ({ leaves, local, replies }: Outcome<P>): string => {
+    const sends = leaves.filter(({ _tag }) => _tag === "Send").map((send) => text(send))
+    return text([local, sends.toSorted(), leaves.filter(({ _tag }) => _tag === "Emit"), replies])
+  }
+  const seen = new Set(first!.map(keyOf))
+  const found = [...first!]
+  for (const outcome of others.flat()) {
+    const key = keyOf(outcome)
+    if (!seen.has(key)) found.push(outcome)
+    seen.add(key)
+  }
+  return found
+}
 
 // ---- steps
 

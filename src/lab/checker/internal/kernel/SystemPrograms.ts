@@ -116,7 +116,7 @@ class SystemPrograms<P extends Vocabulary, H> {
       })
     program.push(ask, whileDown(moves.senders[envelope]!, "pop"))
     const receiver = moves.receivers[envelope]!
-    if (receiver !== none && mayMiss(moves.model, next.conditions.values[conditions]!)) {
+    if (receiver !== none && mayMiss(moves, next.conditions.values[conditions]!)) {
       program.push(ask, whileDown(receiver, "shift"))
     }
   }

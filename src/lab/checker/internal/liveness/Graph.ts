@@ -1,12 +1,15 @@
 /**
  * The edges between states, stored only if the model has liveness properties. Each state has a row of edges in the
- * order in which the space reports them. Steps that change nothing are not edges.
+ * order in which the space reports them.
  */
 import { Refusal } from "../Refusal.js"
 import { Narrow, Wide } from "../tables/Columns.js"
 
 /** Maximum number of edges in one search. */
 const maxEdges = 2 ** 31 - 1
+
+/** The target of a step that changes nothing. It is not followed, and is stored only for fairness. */
+export const idle = -2
 
 export class Graph {
   /** Number of edges so far. */

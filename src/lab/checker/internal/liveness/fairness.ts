@@ -8,6 +8,7 @@
  * a step, and does not count as possible.
  */
 import type { FairClasses } from "../space/Space.js"
+import { idle } from "./Graph.js"
 import type { View } from "./View.js"
 
 /** Counts per fair class. Cleared after each component. */
@@ -59,12 +60,20 @@ export class Fairness {
 
   /** Whether a step of the class is possible in the state of a node. */
   isPossible(node: number, fairClass: number): boolean {
-    const { system } = this.view
-    const state = this.view.stateOf(node)
+    return this.possibleIn(this.view.stateOf(node)).includes(fairClass)
+  }
+
+  /** Returns the classes with a possible step in a state, apart from those that a step without effect satisfies. */
+  possibleIn(state: number): ReadonlyArray<number> {
+    const { classes, view: { system } } = this
+    const possible: Array<number> = []
+    const satisfied: Array<number> = []
     for (let edge = system.start(state), end = system.end(state); edge < end; edge++) {
-      if (this.classes.classesOf(system.label(edge)).includes(fairClass)) return true
+      const label = system.label(edge)
+      if (system.target(edge) === idle) satisfied.push(...classes.waivedBy?.(label) ?? none)
+      else possible.push(...classes.classesOf(label))
     }
-    return false
+    return satisfied.length === 0 ? possible : possible.filter((fairClass) => !satisfied.includes(fairClass))
   }
 
   /** Returns the classes of the step that an edge takes. */
@@ -137,12 +146,8 @@ export class Fairness {
 
   private count(component: Int32Array, region: Int32Array, inside: number, tally: Tally): void {
     const { view } = this
-    const { stateOf, system } = view
     for (const node of component) {
-      const state = stateOf(node)
-      for (let edge = system.start(state), end = system.end(state); edge < end; edge++) {
-        for (const fairClass of this.classes.classesOf(system.label(edge))) tally.meet(fairClass, node, false)
-      }
+      for (const fairClass of this.possibleIn(view.stateOf(node))) tally.meet(fairClass, node, false)
       for (let edge = view.start(node), end = view.end(node); edge < end; edge++) {
         if (region[view.target(edge)] !== inside) continue
         for (const fairClass of this.taken(edge)) tally.meet(fairClass, node, true)

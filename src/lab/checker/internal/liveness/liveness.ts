@@ -118,11 +118,7 @@ export class Runs {
   private mayEnd(state: number): boolean {
     const known = this.endings[state]!
     if (known !== 0) return known === 1
-    const graph = this.search.graph!
-    let owes = false
-    for (let edge = graph.start(state), end = graph.end(state); edge < end && !owes; edge++) {
-      owes = this.classes.classesOf(graph.label(edge)).length > 0
-    }
+    const owes = this.fairness.possibleIn(state).length > 0
     this.endings[state] = owes ? -1 : 1
     return !owes
   }

@@ -38,6 +38,10 @@ class Capture implements Sink {
     this.ordinal++
   }
 
+  idle(): void {
+    this.ordinal++
+  }
+
   commit(length: number): void {
     const entry = (): Entry => {
       const entry = new Entry()

@@ -7,7 +7,7 @@
  * length of the longest path. When the search reaches a state, it first checks and then expands it. Waiting states are
  * neither checked nor expanded.
  */
-import { Graph } from "../liveness/Graph.js"
+import { Graph, idle } from "../liveness/Graph.js"
 import { Refusal } from "../Refusal.js"
 import { type Batch, type Course, maxParts, type Sink, type Space } from "../space/Space.js"
 import { Marks } from "../tables/Columns.js"
@@ -379,6 +379,10 @@ export class Search implements Sink {
     this.isCut = true
     this.leaves++
     this.graph?.push(-1, label)
+  }
+
+  idle(label: number): void {
+    this.graph?.push(idle, label)
   }
 
   commit(length: number): void {

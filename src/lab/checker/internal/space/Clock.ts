@@ -2,19 +2,18 @@
 import type { Vocabulary } from "../../../../core/Protocol.js"
 import * as Armed from "../../../model/internal/Armed.js"
 import type { Entry } from "../search/Frontier.js"
-import { PairTable } from "../tables/PairTable.js"
 import type { Moves } from "./Moves.js"
 import { none } from "./Moves.js"
 import type { Successor } from "./Successor.js"
 
 export class Clock<P extends Vocabulary, H> {
-  /** By node, local state and conditions: 1 more than the local state one tick later, or 0 if a timer is due first. */
-  private readonly ticked: ReadonlyArray<PairTable>
+  /** By node and local state: the local state one tick later, or `none` if something is due first. */
+  private readonly ticked: ReadonlyArray<Array<number | undefined>>
   /** By envelope: the same envelope one tick later. */
   private readonly aged: Array<number | undefined> = []
 
   constructor(private readonly moves: Moves<P, H>, private readonly next: Successor<P, H>) {
-    this.ticked = moves.nodes.map(() => new PairTable())
+    this.ticked = moves.nodes.map(() => [])
   }
 
   stabilise(state: Entry): void {
@@ -30,14 +29,14 @@ export class Clock<P extends Vocabulary, H> {
   tick(state: Entry): void {
     const { moves, next } = this
     const { vector } = state
-    for (let slot = 0; slot < moves.nodes.length; slot++) if (this.tickedOf(state, slot) === none) return
+    for (let slot = 0; slot < moves.nodes.length; slot++) if (this.tickedOf(slot, vector[slot]!) === none) return
     const flight = this.flight(state)
     const due = flight.filter((envelope) => moves.envelopes.values[envelope]!.left === 0)
     if (due.some((envelope) => this.isMinded(state, envelope))) return
-    const isStill = moves.nodes.every((_, slot) => this.tickedOf(state, slot) === vector[slot])
+    const isStill = moves.nodes.every((_, slot) => this.tickedOf(slot, vector[slot]!) === vector[slot])
     if (isStill && due.length === flight.length) return
     next.from(state, none)
-    for (let slot = 0; slot < moves.nodes.length; slot++) next.set(slot, this.tickedOf(state, slot))
+    for (let slot = 0; slot < moves.nodes.length; slot++) next.set(slot, this.tickedOf(slot, vector[slot]!))
     const isLater = (envelope: number): boolean => moves.envelopes.values[envelope]!.left! > 0
     next.keep(isLater)
     if (moves.model.network.kind === "ordered") {
@@ -63,20 +62,14 @@ export class Clock<P extends Vocabulary, H> {
       this.moves.deliveryOf(this.moves.nodes[slot]!, vector[slot]!, envelope).some((move) => !move.isIgnored)
   }
 
-  private tickedOf({ vector }: Entry, slot: number): number {
-    const { moves, next } = this
-    const node = moves.nodes[slot]!
-    const local = vector[slot]!
-    const conditions = vector[next.conditionsAt]!
-    const known = this.ticked[slot]!.get(local, conditions)
-    if (known >= 0) return known - 1
-    const holding = moves.timersOf(node, local)
-      .filter(({ budget, mayIdle }) => budget === none ? !mayIdle : next.afterTimer(conditions, budget) !== none)
-      .map(({ timer }) => timer)
-    const later = Armed.ticked(node.locals.values[local]!, (timer) => Armed.has(holding, timer))
-    const ticked = later === undefined ? none : node.locals.intern(later)
-    this.ticked[slot]!.set(local, conditions, ticked + 1)
-    return ticked
+  private tickedOf(slot: number, local: number): number {
+    const node = this.moves.nodes[slot]!
+    const { locals } = node
+    const known = this.ticked[slot]![local]
+    if (known !== undefined) return known
+    const idle = this.moves.timersOf(node, local).filter(({ mayIdle }) => mayIdle).map(({ timer }) => timer)
+    const later = Armed.ticked(locals.values[local]!, (timer) => Armed.has(idle, timer))
+    return this.ticked[slot]![local] = later === undefined ? none : locals.intern(later)
   }
 
   private agedOf(envelope: number): number {

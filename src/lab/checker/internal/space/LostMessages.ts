@@ -3,7 +3,6 @@
  * `lab/model/internal/Losses` says which models have them.
  */
 import type { Vocabulary } from "../../../../core/Protocol.js"
-import type { SystemModel } from "../../../model/SystemModel.js"
 import type { Entry } from "../search/Frontier.js"
 import { optional } from "./Labels.js"
 import type { Moves } from "./Moves.js"
@@ -11,11 +10,11 @@ import { none } from "./Moves.js"
 import type { Conditions, Successor } from "./Successor.js"
 
 /**
- * Whether the loss of a message to a node that is down is a step. It is not if the node stays down, or if the next
+ * Whether the loss of a message to a node that is down is a step. It is not if nothing could tell, or if the next
  * round removes the message anyway.
  */
-export const mayMiss = <P extends Vocabulary, H>({ faults, time }: SystemModel<P, H>, { used }: Conditions): boolean =>
-  used.restarts < faults.restarts && time.kind !== "synchronous"
+export const mayMiss = <P extends Vocabulary, H>({ losses, model }: Moves<P, H>, { used }: Conditions): boolean =>
+  losses.toDeadNodes || (used.restarts < model.faults.restarts && model.time.kind !== "synchronous")
 
 export class LostMessages<P extends Vocabulary, H> {
   private readonly isOrdered: boolean
@@ -30,7 +29,7 @@ export class LostMessages<P extends Vocabulary, H> {
     const { isOrdered, moves, next } = this
     const { length, vector } = state
     const isDown = (slot: number): boolean => slot !== none && !moves.nodes[slot]!.locals.values[vector[slot]!]!.up
-    const mayLoseArrivals = mayMiss(moves.model, conditions)
+    const mayLoseArrivals = mayMiss(moves, conditions)
     for (let at = next.head; at < length; at++) {
       if (!isOrdered && at > next.head && vector[at - 1] === vector[at]) continue // equal messages are one event
       const envelope = isOrdered ? next.channels.shift(vector[at]!).envelope : vector[at]!
@@ -57,7 +56,7 @@ export class LostMessages<P extends Vocabulary, H> {
       if (node === undefined || next.isBlocked(cut, envelope) || node.ignored.get(vector[slot]!, envelope) < 0) continue
       const heeds = (local: number): boolean => moves.deliveryOf(node, local, envelope).length > 0
       // behind a partition, the receiver may change before the message can arrive
-      let mayBeHeeded = heeds(vector[slot]!) ||
+      let mayBeHeeded = moves.losses.byIgnoring === "always" || heeds(vector[slot]!) ||
         (mayDelay && partitions.cuts.some((_, number) => next.isBlocked(number, envelope)))
       for (let i = 0; i < changes.length && !mayBeHeeded; i += 2) {
         mayBeHeeded = changes[i] === slot && heeds(changes[i + 1]!)

@@ -9,6 +9,7 @@ import { requestId } from "../../../../core/Protocol.js"
 import { unmarked } from "../../../model/internal/Flight.js"
 import { envelopeOf } from "../../../model/internal/Follow.js"
 import { asksProgress, type Losses, lossesOf } from "../../../model/internal/Losses.js"
+import { mostPermuted } from "../../../model/internal/orders.js"
 import type { Outcome, Stepping } from "../../../model/internal/Steps.js"
 import * as Steps from "../../../model/internal/Steps.js"
 import * as TimerBudget from "../../../model/internal/TimerBudget.js"
@@ -176,11 +177,14 @@ export class Moves<P extends Vocabulary, H> {
       const onLostWrite = () =>
         audit.assumed.add(`${stepping.protocol.name} needs no \`durable\`, although it persists records`)
       const onSetTimer: Stepping<P>["onSetTimer"] = (timer, min, max) => this.rounding?.note(id, timer, min, max)
+      const onUntriedOrder = () =>
+        audit.assumed.add(`the order of more than ${mostPermuted} messages or timers in one round does not matter`)
+      const hooks = { onLostWrite, onSetTimer, onUntriedOrder, encode: (value: unknown) => audit.encoder.text(value) }
       const mayBeEmpty = () => locals.values.some(({ state, up }) => up && state === undefined)
       return {
         id,
         slot,
-        stepping: { ...stepping, protocol: checked(stepping.protocol, audit, mayBeEmpty), onLostWrite, onSetTimer },
+        stepping: { ...stepping, protocol: checked(stepping.protocol, audit, mayBeEmpty), ...hooks },
         locals,
         keys: new SlotKeys(locals, slot),
         deliveries: new PairTable(),
@@ -355,7 +359,7 @@ export class Moves<P extends Vocabulary, H> {
         // the message stays, which saves states and hides no state of a node
         if (this.model.network.kind === "set" && !this.isOwn[envelope]!) return []
         this.keepsIgnored = true
-        if (this.losses.byIgnoring) node.ignored.set(local, envelope, 1)
+        if (this.losses.byIgnoring !== "never") node.ignored.set(local, envelope, 1)
         return []
       })
   }

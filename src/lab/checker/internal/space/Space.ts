@@ -27,6 +27,11 @@ export interface Sink {
   readonly commit: (length: number) => void
   /** Reports an edge to a state that the model's boundary excludes. */
   readonly beyond?: (label: number) => void
+  /**
+   * Reports that a step changes nothing, in addition to its edge. A run can repeat it, so the classes that its label
+   * waives are not owed in this state.
+   */
+  readonly idle?: (label: number) => void
 }
 
 /** What a batch needs of the search. */

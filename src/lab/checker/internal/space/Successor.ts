@@ -16,7 +16,7 @@ import { Entry } from "../search/Frontier.js"
 import { PairTable } from "../tables/PairTable.js"
 import { Channels } from "./Channels.js"
 import { Fingerprint, Interner, SlotKeys } from "./Interner.js"
-import type { Labels, Waiver } from "./Labels.js"
+import { type Labels, type Waiver, waiverOf } from "./Labels.js"
 import type { Move, Moves } from "./Moves.js"
 import { none } from "./Moves.js"
 import type { Sink } from "./Space.js"
@@ -335,6 +335,8 @@ export class Successor<P extends Vocabulary, H> {
     else {
       this.watch?.(index, event)
       this.offer(index, this.labels === undefined ? 0 : this.labels.of(event, waiver))
+      const isIdle = this.moves.asksProgress && !this.isChanged && waiver?.isOptional !== true
+      if (isIdle && this.labels !== undefined) this.sink.idle?.(this.labels.of(event, waiverOf(true, waiver?.timers)))
     }
   }
 

@@ -111,7 +111,7 @@ export class SystemSpace<P extends Vocabulary, H>
     next.faultEdges = 0
     const conditions = next.conditions.values[state.vector[next.conditionsAt]!]!
     const { byCrash, byIgnoring } = this.moves.losses
-    next.changes = byIgnoring ? [] : undefined
+    next.changes = byIgnoring !== "never" ? [] : undefined
     if (this.model.time.kind === "synchronous") {
       this.expandClients(state)
       this.rounds.expand(state)
@@ -125,7 +125,7 @@ export class SystemSpace<P extends Vocabulary, H>
       if (this.hasWorld) this.expandWorld(state, conditions)
     }
     if (byCrash) this.lost.byCrash(state, conditions)
-    if (byIgnoring) this.lost.byIgnoring(state, conditions, next.changes!)
+    if (next.changes !== undefined) this.lost.byIgnoring(state, conditions, next.changes)
   }
 
   faultEdges(): number {
