@@ -193,6 +193,7 @@ const shared = {
   "actor/internal/untestedEffect": [""],
   "actor/internal/(?!untestedEffect)": [
     "lab/(testing|applications)/",
+    "lab/story/values",
     "services/internal/(cluster|detector|lock)/",
     "cluster/internal/node",
     "durable/",
@@ -217,7 +218,8 @@ const shared = {
   "node/internal/Problems": ["cluster/", "services/"],
   "node/internal/(?!identity/|HaltListener|Problems)": [
     "services/internal/(replica|key-value)/",
-    "services/internal/commit/formerLayer"
+    "services/internal/commit/formerLayer",
+    "lab/testing/internal/actors/Observer"
   ],
   "storage/internal/": [
     "services/internal/(replica|key-value|sort)/",
@@ -275,7 +277,8 @@ const shared = {
   "lab/consistency/internal/registerHistory": ["lab/explorer/", "catalogue/published/"],
   "lab/model/internal/Hooks": ["lab/(checker|explorer|simulation)/"],
   "lab/model/internal/TimerBudget": ["lab/(checker|simulation)/"],
-  "lab/model/internal/(?!Hooks|TimerBudget)": ["lab/checker/"]
+  "lab/model/internal/Flight": ["lab/(checker|explorer)/"],
+  "lab/model/internal/(?!Flight|Hooks|TimerBudget)": ["lab/checker/"]
 }
 
 const pure = "^src/(core|protocols|lab/(model|simulation|checker|consistency)|catalogue)/"
@@ -290,9 +293,9 @@ const fiberInternals = [
   "(^|/)effect/(internal|dist/[^/]+/internal)/"
 ]
 
-/** The files that may use fiber internals: two of the actors, one of the client, and the runtime of `lab/testing`. */
+/** The files that may use fiber internals: two of the actors, one of the client, the runtime of `lab/testing`, and its reports. */
 const fiberOwners =
-  "^src/(edition/|actor/internal/(fiber|actorFiber)\\.ts|client/internal/callers\\.ts|lab/testing/internal/)"
+  "^src/(edition/|actor/internal/(fiber|actorFiber)\\.ts|client/internal/callers\\.ts|lab/testing/internal/|lab/story/values\\.ts)"
 
 /** `it.check` runs a check of actors, which builds on the rest of `lab/testing`. */
 const vitest = "^src/lab/testing/Vitest\\.ts$"

@@ -21,10 +21,10 @@ export type Words = Protocol.Types<{
 }>
 
 /** The highest phase that each node has reached. */
-export type Reached = { readonly [node: string]: number }
+type Reached = { readonly [node: string]: number }
 export type Model = SystemModel.SystemModel<Words, Reached>
 export type Settings = Partial<Omit<Model, "faults">> & { readonly faults?: Partial<SystemModel.Used> }
-export type Claim = Model["properties"][number]
+type Claim = Model["properties"][number]
 
 interface Reaction {
   readonly advances: boolean

@@ -6,8 +6,8 @@
  * out if no claim of the model can tell the two apart, which saves a state for each subset of the messages.
  */
 import type { Vocabulary } from "../../../core/Protocol.js"
-import { isLiveness } from "../Property.js"
 import type { SystemModel } from "../SystemModel.js"
+import { asksProgress } from "./progress.js"
 
 export interface Losses {
   /** Whether a message can be lost while its sender is down, or while its receiver waits for a restart. */
@@ -26,10 +26,6 @@ export interface Losses {
    */
   readonly byIgnoring: "never" | "beforeHeeded" | "always"
 }
-
-/** Whether a claim of the model says that something must happen. */
-export const asksProgress = <P extends Vocabulary, H>({ properties }: SystemModel<P, H>): boolean =>
-  properties.some((property) => property.kind === "noDeadlock" || isLiveness(property))
 
 export const lossesOf = <P extends Vocabulary, H>(model: SystemModel<P, H>): Losses => {
   const { boundary, faults, inFlightAtCrash, network, properties, time } = model

@@ -3,7 +3,6 @@
  * successors.
  */
 import type { Entry } from "../search/Frontier.js"
-import type { Step } from "../search/Report.js"
 import type { Judge } from "../search/SearchOptions.js"
 import type { Trail } from "../search/Trail.js"
 import type { States } from "../tables/StateTable.js"
@@ -142,7 +141,9 @@ export interface Readable<S, R> {
   /** Returns what a claim assumes of the fairness and the time of the model. */
   readonly premises: (concern: Concern) => ReadonlyArray<string>
   /** Returns why a run of the model may be impossible in reality. */
-  readonly caveat?: (trace: ReadonlyArray<Step<S>>) => string | undefined
+  readonly caveat?: (
+    trace: ReadonlyArray<{ readonly event: string | undefined; readonly state: S }>
+  ) => string | undefined
   /** Throws a `Refusal` if a function of the model changed a state in place. */
   readonly assertUnchanged: () => void
   readonly decode: (vector: Int32Array, length: number) => S
