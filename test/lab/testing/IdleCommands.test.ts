@@ -10,7 +10,10 @@ const statusAfter = (fault: "kill" | "kill-all" | "stop", command: "pause" | "re
     const node = yield* cluster.start("a", Layer.empty)
     const nemesis = yield* Effect.fork(cluster.nemesis({ duration: 500, interval: 50, faults: [fault] }))
     while ((yield* nemesis.poll)._tag === "None") {
-      if (["killed", "stopped"].includes(yield* node.status)) yield* node[command]
+      // in one step, or the nemesis could restart the node in between
+      yield* Effect.sync(() => {
+        if (["killed", "stopped"].includes(Effect.runSync(node.status))) Effect.runSync(node[command])
+      })
       yield* Effect.sleep(5)
     }
     yield* Effect.sleep(5)
