@@ -70,8 +70,11 @@ export class Fairness {
     const satisfied: Array<number> = []
     for (let edge = system.start(state), end = system.end(state); edge < end; edge++) {
       const label = system.label(edge)
-      if (system.target(edge) === idle) satisfied.push(...classes.waivedBy?.(label) ?? none)
-      else possible.push(...classes.classesOf(label))
+      if (system.target(edge) === idle) {
+        for (const fairClass of classes.waivedBy?.(label) ?? none) satisfied.push(fairClass)
+      } else {
+        for (const fairClass of classes.classesOf(label)) possible.push(fairClass)
+      }
     }
     return satisfied.length === 0 ? possible : possible.filter((fairClass) => !satisfied.includes(fairClass))
   }
