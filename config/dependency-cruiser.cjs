@@ -24,6 +24,7 @@ const tested = [
   "lab/story",
   "lab/testing",
   "lab/applications",
+  "lab/benchmark",
   "client",
   "server"
 ]
@@ -52,6 +53,7 @@ const rooms = {
   "lab/story": [...clustered, "durable", ...searched, "lab/explorer"],
   "lab/testing": [...clustered, "durable", ...searched, "lab/explorer", "lab/story"],
   "lab/applications": [...clustered, "durable", ...searched, "lab/explorer", "lab/story", "lab/testing"],
+  "lab/benchmark": [...clustered, "durable", ...searched, "lab/explorer", "lab/story", "lab/testing"],
   "lab/explorer": [...served, ...searched],
   catalogue: searched,
   // access over HTTP: the contract between a server and its clients, and clients that run no replica
@@ -244,7 +246,11 @@ const shared = {
   "services/internal/(commit/storeCodec|lock/machine|shared-log/(import|postgres/(statements|tables)))": [
     "cluster/internal/backup/"
   ],
-  "cluster/internal/simulated": ["durable/(ActorNode|internal/actor-node/store)", "lab/testing/", "swarm/Deployment"],
+  "cluster/internal/simulated": [
+    "durable/(ActorNode|internal/actor-node/store)",
+    "lab/(testing|benchmark)/",
+    "swarm/Deployment"
+  ],
   "cluster/internal/algorithms": ["durable/", "server/member", "lab/testing/internal/nodes/", "swarm/"],
   "cluster/internal/(members|purpose)": ["durable/", "lab/testing/", "swarm/"],
   "cluster/internal/(?!simulated|algorithms|members|purpose)": [
@@ -266,7 +272,8 @@ const shared = {
     "lab/testing/internal/Globals"
   ],
   "gateway/internal/": ["swarm/"],
-  "lab/testing/internal/": ["swarm/", "lab/applications/"],
+  "lab/testing/internal/": ["swarm/", "lab/applications/", "lab/benchmark/"],
+  "lab/benchmark/internal/": ["cli/"],
   "lab/applications/internal/(check|types)": ["lab/testing/Vitest"],
   "lab/applications/internal/portable": ["cli/"],
   "lab/checker/internal/(liveness/|search/|space/Space|tables/)": ["lab/applications/internal/search/"],

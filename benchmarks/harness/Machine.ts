@@ -3,8 +3,8 @@ import { closeSync, fdatasync, mkdtempSync, openSync, rmSync, writeSync } from "
 import { cpus, loadavg, release, tmpdir, totalmem } from "node:os"
 import { join } from "node:path"
 import process from "node:process"
+import { quantile } from "../../src/lab/benchmark/internal/statistics.js"
 import { versionOf } from "./Checkout.js"
-import { quantile } from "./Statistics.js"
 
 export interface Machine {
   readonly node: string

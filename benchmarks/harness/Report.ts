@@ -1,6 +1,6 @@
 /** Prints the results: one JSON object for each comparison, or a table for each group. */
+import { pairedRatio, quantile, type Spread, spread } from "../../src/lab/benchmark/internal/statistics.js"
 import type { Outcome } from "./Measure.js"
-import { pairedRatio, quantile, type Spread, spread } from "./Statistics.js"
 import type { Group, Latency } from "./Suite.js"
 
 /** The documented fields of `synod bench --json`, and the conditions of the measurement. */

@@ -10,8 +10,8 @@ import { measure, Mismatch } from "../../benchmarks/harness/Measure.js"
 import { parseStat, treeCpuSeconds, treeTicks } from "../../benchmarks/harness/ProcessTree.js"
 import { lines, short, table } from "../../benchmarks/harness/Report.js"
 import { type Measured, open, type Session } from "../../benchmarks/harness/Session.js"
-import { pairedRatio, quantile, spread } from "../../benchmarks/harness/Statistics.js"
 import type { Group, Implementation, Role } from "../../benchmarks/harness/Suite.js"
+import { pairedRatio, quantile, spread } from "../../src/lab/benchmark/internal/statistics.js"
 
 const implementation = (name: string, role: Role, share = 1): Implementation => ({
   name,

@@ -1,5 +1,5 @@
 /** The client of all implementations. It raises counters, and checks their answers. */
-import { quantile } from "../../harness/Statistics.js"
+import { quantile } from "../../../src/lab/benchmark/internal/statistics.js"
 import type { Round } from "../../harness/Suite.js"
 
 export interface Shape {

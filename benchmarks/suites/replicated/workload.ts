@@ -2,8 +2,8 @@
  * Closed loops of `inFlight` callers, who write and read every key in turn.
  */
 import process from "node:process"
+import { quantile } from "../../../src/lab/benchmark/internal/statistics.js"
 import { treeCpuSeconds } from "../../harness/ProcessTree.js"
-import { quantile } from "../../harness/Statistics.js"
 import type { Latency, Round, Started } from "../../harness/Suite.js"
 import type { Client } from "./Client.js"
 import type { Calls } from "./wire.js"

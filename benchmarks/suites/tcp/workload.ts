@@ -1,8 +1,8 @@
 /** The sending side of both workloads, for any stack. */
 import { fork } from "node:child_process"
 import { fileURLToPath } from "node:url"
+import { quantile } from "../../../src/lab/benchmark/internal/statistics.js"
 import { freePort } from "../../harness/Ports.js"
-import { quantile } from "../../harness/Statistics.js"
 import type { Round, Started } from "../../harness/Suite.js"
 import { echo, type Entry, entry, fold, lastOneWay, oneWay } from "./Entry.js"
 import type { Link } from "./Link.js"

@@ -1,5 +1,5 @@
 /** Asks for answers, and watches each on a socket of its own. */
-import { quantile } from "../../../harness/Statistics.js"
+import { quantile } from "../../../../src/lab/benchmark/internal/statistics.js"
 import type { Round, Started } from "../../../harness/Suite.js"
 import { pause } from "../../durable/workload.js"
 import { open, requestOf } from "../../replicated/httpClient.js"
