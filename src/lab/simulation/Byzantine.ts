@@ -15,6 +15,8 @@
  */
 import type { NodeId } from "../../core/NodeId.js"
 import type { NodeContext, Outbox, Protocol, Vocabulary } from "../../core/Protocol.js"
+import type { Leaf } from "./internal/leaves.js"
+import { fieldsOf, mapLeaves, similar } from "./internal/leaves.js"
 
 /**
  * The ways in which a Byzantine node can misbehave.
@@ -286,17 +288,7 @@ class Tongue<P extends Vocabulary> implements Outbox<P> {
  * @since 0.1.0
  * @category combinators
  */
-export const altered: Alter<unknown> = (message, choose) =>
-  edit(
-    message,
-    choose,
-    (leaf) =>
-      typeof leaf === "number"
-        ? leaf + [1, -1, 2][choose(3, "change")]!
-        : typeof leaf === "boolean"
-        ? !leaf
-        : `${leaf}'`
-  )
+export const altered: Alter<unknown> = (message, choose) => edit(message, choose, (leaf) => similar(leaf, choose))
 
 /**
  * Returns the message with one value replaced by an extreme value of its type, such as a very large number or an empty
@@ -310,40 +302,10 @@ const spoilt = (message: unknown, choose: Choose): unknown =>
       ? !leaf
       : "")
 
-type Leaf = number | boolean | string
-
 const edit = (message: unknown, choose: Choose, change: (leaf: Leaf) => Leaf): unknown => {
-  const count = leaves(message)
-  return count === 0 ? message : replaced(message, choose(count, "leaf"), change)
-}
-
-const isLeaf = (value: unknown): value is Leaf =>
-  typeof value === "number" || typeof value === "boolean" || typeof value === "string"
-
-const leaves = (value: unknown): number =>
-  isLeaf(value) ? 1 : parts(value).reduce((sum, [, part]) => sum + leaves(part), 0)
-
-/**
- * Returns the parts of a plain record or array. Instances of classes have none, because changing them could violate
- * their invariants.
- */
-const parts = (value: unknown): ReadonlyArray<readonly [key: string, part: unknown]> => {
-  if (typeof value !== "object" || value === null) return []
-  const prototype: unknown = Object.getPrototypeOf(value)
-  if (prototype !== Object.prototype && prototype !== Array.prototype && prototype !== null) return []
-  return Object.entries(value).filter(([key]) => key !== "_tag")
-}
-
-const replaced = (value: unknown, index: number, change: (leaf: Leaf) => Leaf): unknown => {
-  if (isLeaf(value)) return change(value)
-  let before = 0
-  for (const [key, part] of parts(value)) {
-    const size = leaves(part)
-    if (index < before + size) {
-      const next = replaced(part, index - before, change)
-      return Array.isArray(value) ? value.with(Number(key), next) : { ...value as object, [key]: next }
-    }
-    before += size
-  }
-  return value
+  const count = fieldsOf(message).length
+  if (count === 0) return message
+  const chosen = choose(count, "leaf")
+  let index = 0
+  return mapLeaves(message, ({ leaf }) => index++ === chosen ? change(leaf) : leaf)
 }

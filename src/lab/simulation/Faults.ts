@@ -74,6 +74,13 @@ export interface FaultPlan {
    * lies with this rate at each opportunity.
    */
   readonly byzantine: number
+  /**
+   * The Byzantine nodes agree on their lies, and tell them to only some receivers. In a model they are mostly nodes that
+   * speak first. The rate is 0 or 1.
+   */
+  readonly collusion: number
+  /** At each message of a Byzantine node: it sends as many copies as there are nodes. */
+  readonly repetition: number
   /** After each step of a burst: the node crashes. Half of the time it restarts at once. */
   readonly burstCrash: number
   /** After each step of a burst: the node crashes and restarts at once, unless it writes or serves a request. */
@@ -81,7 +88,7 @@ export interface FaultPlan {
   /** At each message of a burst: it waits for up to 64 steps or 2 s, alone or with its whole link. */
   readonly burstHoldLink: number
   /** At each message of a burst between two nodes that both serve a request: their messages wait for 32 steps. */
-  readonly burstHoldRivals: number
+  readonly burstHoldCompeting: number
   /** After each step of a burst: the messages to the node, from it, or both, wait for up to 64 steps or 2 s. */
   readonly burstHoldNode: number
   /** After each step of a burst that sends several messages: they wait, unless others wait already. */
@@ -127,10 +134,12 @@ export const none: FaultPlan = {
   skew: 0,
   clockJump: 0,
   byzantine: 0,
+  collusion: 0,
+  repetition: 0,
   burstCrash: 0,
   burstRestart: 0,
   burstHoldLink: 0,
-  burstHoldRivals: 0,
+  burstHoldCompeting: 0,
   burstHoldNode: 0,
   burstHoldBroadcast: 0,
   burstClockJump: 0,

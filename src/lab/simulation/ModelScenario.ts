@@ -3,8 +3,8 @@
  * the simulator.
  *
  * A simulation sees the nodes and the history of the model. Claims about anything else, such as the messages in flight,
- * are left to the checker, and `unjudged` names them. The others are judged after each whole step, as in the checker, and in
- * the end. Claims about whole runs must hold when the faults have ended.
+ * are left to the checker, and `unjudged` names them: that of the scenario, or that of the report if only a run shows what
+ * they read. The others are judged after each whole step, as in the checker, and in the end. Claims about whole runs must hold when the faults have ended.
  *
  * Claims are about honest nodes. A Byzantine node appears to them as a node that is down, the history has none of its
  * steps, and no client waits for it.
@@ -20,6 +20,7 @@ import type { Property } from "../model/Property.js"
 import type { Local, System, SystemModel } from "../model/SystemModel.js"
 import { noFaults, protocolOf } from "../model/SystemModel.js"
 import type { Ask, Client as ModelClient } from "../model/Workload.js"
+import type { Strategy } from "./Faults.js"
 import type { Assumption, Client, ClientApi, Member, Scenario, Session } from "./Scenario.js"
 
 /**
@@ -56,7 +57,12 @@ const longestPause = 400
 export const ofSystem = <P extends Vocabulary, H>(model: SystemModel<P, H>): ModelScenario<P> => {
   const first = new Run(model)
   const start = model.nodes.map((id) => ({ id, state: undefined, durable: protocolOf(model, id).durable?.empty }))
-  const started = start.map((member) => ({ ...member, state: firstState(model, member) }))
+  const starts = start.map((member) => firstStep(model, member))
+  const started = start.map((member, i) => ({ ...member, state: starts[i]!.state }))
+  const isAskedFirst = (id: NodeId): boolean =>
+    model.clients.some((client) =>
+      attempt((state) => client.asks(state).some(({ node }) => node === id), client.initial)
+    )
   const judged = model.properties.filter((property) =>
     first.sees(property, start) && !first.readsUnseen(property, started)
   )
@@ -64,7 +70,11 @@ export const ofSystem = <P extends Vocabulary, H>(model: SystemModel<P, H>): Mod
   return {
     name: model.name,
     nodes: model.nodes,
-    declared: { ...model, adversaries: model.nodes.filter((id) => protocolOf(model, id).name === "adversary") },
+    declared: {
+      ...model,
+      adversaries: model.nodes.filter((id) => protocolOf(model, id).name === "adversary"),
+      initiators: model.nodes.filter((id, i) => starts[i]!.sends || isAskedFirst(id))
+    },
     unjudged: model.properties.filter((property) => !judged.includes(property)).map(({ name }) => name),
     session: () => {
       run = new Run(model, judged)
@@ -75,12 +85,14 @@ export const ofSystem = <P extends Vocabulary, H>(model: SystemModel<P, H>): Mod
   }
 }
 
-/** Returns the state in which a node starts, or `undefined` if its start throws, which a run will report. */
-const firstState = <P extends Vocabulary, H>(model: SystemModel<P, H>, { durable, id }: Member<P>): P["state"] => {
+/** Returns the state in which a node starts, and whether it sends. If its start throws, a run will report that. */
+const firstStep = <P extends Vocabulary, H>(model: SystemModel<P, H>, { durable, id }: Member<P>) => {
+  const out = new Recorder<P>(() => 0)
   try {
-    return protocolOf(model, id).start({ id, nodes: model.nodes }, durable, new Recorder<P>(() => 0))
+    const state = protocolOf(model, id).start({ id, nodes: model.nodes }, durable, out)
+    return { state, sends: out.effects.some(({ _tag }) => _tag === "Send") }
   } catch {
-    return undefined
+    return { state: undefined, sends: false }
   }
 }
 
@@ -98,10 +110,6 @@ const predicatesOf = <S, R>(property: Property<S, R>): ReadonlyArray<(state: S) 
 }
 
 class Unseen extends Error {}
-
-const unseen = (part: string): never => {
-  throw new Unseen(`a simulation does not see the ${part} of the model`)
-}
 
 /** Tells the history of the run which messages and requests a node handles. */
 const watched = <P extends Vocabulary, H>(protocol: Protocol<P>, id: NodeId, run: Run<P, H>): Protocol<P> => ({
@@ -149,7 +157,7 @@ class Run<P extends Vocabulary, H> {
   private isBehind = false
   /** Whether the current claim has read one of these. */
   private readsPast = false
-  /** A part that the current claim has read, and for which a simulation has only a substitute. */
+  /** A part that the current claim has read, and for which a simulation has at most a substitute. */
   private substitute: string | undefined
   /** The history of the last judgement, unless a node has changed since. */
   private judged: { readonly history: H } | undefined
@@ -158,6 +166,9 @@ class Run<P extends Vocabulary, H> {
   /** Whether the current predicate has read the state of one of them. */
   private readsLiar = false
   private keeps: ReadonlyArray<Assumption> = []
+  private strategy: Strategy = "random"
+  /** The claims that have read a part that a simulation does not see. */
+  private readonly unjudged = new Set<string>()
 
   constructor(readonly model: SystemModel<P, H>, private readonly properties = model.properties) {
     this.history = model.history.initial
@@ -195,6 +206,10 @@ class Run<P extends Vocabulary, H> {
     const instead = <A>(part: string, value: A): A => {
       this.substitute = part
       return value
+    }
+    const unseen = (part: string): never => {
+      this.substitute = part
+      throw new Unseen(`a simulation does not see the ${part} of the model`)
     }
     const onLiarRead = (): void => {
       this.readsLiar = true
@@ -249,9 +264,11 @@ class Run<P extends Vocabulary, H> {
     return {
       clients: model.clients.map((client, i) => (api: ClientApi<P>) => new Asker(api, client, i, this)),
       operations: () => this.answered,
-      onStart: (keeps) => {
+      onStart: (keeps, strategy) => {
         this.keeps = keeps
+        this.strategy = strategy
       },
+      unjudged: () => [...this.unjudged],
       onSend,
       onSendToSelf: (from, message) => onSend(from, from.id, message),
       onEvent: (node, event) => {
@@ -283,7 +300,9 @@ class Run<P extends Vocabulary, H> {
       },
       atEnd: (members) => {
         const broken = this.judge(members)
-        const left = properties.filter((_, at) => open[at]).map(({ kind, name }) => ({
+        const left = properties.filter(({ name }, at) => open[at] && !this.unjudged.has(name)).map((
+          { kind, name }
+        ) => ({
           property: name,
           detail: kind === "leadsTo" ? "`to` did not become true after `from`" : "is false at the end"
         }))
@@ -328,6 +347,10 @@ class Run<P extends Vocabulary, H> {
       this.substitute = undefined
       const answer = this.answerOf(at, system, members)
       if (this.isBehind && this.readsPast) continue
+      if (this.substitute !== undefined && this.strategy !== "random") {
+        this.unjudged.add(property.name)
+        continue
+      }
       if (typeof answer === "string") {
         const state = shown({ nodes: members.map(({ state }) => state), history: this.history })
         return { property: property.name, detail: `${answer}, in the state ${state}` }

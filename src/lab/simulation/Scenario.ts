@@ -9,6 +9,7 @@ import type { History } from "../consistency/History.js"
 import type { Result } from "../consistency/Linearizability.js"
 import type { SystemModel } from "../model/SystemModel.js"
 import type { Alter } from "./Byzantine.js"
+import type { Strategy } from "./Faults.js"
 
 /**
  * A node as properties see it. `durable` is the state that results from the records on its simulated disk.
@@ -115,11 +116,17 @@ export interface Session<P extends Vocabulary> {
     isWriting: boolean
   ) => { readonly property: string; readonly detail: string } | undefined
   /**
-   * Called before the nodes start, with the assumptions that the run keeps.
+   * Called before the nodes start, with the assumptions that the run keeps, and its strategy.
    *
    * @since 0.8.0
    */
-  readonly onStart?: (keeps: ReadonlyArray<Assumption>) => void
+  readonly onStart?: (keeps: ReadonlyArray<Assumption>, strategy: Strategy) => void
+  /**
+   * Returns the properties that the run could not always judge, because they read what a simulation does not see.
+   *
+   * @since 0.8.0
+   */
+  readonly unjudged?: () => ReadonlyArray<string>
   /** Called when a node receives a request of a client. `client` is its index in `clients`. */
   readonly onRequest?: (node: NodeId, id: RequestId, request: P["request"], client: number) => void
   /** Called when a node answers a request that it has received and that has no answer yet. */
@@ -186,6 +193,8 @@ export interface Declared extends
 {
   /** The nodes that run `Adversary.protocol`. */
   readonly adversaries: ReadonlyArray<NodeId>
+  /** The nodes that speak first: they send at their start, or can get the first request of a client. */
+  readonly initiators: ReadonlyArray<NodeId>
 }
 
 /**

@@ -69,12 +69,12 @@ export interface Shrunk {
   /** Whether the result is a local minimum. Otherwise the budget ended first. */
   readonly isLocalMinimum: boolean
   /**
-   * The assumptions of its model that the result breaks, and without whose breach it does not fail. It is empty for a
-   * failure within the model, and for a scenario that has no model.
+   * The assumptions of its model that the result breaks, and without whose breach it does not fail, and `liars` if it has
+   * a Byzantine node. It is empty for a failure within the model, and for a scenario that has no model.
    *
    * @since 0.8.0
    */
-  readonly beyond: ReadonlyArray<Assumption>
+  readonly beyond: ReadonlyArray<Assumption | "liars">
 }
 
 /**
@@ -113,7 +113,7 @@ export const shrink = <P extends Vocabulary>(
     after: sizeOf(shrinker.best),
     runs: shrinker.runs,
     isLocalMinimum,
-    beyond: scenario.declared === undefined ? [] : brokenBy(shrinker.best)
+    beyond: scenario.declared === undefined ? [] : [...liarsOf(scenario, shrinker.best), ...brokenBy(shrinker.best)]
   }
 }
 
@@ -129,6 +129,9 @@ export const sizeOf = ({ calm, duration, outcome, plan, tape }: Recording): Size
   kinds: Faults.kinds.filter((kind) => plan[kind] > 0).length,
   virtualMillis: outcome.violations[0]?.atMillis ?? duration + calm
 })
+
+const liarsOf = <P extends Vocabulary>(scenario: Scenario<P>, recording: Recording): ReadonlyArray<"liars"> =>
+  Simulation.replay(scenario, recording).liars.length === 0 ? [] : ["liars"]
 
 const brokenBy = ({ keeps = [] }: Recording): ReadonlyArray<Assumption> =>
   assumptions.filter((assumption) => !keeps.includes(assumption))

@@ -80,12 +80,18 @@ export interface Report {
   readonly plan: FaultPlan
   readonly counters: Cluster<Vocabulary>["counters"]
   /**
-   * Whether the run was kept within all that its model declares. A failure of another run may need further faults, which
-   * `Shrink.shrink` finds out.
+   * Whether the run was kept within all that its model declares, and had no liar. A failure of another run may need further
+   * faults, which `Shrink.shrink` finds out.
    *
    * @since 0.8.0
    */
   readonly isWithinModel: boolean
+  /**
+   * The claims of a model that turned out to read what a simulation does not see. Under `random` they are violated.
+   *
+   * @since 0.8.0
+   */
+  readonly unjudged: ReadonlyArray<string>
   /**
    * The Byzantine nodes, each with its first 20 lies.
    *
@@ -303,7 +309,9 @@ const drive = <P extends Vocabulary>(
     },
     plan,
     counters: cluster.counters,
-    isWithinModel: scenario.declared !== undefined && assumptions.every((one) => course.keeps?.includes(one)),
+    isWithinModel: scenario.declared !== undefined && cluster.liars.size === 0 &&
+      assumptions.every((one) => course.keeps?.includes(one)),
+    unjudged: cluster.unjudged,
     liars: [...cluster.liars].map(([node, { lies }]) => ({ node, lies }))
   }
 }

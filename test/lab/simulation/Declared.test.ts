@@ -168,7 +168,7 @@ describe("within its model", () => {
 
 describe("shrinking", () => {
   it("brings a failure with many crashes within a budget of one", () => {
-    const { beyond, recording } = needs(Textbook.paxos("buggy"), { hurry: 1, burstRestart: 1, burstHoldRivals: 1 })
+    const { beyond, recording } = needs(Textbook.paxos("buggy"), { hurry: 1, burstRestart: 1, burstHoldCompeting: 1 })
     expect(beyond).toEqual([])
     expect(Simulation.replay(ofSystem(Textbook.paxos("buggy")), recording).counters.crashes).toBe(1)
   })

@@ -7,7 +7,9 @@ import * as SystemModel from "synod/lab/model/SystemModel"
 import * as Workload from "synod/lab/model/Workload"
 import { ofSystem } from "synod/lab/simulation/ModelScenario"
 import * as Recording from "synod/lab/simulation/Recording"
+import * as Shrink from "synod/lab/simulation/Shrink"
 import * as Simulation from "synod/lab/simulation/Simulation"
+import { bracha } from "./textbook.js"
 
 type Relay = Protocol.Types<{
   state: { readonly votes: { readonly [node: string]: number }; readonly value: number | null }
@@ -135,5 +137,58 @@ describe("a model with Byzantine nodes", () => {
     const against = (quorum: number) => voting((node) => node === "d" ? adversary : voter(quorum), [valid])
     expect(reports(against(2)).flatMap(({ liars, violations }) => [...liars, ...violations])).toEqual([])
     expect(failures(against(1))).not.toEqual([])
+  })
+})
+
+describe("colluding liars", () => {
+  const options = { faults: "byzantine", duration: 10_000, calm: 6_000 } as const
+  const failedSeeds = (form: Parameters<typeof bracha>[0]) =>
+    [1, 101, 201].map((from) => Simulation.runSeeds(ofSystem(bracha(form)), from, from + 99, options).failures.length)
+
+  it.each(["counts a vote twice", "delivers at two readies", "believes the sender"] as const)(
+    "break a broadcast that %s, several times in each hundred seeds",
+    (form) => expect(Math.min(...failedSeeds(form))).toBeGreaterThan(3)
+  )
+
+  it("do not break the correct broadcast", () => {
+    expect(failedSeeds("correct")).toEqual([0, 0, 0])
+  })
+
+  it("use values that others have sent", () => {
+    const ownVote = (node: NodeId.NodeId): Protocol.Protocol<Relay> => ({
+      ...voter(4),
+      start: () => ({ votes: {}, value: null }),
+      onRequest: (state, id, _, out) => {
+        for (const to of nodes) out.send(to, { _tag: "Vote", value: 100 * nodes.indexOf(node) })
+        out.reply(id, null)
+        return state
+      }
+    })
+    const lies = reports(voting(ownVote, []), { plan: { byzantine: 0.3, collusion: 1 } })
+      .flatMap(({ liars }) => liars.flatMap((liar) => liar.lies))
+      .filter(({ behaviour }) => behaviour === "equivocating")
+    const plausible = lies.filter(({ message }) => (message as Relay["message"]).value % 100 === 0)
+    expect(plausible.length).toBeGreaterThan(lies.length / 2)
+  })
+
+  it("come to rest, although each repeated message is answered", () => {
+    const answering: Protocol.Protocol<Relay> = {
+      ...voter(4),
+      onMessage: (state, from, { value }, out) => {
+        if (value > 0 && value < 16) out.send(from, { _tag: "Vote", value: value + 1 })
+        return state
+      }
+    }
+    const plan = { byzantine: 0.0001, repetition: 1 }
+    expect(failures(voting(answering, []), { plan, eventBudget: 2_000 })).toEqual([])
+  })
+
+  it("are beyond the model, and shrinking leaves only the lie that matters", () => {
+    const scenario = ofSystem(bracha("believes the sender"))
+    const failed = Simulation.runSeeds(scenario, 1, 100, options).failures
+    expect(failed.filter(({ isWithinModel }) => isWithinModel)).toEqual([])
+    const { beyond, recording } = Shrink.shrink(scenario, failed.find(({ plan }) => plan.collusion > 0)!.recording)
+    expect(beyond).toEqual(["liars"])
+    expect(Simulation.replay(scenario, recording).liars[0]!.lies).toHaveLength(1)
   })
 })

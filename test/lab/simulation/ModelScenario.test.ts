@@ -83,3 +83,24 @@ it("a simulated model loses in a crash what it did not record, and keeps what it
 it("names the claims that only the checker can judge", () => {
   expect(ofSystem(notes(true)).unjudged).toEqual(["few messages"])
 })
+
+it("leaves a claim unjudged that reads only late in a run what a simulation does not see", () => {
+  const scenario = ofSystem({
+    ...notes(true),
+    properties: [
+      { name: "network", kind: "always", holds: (system) => !system.history.told || system.network.length >= 0 },
+      { name: "used", kind: "always", holds: (system) => !system.history.told || system.used.crashes > 0 },
+      { name: "live", kind: "eventually", holds: (system) => system.history.told && system.network.length >= 0 },
+      { name: "never told", kind: "eventuallyAlways", holds: ({ history }) => !history.told }
+    ]
+  })
+  const options = { seed: 1, faults: "none", duration: 5_000, calm: 1_000 } as const
+  expect(scenario.unjudged).toEqual([])
+  expect(Simulation.run(scenario, options)).toMatchObject({
+    unjudged: ["network", "used", "live"],
+    violations: [{ property: "never told" }]
+  })
+  expect(Simulation.run(scenario, { ...options, strategy: "random" }).violations).toMatchObject([{
+    property: "network"
+  }])
+})

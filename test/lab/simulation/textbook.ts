@@ -419,3 +419,58 @@ export const payment = (form: Form) =>
     history: { ...ignoring, initial: 0, onEmit: (bookings) => bookings + 1 },
     properties: [{ name: "booked at most once", kind: "always", holds: ({ history }) => history <= 1 }]
   })
+
+type Bracha = Protocol.Types<{
+  state: { readonly votes: ReadonlyArray<string>; readonly said: ReadonlyArray<string>; readonly value: number | null }
+  message: { readonly kind: "init" | "echo" | "ready"; readonly value: number }
+}>
+
+/** Bracha's reliable broadcast on four nodes, of which the first is the sender. */
+export const bracha = (form: "correct" | "counts a vote twice" | "delivers at two readies" | "believes the sender") => {
+  const nodes = ["a", "b", "c", "d"].map(NodeId.make)
+  const values = (system: SystemModel.System<Bracha, unknown>) =>
+    system.nodes.filter(({ up }) => up).map(({ state }) => state.value)
+  return SystemModel.make<Bracha, unknown>({
+    name: "bracha",
+    nodes,
+    network: NetworkModel.unordered(),
+    history: { initial: null, onSend: (seen) => seen, onDeliver: (seen) => seen },
+    protocol: {
+      name: "bracha",
+      start: ({ id }, _, out) => {
+        if (id === nodes[0]) { for (const node of nodes) out.send(node, { kind: "init", value: 0 }) }
+        return { votes: [], said: [], value: null }
+      },
+      onMessage: (state, from, { kind, value }, out) => {
+        const isInit = kind === "init" && from === nodes[0]
+        if (form === "believes the sender") return isInit ? { ...state, value: state.value ?? value } : state
+        const vote = `${kind} ${value} ${from}`
+        if (state.votes.includes(vote) && form !== "counts a vote twice") return state
+
+        const votes = [...state.votes, vote]
+        const count = (of: string) => votes.filter((other) => other.startsWith(`${of} ${value} `)).length
+        const next = isInit ? "echo" : count("echo") >= 3 || count("ready") >= 2 ? "ready" : undefined
+        const isNew = next !== undefined && !state.said.includes(next)
+        if (isNew) { for (const node of nodes) out.send(node, { kind: next, value }) }
+        const delivers = count("ready") >= (form === "delivers at two readies" ? 2 : 3)
+        return {
+          votes,
+          said: isNew ? [...state.said, next] : state.said,
+          value: state.value ?? (delivers ? value : null)
+        }
+      }
+    },
+    properties: [
+      {
+        name: "agreement",
+        kind: "always",
+        holds: (system) => new Set(values(system).filter((value) => value !== null)).size <= 1
+      },
+      {
+        name: "totality",
+        kind: "eventuallyAlways",
+        holds: (system) => new Set(values(system).map((value) => value === null)).size <= 1
+      }
+    ]
+  })
+}

@@ -13,7 +13,7 @@ const kinds = [
   "burstCrash",
   "burstRestart",
   "burstHoldLink",
-  "burstHoldRivals",
+  "burstHoldCompeting",
   "burstHoldNode",
   "burstHoldBroadcast",
   "burstClockJump",

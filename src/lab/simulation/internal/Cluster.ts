@@ -68,12 +68,12 @@ export class Cluster<P extends Vocabulary> implements Target<P> {
     this.bursts = new Bursts(plan, choice.fork("bursts"))
     this.pacedNodes = terms.strategy === "mixed" ? scenario.declared?.adversaries ?? [] : []
     this.session = scenario.session()
-    this.session.onStart?.(terms.keeps ?? [])
+    this.session.onStart?.(terms.keeps ?? [], terms.strategy ?? "random")
     const skew = choice.fork("skew")
     const ofNode = (id: NodeId): Choice => choice.fork(`node-${id}`)
     const liars = plan.byzantine === 0
       ? new Map<NodeId, Liar<P>>()
-      : drawLiars(scenario, terms.liars, choice.fork("liars"))
+      : drawLiars(scenario, plan, terms.liars, choice.fork("liars"))
     this.liars = liars
     this.nodes = scenario.nodes.map((id, i) => {
       const percent = plan.skew === 0 ? 100 : [100, 80, 90, 110, 120][skew.below(5, "clock")]!
@@ -140,7 +140,10 @@ export class Cluster<P extends Vocabulary> implements Target<P> {
   /** Sends a message of a node over the network. */
   send(from: SimulatedNode<P>, to: NodeId, message: P["message"]): void {
     this.session.onSend?.(this.members[from.index]!, to, message)
-    this.network.send(from, to, message)
+    if (this.liars.size === 0) return this.network.send(from, to, message)
+
+    for (const { story } of this.liars.values()) story?.overhear(message)
+    for (const told of this.liars.get(from.id)?.tell(to, message) ?? [message]) this.network.send(from, to, told)
   }
 
   sendsToSelf(node: SimulatedNode<P>, message: P["message"]): void {
@@ -248,6 +251,10 @@ export class Cluster<P extends Vocabulary> implements Target<P> {
     if (this.limits.hasStoppedTimer) return []
     const atMillis = Math.floor(this.now / 1000)
     return this.session.atEnd(this.members).map((found) => ({ ...found, atMillis }))
+  }
+
+  get unjudged(): ReadonlyArray<string> {
+    return this.session.unjudged?.() ?? []
   }
 
   get operations(): number {

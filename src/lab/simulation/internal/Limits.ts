@@ -31,7 +31,7 @@ const noDelays: Partial<FaultPlan> = {
   skew: 0,
   clockJump: 0,
   burstHoldLink: 0,
-  burstHoldRivals: 0,
+  burstHoldCompeting: 0,
   burstHoldNode: 0,
   burstHoldBroadcast: 0,
   burstClockJump: 0,

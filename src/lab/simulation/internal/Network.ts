@@ -90,8 +90,8 @@ export class Network<P extends Vocabulary> {
       const own = bursts.strikes("burstHoldLink")
       if (own !== undefined) this.holdLink(passage, own)
     }
-    if (host.plan.burstHoldRivals === 0 || !host.isAwaited(from) || !host.isAwaited(to)) return
-    if (bursts.strikes("burstHoldRivals") === undefined) return
+    if (host.plan.burstHoldCompeting === 0 || !host.isAwaited(from) || !host.isAwaited(to)) return
+    if (bursts.strikes("burstHoldCompeting") === undefined) return
     host.counters.holds++
     this.holds.add(between(from, to), 32, 200_000)
   }

@@ -20,7 +20,7 @@ type Profile = { readonly [Kind in keyof FaultPlan]?: ReadonlyArray<number> }
 const restarts: Profile = {
   hurry: [1],
   burstRestart: [1, 1, 0.5],
-  burstHoldRivals: [1, 1, 1, 0],
+  burstHoldCompeting: [1, 1, 1, 0],
   burstHoldLink: [0, 0.1]
 }
 
@@ -29,7 +29,7 @@ const delays: Profile = {
   hurry: [1, 1, 1, 0],
   reorder: [0.5],
   burstHoldLink: [0.1, 0.2, 0.4],
-  burstHoldRivals: [0, 0, 0, 1],
+  burstHoldCompeting: [0, 0, 0, 1],
   burstHoldNode: [0, 0, 0.1],
   burstClockJump: [0, 0.1, 0.3],
   burstDuplicate: [0, 0.3]
@@ -64,7 +64,7 @@ const requires: { readonly [Kind in keyof FaultPlan]?: keyof FaultPlan } = {
   burstRestart: "crash",
   lostInCrash: "crash",
   burstHoldLink: "slowLink",
-  burstHoldRivals: "slowLink",
+  burstHoldCompeting: "slowLink",
   burstHoldBroadcast: "slowLink",
   burstHoldNode: "pause",
   burstClockJump: "clockJump",
@@ -107,6 +107,10 @@ export const mix = ({ declared, faults, named }: Asked, drawn: FaultPlan, choice
   if (declared === undefined) return { plan, keeps: [] }
   // the checker ignores the delays of timers, so those of a model may be too short for any message to arrive in time
   if (named.clockJump > 0) plan.lateTimer = [0, 0, 0.5, 1][choice.fork("lateTimer").below(4, "rate")]!
+  if (named.byzantine > 0) {
+    plan.collusion = 1
+    plan.repetition = [0, 0, 0.5, 1][choice.fork("repetition").below(4, "rate")]!
+  }
   if (choice.below(5, "within") < 2) return { plan, keeps: assumptions }
   // who names a kind of faults wants them, whether or not the model has them
   return { plan, keeps: faults === "all" ? withoutBudgets(declared) : [] }
