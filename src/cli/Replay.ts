@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { toHtml } from "../lab/explorer/Html.js"
 import * as SimulationTrace from "../lab/explorer/SimulationTrace.js"
+import { strategies } from "../lab/simulation/Faults.js"
 import * as Simulation from "../lab/simulation/Simulation.js"
 import { BadInput, CheckFailed } from "./Errors.js"
 import * as Command from "./internal/arguments/command.js"
@@ -31,6 +32,10 @@ const options = {
     Options.withDescription("what the test expects of the property; defaults to fails")
   ),
   model,
+  strategy: choice("strategy", strategies).pipe(
+    Options.optional,
+    Options.withDescription("refuse a tape that another strategy has made")
+  ),
   json: Options.boolean("json").pipe(Options.withDescription("print one JSON object"))
 }
 
@@ -46,6 +51,10 @@ export const replay = Command.make(
   (given) =>
     Effect.gen(function*() {
       const { recording, scenario } = yield* open(given.tape, given.model)
+      const { outcome, parameters, seed, strategy = "random" } = recording
+      if (Option.isSome(given.strategy) && given.strategy.value !== strategy) {
+        return yield* new BadInput({ message: `--strategy: ${given.tape} is a run of the strategy ${strategy}` })
+      }
       const { report, trace } = yield* playing(given.tape, () =>
         Option.isSome(given.html)
           ? scenario.use((one) => SimulationTrace.make(one, recording))
@@ -54,7 +63,6 @@ export const replay = Command.make(
         yield* writeText({ option: "--html", file: given.html.value, makesFolders: true }, toHtml(trace))
       }
       const [violation] = report.violations
-      const { outcome, parameters, seed, strategy = "random" } = recording
       const isSameRun = report.traceHash === outcome.traceHash && report.events === outcome.events
       if (Option.isSome(given.test)) {
         if (Option.isSome(given.model)) {

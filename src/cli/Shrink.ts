@@ -78,7 +78,7 @@ export const shrink = Command.make(
           beyondModel: beyond,
           cpuMillis: Math.round((cpu.user + cpu.system) / 1000),
           tape: out,
-          replay: replayLine(out, Option.getOrUndefined(given.model))
+          replay: replayLine(out, recording, Option.getOrUndefined(given.model))
         })
       } else {
         printLine(`${property}: ${say(before)}`)
@@ -88,7 +88,7 @@ export const shrink = Command.make(
           }`
         )
         if (beyond.length > 0) printLine(describeBeyond(beyond))
-        printLine(replayLine(out, Option.getOrUndefined(given.model)))
+        printLine(replayLine(out, recording, Option.getOrUndefined(given.model)))
       }
     })
 )

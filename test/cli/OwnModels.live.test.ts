@@ -129,6 +129,46 @@ export default ActionModel.make<{ readonly n: number }>({
     assert.match((await call(["simulate", queue, "--coverage"])).stdout, /^delivered +\d+$/m)
   })
 
+  const telling = `import { NetworkModel, SystemModel } from "synod/lab"
+const model = (holds: (system: any) => boolean) => ({
+  name: "telling",
+  nodes: ["a", "b"],
+  network: NetworkModel.unordered(),
+  history: SystemModel.noHistory,
+  protocol: {
+    name: "telling",
+    start: ({ id }: any, _: unknown, out: any) => (id === "a" && out.send("b", 1), 0),
+    onMessage: (_: number, __: string, value: number) => value
+  },
+  properties: [{ name: "claim", kind: "always", holds }]
+})
+export const trusting = model(({ nodes: [, b] }) => !b.up || [0, 1].includes(b.state))
+export const late = model((system) => system.nodes[1].state !== 1 || system.network.length === 0)
+export const forgetful = { ...trusting, history: undefined }
+`
+
+  it("says that a failure needs a liar", async () => {
+    const model = `${file("telling.ts", telling)}#trusting`
+    const { failure } = JSON.parse(
+      (await call(["simulate", model, "--faults", "byzantine", "--tapes", folder, "--json"])).stdout
+    )
+    assert.deepStrictEqual(failure.beyondModel, ["liars"])
+    assert.match(failure.note, /needs a node that lies/)
+  })
+
+  it("names a claim that reads the network late in a run, and does not fail it", async () => {
+    const { status, stderr } = await call(["simulate", `${file("telling.ts", telling)}#late`, "--tapes", folder])
+    assert.strictEqual(status, 0)
+    assert.include(stderr, "only synod check can check these properties: claim\n")
+  })
+
+  it("refuses to simulate an invalid model in the words of the checker", async () => {
+    const model = `${file("telling.ts", telling)}#forgetful`
+    const line = refusal(await call(["simulate", model]))
+    assert.include(line, "telling.history must be a record")
+    assert.strictEqual(line, refusal(await call(["check", model])))
+  })
+
   it("shows a shrunk failure last, and says whether it needs faults beyond the model", async () => {
     const queue = readFileSync(new URL("../../examples/models/queue.ts", import.meta.url), "utf8")
     const text = queue.replace("    out.persist({ _tag: \"Accepted\", job })\n", "")
@@ -136,7 +176,7 @@ export default ActionModel.make<{ readonly n: number }>({
     assert.strictEqual(within.status, 1)
     assert.match(
       within.stdout,
-      /crash broker\n[^]*only faults that the model declares\.\n {2}synod replay \S+-mixed-\w+\.json --model \S+\n$/
+      /crash broker\n[^]*only faults that the model declares\.\n {2}synod replay \S+-mixed-\w+\.json --strategy mixed --model \S+\n$/
     )
 
     const crashless = file("crashless.ts", text.replace("crashes: 1", "crashes: 0"))

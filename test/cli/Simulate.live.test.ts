@@ -58,14 +58,20 @@ describe.sequential("a planted bug, from the seed to the test", () => {
     const { report, status, stderr, tape, violation } = await failing()
     assert.strictEqual(status, 1)
     assert.isAbove(report.failedSeeds, 0)
-    assert.deepInclude(violation, { seed: 2, property: "CommittedIsDurableInv", replay: `synod replay ${tape}` })
+    assert.deepInclude(violation, {
+      seed: 2,
+      property: "CommittedIsDurableInv",
+      replay: `synod replay ${tape} --strategy random`
+    })
     const { after, before, property, tape: shrunk } = report.failure
     assert.strictEqual(property, violation.property)
     assert.isBelow(after.decisions, before.decisions)
     assert.match(shrunk, /raft-2-random-\w+\.json$/)
     assert.include(stderr, `again: synod replay ${shrunk}`)
     const human = await synod(bug)
-    assert.isTrue(human.stdout.endsWith(`  synod replay ${shrunk}\n`))
+    assert.isTrue(human.stdout.endsWith(`  synod replay ${shrunk} --strategy random\n`))
+    assert.include(human.stdout, "the run of seed 2 of the strategy random, shrunk")
+    assert.match(refusal(await call(["replay", tape, "--strategy", "mixed"])), /is a run of the strategy random$/)
   })
 
   it("replay gives the same violation and trace, writes a page, and ends with status 1", async () => {

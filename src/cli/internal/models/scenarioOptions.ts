@@ -5,6 +5,8 @@
 import * as Effect from "effect/Effect"
 import type { Entry, Opened } from "../../../catalogue/scenarios/Catalog.js"
 import type { Vocabulary } from "../../../core/Protocol.js"
+import { Refusal } from "../../../lab/checker/internal/Refusal.js"
+import { validSystem } from "../../../lab/checker/internal/validation.js"
 import * as Models from "../../../lab/model/Entry.js"
 import type { SystemModel } from "../../../lab/model/SystemModel.js"
 import { ofSystem } from "../../../lab/simulation/ModelScenario.js"
@@ -71,7 +73,7 @@ const ofScenario = (scenario: Scenario<Vocabulary>): Entry => ({
 const reader: Models.Reader<Opened | string> = {
   actions: (model) => `${model.name} has no nodes to simulate; synod check FILE --walks 1000 takes random walks`,
   system: <P extends Vocabulary, H>(model: SystemModel<P, H>) => {
-    const scenario = ofSystem(model)
+    const scenario = ofSystem(validSystem(model))
     const { unjudged } = scenario
     return { ...opened(scenario), unjudged, judgesNothing: unjudged.length === model.properties.length }
   }
@@ -83,7 +85,12 @@ const ofModel = (entry: Models.Entry): Entry => ({
   bugs: Object.keys(entry.mutants),
   open: ({ bug }) => {
     const mutant = bug === undefined ? undefined : String(bug)
-    return Models.build(entry, { mutant }, reader)
+    try {
+      return Models.build(entry, { mutant }, reader)
+    } catch (error) {
+      if (error instanceof Refusal) return error.message
+      throw error
+    }
   }
 })
 

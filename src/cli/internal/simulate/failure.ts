@@ -2,7 +2,6 @@
 import type { Opened } from "../../../catalogue/scenarios/Catalog.js"
 import * as SimulationTrace from "../../../lab/explorer/SimulationTrace.js"
 import type { Recording } from "../../../lab/simulation/Recording.js"
-import type { Assumption } from "../../../lab/simulation/Scenario.js"
 import * as Shrink from "../../../lab/simulation/Shrink.js"
 import type { Outcome } from "./seeds.js"
 
@@ -17,7 +16,7 @@ const maxCandidates = 3
 /** A longer run is not printed, because its page shows it better. */
 const maxSteps = 40
 
-/** Returns a shrunk failure: one within the model if there is any, and otherwise the first. */
+/** Returns a shrunk failure: one within the model, apart from liars, if there is any, and otherwise the first. */
 export const shrinkFailure = (scenario: Opened, { failures, withinModel }: Outcome): Shrink.Shrunk | undefined => {
   const propertyOf = ({ outcome }: Recording) => outcome.violations[0]?.property
   const distinct = failures.filter((one, i) =>
@@ -28,7 +27,7 @@ export const shrinkFailure = (scenario: Opened, { failures, withinModel }: Outco
     const runs = Math.floor(eventsForShrinking / Math.max(1, recording.outcome.events))
     const maxRuns = Math.max(fewestRuns, Math.min(mostRuns, runs))
     const shrunk = scenario.use((one) => Shrink.shrink(one, recording, { maxRuns }))
-    if (shrunk.beyond.length === 0) return shrunk
+    if (shrunk.beyond.every((breach) => breach === "liars")) return shrunk
     first ??= shrunk
   }
   return first
@@ -42,7 +41,11 @@ export const stepsOf = (scenario: Opened, recording: Recording): ReadonlyArray<s
     : steps.slice(1).map(({ label }) => label)
 }
 
-const breaches: { readonly [A in Assumption]: string } = {
+/** What a failure can need beyond its model. */
+type Breach = Shrink.Shrunk["beyond"][number]
+
+const breaches: { readonly [B in Breach]: string } = {
+  liars: "a node that lies",
   crashes: "more crashes than `faults.crashes`",
   restarts: "more restarts than `faults.restarts`",
   drops: "more lost messages than `network` and `faults` allow",
@@ -56,10 +59,12 @@ const breaches: { readonly [A in Assumption]: string } = {
   history: "a delivery that its receiver ignores, which the checker keeps out of `history`"
 }
 
-/** Returns the sentence for a failure that breaks these assumptions of its model. */
-export const describeBeyond = (beyond: ReadonlyArray<Assumption>): string =>
-  beyond.length === 0
-    ? "This failure needs only faults that the model declares."
-    : `This failure needs faults beyond those that the model declares: ${
-      beyond.map((assumption) => breaches[assumption]).join("; ")
-    }. To leave them out, pass --faults declared.`
+/** Returns the sentence for a failure that needs these breaches of its model. */
+export const describeBeyond = (beyond: ReadonlyArray<Breach>): string => {
+  if (beyond.length === 0) return "This failure needs only faults that the model declares."
+  if (beyond.every((breach) => breach === "liars")) {
+    return "This failure needs a node that lies, and otherwise only faults that the model declares."
+  }
+  const needs = beyond.map((breach) => breaches[breach]).join("; ")
+  return `This failure needs faults beyond those that the model declares: ${needs}. To leave them out, pass --faults declared.`
+}

@@ -38,7 +38,7 @@ export const conclude = (request: Request, scenario: Opened, summary: Outcome, s
     const shrunk = shrinkFailure(scenario, summary)
     const failure = shrunk === undefined ? undefined : yield* keepShrunk(request, scenario, shrunk)
     const isInterrupted = summary.seeds < requested
-    const unjudged = scenario.unjudged ?? []
+    const unjudged = [...scenario.unjudged ?? [], ...summary.unjudged]
     const rate = Math.round(summary.events / Math.max(seconds, 0.001))
 
     if (unjudged.length > 0) printNote(`synod: only synod check can check these properties: ${unjudged.join(", ")}`)
@@ -69,7 +69,9 @@ export const conclude = (request: Request, scenario: Opened, summary: Outcome, s
       if (request.coverage) printCoverage(summary, rate)
       printLine(describeSearch(request, summary))
       printFailedSeeds(violations)
-      if (shrunk !== undefined && failure !== undefined) printFailure(failure, stepsOf(scenario, shrunk.recording))
+      if (shrunk !== undefined && failure !== undefined) {
+        printFailure(request, failure, stepsOf(scenario, shrunk.recording))
+      }
     }
 
     const untold = isInterrupted ? `interrupted after ${summary.seeds} of ${requested} seeds` : undefined
@@ -92,7 +94,7 @@ const keep = ({ model, tapes }: Request, scenario: Opened, recording: Recording.
     atMillis,
     ...(liars.length === 0 ? {} : { lies: describeLies(liars) }),
     tape,
-    replay: replayLine(tape, model)
+    replay: replayLine(tape, recording, model)
   }))
   const written = writeText({ option: "--tapes", file: tape, makesFolders: true }, Recording.encode(recording))
   return Effect.as(written, violations)
@@ -145,9 +147,10 @@ const printFailedSeeds = (violations: ReadonlyArray<Pick<Failure, "property" | "
   }
 }
 
-const printFailure = (failure: Failure, steps: ReadonlyArray<string>): void => {
+const printFailure = ({ strategy }: Request, failure: Failure, steps: ReadonlyArray<string>): void => {
   const { after, atMillis, before, detail, lies = [], note, property, replay, seed } = failure
-  printLine(`the run of seed ${seed}, shrunk from ${before.decisions} to ${plural(after.decisions, "random choice")}:`)
+  const shrunk = `shrunk from ${before.decisions} to ${plural(after.decisions, "random choice")}`
+  printLine(`the run of seed ${seed} of the strategy ${strategy}, ${shrunk}:`)
   for (const step of steps) printLine(`  ${step}`)
   printLine(`seed ${seed}: ${property} at ${atMillis} ms: ${detail}`)
   for (const line of [...lies, ...note === undefined ? [] : [note], replay]) printLine(`  ${line}`)

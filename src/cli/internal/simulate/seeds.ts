@@ -31,7 +31,7 @@ export interface Work {
 export interface SeedResult extends
   Pick<
     Report,
-    "seed" | "events" | "virtualMillis" | "operations" | "traceHash" | "counters" | "isWithinModel"
+    "seed" | "events" | "virtualMillis" | "operations" | "traceHash" | "counters" | "isWithinModel" | "unjudged"
   >
 {
   /** The recording of a failed seed. Only the first ones of a chunk have it, because recording needs a second run. */
@@ -48,6 +48,8 @@ export interface Outcome extends Omit<Summary, "failures"> {
   /** The number of seeds that were kept within the faults of the model, and the first of them that failed. */
   readonly seedsWithinModel: number
   readonly withinModel: Recording | undefined
+  /** The claims that some seed could not judge. */
+  readonly unjudged: ReadonlyArray<string>
 }
 
 const maxFailures = 20
@@ -72,10 +74,21 @@ const runChunk = (
   let kept = 0
   for (let seed = from; seed <= to; seed++) {
     const report = scenario.use((one) => Simulation.run(one, { seed, faults, duration, calm, liars, strategy }))
-    const { counters, events, isWithinModel, operations, traceHash, virtualMillis } = report
+    const { counters, events, isWithinModel, operations, traceHash, unjudged, virtualMillis } = report
     const hasFailed = report.violations.length > 0
     const failure = hasFailed && kept++ < maxFailures ? report.recording : undefined
-    results.push({ seed, events, virtualMillis, operations, traceHash, counters, isWithinModel, failure, hasFailed })
+    results.push({
+      seed,
+      events,
+      virtualMillis,
+      operations,
+      traceHash,
+      counters,
+      isWithinModel,
+      unjudged,
+      failure,
+      hasFailed
+    })
   }
   return results
 }
@@ -108,6 +121,7 @@ export const runSeeds = (
 class Tally {
   private readonly digest = new Digest()
   private readonly failures: Array<Recording> = []
+  private readonly unjudged = new Set<string>()
   private failed = 0
   private seedsWithinModel = 0
   private withinModel: Recording | undefined
@@ -124,6 +138,7 @@ class Tally {
     this.operations += result.operations
     this.digest.string(result.traceHash)
     this.counters = this.counters === undefined ? result.counters : sum(this.counters, result.counters)
+    for (const name of result.unjudged) this.unjudged.add(name)
     if (result.hasFailed) this.failed++
     if (result.isWithinModel) {
       this.seedsWithinModel++
@@ -144,6 +159,7 @@ class Tally {
       failures,
       seedsWithinModel,
       withinModel,
+      unjudged: [...this.unjudged],
       traceHash: digest.toString(),
       counters
     }

@@ -58,12 +58,12 @@ export const playing = <A>(file: string, run: () => A): Effect.Effect<A, BadInpu
     }
   })
 
-/** Returns the file for a recording. Its name has the strategy, so the command that repeats it has it too. */
+/** Returns the file for a recording. */
 export const fileFor = (
   folder: string,
   { outcome, scenario, seed, strategy = "random" }: Recording.Recording
 ): string => join(folder, `${scenario}-${seed}-${strategy}-${outcome.traceHash}.json`)
 
 /** Returns the command that repeats a tape. */
-export const replayLine = (file: string, own?: string): string =>
-  `synod replay ${file}${own === undefined ? "" : ` --model ${own}`}`
+export const replayLine = (file: string, { strategy = "random" }: Recording.Recording, own?: string): string =>
+  `synod replay ${file} --strategy ${strategy}${own === undefined ? "" : ` --model ${own}`}`
