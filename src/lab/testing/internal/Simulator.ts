@@ -254,6 +254,8 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
       return false
     }
     if (fiber.currentOpCount === this.quota + 1 && this.isStartingRace) return false
+    // where ranks decide, each fiber that Effect 4 would run at once waits for its turn. That is nothing to tell
+    if (this.quota === 0 && this.steering?.isActive === true) return noPriority
     this.tell(fiber, "cut", () => `is put aside after ${fiber.currentOpCount - 1} operations`)
     return noPriority
   }
