@@ -28,8 +28,8 @@ it.sim(
   "a caller can be one of the nodes of a TestCluster",
   { seeds: 1 },
   Effect.gen(function*() {
-    const layerOf = (name) =>
-      name === "web" ? ActorNode.layerCaller([Declared]) : ActorNode.layer([Counter], { partitions: 2 })
+    // the caller is a member here, and may be the first to record a number of partitions. It knows only the default
+    const layerOf = (name) => name === "web" ? ActorNode.layerCaller([Declared]) : ActorNode.layer([Counter])
     const { nodes } = yield* TestCluster.make(layerOf, { nodes: ["a", "b", "web"] })
     expect(yield* soon(nodes.web.run(add("ann", "first")))).toBe(1)
   })
