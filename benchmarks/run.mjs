@@ -11,21 +11,25 @@ import { showProgress } from "../scripts/progress.mjs"
 
 const here = fileURLToPath(new URL(".", import.meta.url))
 
+/** The suites import some files of the harness of the package by their paths. */
+const shared = join(here, "..", "src", "lab", "benchmark", "internal")
+
+const pathsIn = (folder) => ["", ...readdirSync(folder, { recursive: true })].map((name) => join(folder, name))
+
+const inputs = () => [here, shared].flatMap(pathsIn)
+
 /** Whether `out` was compiled after the last change. Folders count too, because they change when a file is deleted. */
 const isCurrent = (out) => {
   const compiledAt = statSync(join(out, "compiled"), { throwIfNoEntry: false })?.ctimeMs ?? 0
-  const names = ["", ...readdirSync(here, { recursive: true })]
-  return names.every((name) => statSync(join(here, name)).ctimeMs < compiledAt)
+  return inputs().every((path) => statSync(path).ctimeMs < compiledAt)
 }
 
 const strip = (out) => {
   rmSync(out, { recursive: true, force: true })
   buildSync({
-    entryPoints: readdirSync(here, { recursive: true })
-      .filter((name) => name.endsWith(".ts") && !name.endsWith(".d.ts"))
-      .map((name) => join(here, name)),
+    entryPoints: inputs().filter((path) => path.endsWith(".ts") && !path.endsWith(".d.ts")),
     outdir: out,
-    outbase: here,
+    outbase: join(here, ".."),
     target: "node20",
     tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } },
     logLevel: "warning"
@@ -38,7 +42,7 @@ const load = async (out) => {
   const stop = process.stderr.isTTY ? showProgress("synod bench: compiling the benchmarks", 2_000) : undefined
   try {
     if (!isCurrent(out)) strip(out)
-    return await import(pathToFileURL(join(out, "main.js")).href)
+    return await import(pathToFileURL(join(out, "benchmarks", "main.js")).href)
   } finally {
     stop?.()
   }

@@ -253,7 +253,8 @@ const shared = {
   ],
   "cluster/internal/algorithms": ["durable/", "server/member", "lab/testing/internal/nodes/", "swarm/"],
   "cluster/internal/(members|purpose)": ["durable/", "lab/testing/", "swarm/"],
-  "cluster/internal/(?!simulated|algorithms|members|purpose)": [
+  "cluster/internal/(harnessed|Services)": ["durable/", "server/member", "swarm/", "lab/benchmark/"],
+  "cluster/internal/(?!simulated|algorithms|members|purpose|harnessed|Services)": [
     "durable/",
     "server/member",
     "swarm/",
@@ -262,7 +263,7 @@ const shared = {
   "durable/internal/(actor-node/|stores/archive/)": ["swarm/", "cli/internal/actors/"],
   "durable/internal/journal/": ["lab/"],
   "durable/internal/attachments": ["lab/applications/", "lab/testing/", "swarm/"],
-  "lab/explorer/internal/page/": ["lab/story/"],
+  "lab/explorer/internal/page/": ["lab/story/", "lab/benchmark/"],
   "durable/internal/(?!actor-node/|stores/archive/|journal/|attachments)": [
     "cli/internal/actors/(purge|states)", // they read stored formats without a node
     "lab/applications/",

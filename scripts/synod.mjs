@@ -8,7 +8,7 @@ import { translated } from "./package/effect3.mjs"
 
 /** The checkout has Effect 3, so `check examples/shop/check.ts` reads the translation of that file. */
 const inEffect3 = (word) =>
-  word.replace(/^(\.\/)?(?=examples\/shop\/.*\.ts)/, existsSync(translated) ? `./${translated}/` : "$&")
+  word.replace(/^(\.\/)?(?=examples\/(shop|benchmarks)\/.*\.ts)/, existsSync(translated) ? `./${translated}/` : "$&")
 
 // Other commands, and the shop, may load programs that import the library.
 const needsLibrary = process.argv[2] !== "demo" || process.argv.includes("shop")

@@ -11,7 +11,7 @@ import * as Command from "./internal/arguments/command.js"
 import * as Options from "./internal/arguments/inputs.js"
 import { integer } from "./internal/arguments/options.js"
 import { checkOutput, isStandardOutput, writeText } from "./internal/output/outputs.js"
-import { printJson, printLine, printNote } from "./Output.js"
+import { printJson, printLine, printNote, withLogsAsNotes } from "./Output.js"
 
 const limit = (name: string, min: number, max: number, description: string) =>
   integer(name, { min, max }).pipe(
@@ -31,13 +31,6 @@ const options = {
     Options.withDescription("write the counterexample to this .html file")
   ),
   json: Options.boolean("json").pipe(Options.withDescription("print one JSON object"))
-}
-
-/** Sends what handlers and stubs log to standard error, so that standard output has only the report. */
-const withLogsAsNotes = <A>(run: () => Promise<A>): Promise<A> => {
-  const { debug, error, info, log } = console
-  Object.assign(console, { debug: error, info: error, log: error })
-  return run().finally(() => Object.assign(console, { debug, info, log }))
 }
 
 /**

@@ -137,3 +137,14 @@ export const loggerLayer: Layer.Layer<never> = Logger.replace(
   Logger.defaultLogger,
   Logger.map(Logger.logfmtLogger, (line) => process.stderr.write(`${line}\n`))
 )
+
+/**
+ * Sends what the user's code logs to standard error, so that standard output has only the report.
+ *
+ * @category output
+ */
+export const withLogsAsNotes = <A>(run: () => Promise<A>): Promise<A> => {
+  const { debug, error, info, log } = console
+  Object.assign(console, { debug: error, info: error, log: error })
+  return run().finally(() => Object.assign(console, { debug, info, log }))
+}

@@ -40,7 +40,7 @@ const onBoth = (suite: Suite, names: ReadonlyArray<string>): ReadonlyArray<Group
       ...group,
       implementations: [
         { ...from(build), name: "Effect 4" },
-        { ...from(() => join(root, "build", "bench")), name: "Effect 3", role: "floor", version: "" }
+        { ...from(() => join(root, "build", "bench", "benchmarks")), name: "Effect 3", role: "floor", version: "" }
       ]
     }
   })

@@ -2,17 +2,12 @@
  * Child processes that end with the worker, however it ends.
  */
 import type { Buffer } from "node:buffer"
-import { type ChildProcess, fork, spawn } from "node:child_process"
+import { fork, spawn } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
+import { ended } from "../../../src/lab/benchmark/internal/reaper.js"
 import { root } from "../../harness/Checkout.js"
-
-const ended = (child: ChildProcess): Promise<void> =>
-  new Promise((resolve) => {
-    if (child.exitCode !== null || child.signalCode !== null) return resolve()
-    child.once("exit", () => resolve())
-  })
 
 export interface Member {
   readonly stop: () => Promise<void>

@@ -15,6 +15,7 @@ import { StorageFailed } from "../../storage/StorageError.js"
 import * as Durations from "../../time/Durations.js"
 import type { Operated } from "./admin/handlers.js"
 import { tolerateFullLog } from "./fullLog.js"
+import { harnessedNode } from "./harnessed.js"
 import { inOneFolder } from "./oneFolder.js"
 import { explainConflict, explainRefusal } from "./refusals.js"
 import { register } from "./secondNode.js"
@@ -81,7 +82,7 @@ export const networkOf = (
       onCertificates: () => {},
       onMemberCertificates: (next) => Queue.unsafeOffer(renewed, next)
     })
-    return yield* built(
+    const network = yield* built(
       Network.Network,
       Network.layerTcp({
         cluster,
@@ -96,6 +97,8 @@ export const networkOf = (
         limits
       })
     ).pipe(Effect.mapError(explainConflict(plan)))
+    const harness = yield* harnessedNode
+    return harness === undefined ? network : yield* harness.wrap(network)
   })
 
 /** A node on PostgreSQL may be replaced at any time, so a journal in its file system would lose its promises. */
@@ -159,6 +162,8 @@ export const serveOperators = (
     const { http, id } = node.plan
     const test = yield* simulatedNode
     test?.onStart?.({ ...node, members })
+    const harness = yield* harnessedNode
+    harness?.onStart(node.services)
     if (http === undefined) return
     const { serve } = yield* Effect.promise(() => import("./admin/serve.js"))
     const operated = { node: id, network: node.network, services: node.services, members }

@@ -3,12 +3,11 @@
  * edition of the application.
  */
 import * as Effect from "effect/Effect"
-import { existsSync } from "node:fs"
 import { cp, writeFile } from "node:fs/promises"
 import { join } from "node:path"
-import { fileURLToPath } from "node:url"
 import { reasonOf } from "../../../input/systemErrors.js"
 import { BadInput } from "../../Errors.js"
+import { exampleFile } from "../models/examples.js"
 import { compile, loadEsbuild, run } from "../models/userModule.js"
 
 export interface Shop {
@@ -32,11 +31,7 @@ export interface Customers {
   readonly audit: (shop: Shop, visits: ReadonlyArray<unknown>) => Promise<Audit>
 }
 
-/** The bundle of the command line is in dist/cli. Only the package for Effect 3 has the translation in dist/effect3. */
-const source = (name: string) => {
-  const top = existsSync(new URL("../effect3", import.meta.url)) ? "../effect3" : "../.."
-  return fileURLToPath(new URL(`${top}/examples/shop/${name}`, import.meta.url))
-}
+const source = (name: string) => exampleFile(`shop/${name}`)
 
 const endWithParent = `if (!process.connected) process.exit(1); process.on("disconnect", () => process.exit(1));`
 

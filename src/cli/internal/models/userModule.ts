@@ -71,11 +71,11 @@ export const nameAndPart = (word: string): Pick<OwnModule, "file" | "part"> => {
 }
 
 /** Reads and runs a module. */
-export const read = (word: string): Effect.Effect<OwnModule, BadInput> =>
+export const read = (word: string, toCode = codeOf): Effect.Effect<OwnModule, BadInput> =>
   Effect.gen(function*() {
     const { file, part } = nameAndPart(word)
     const code = yield* Effect.tryPromise({
-      try: () => codeOf(file),
+      try: () => toCode(file),
       catch: (error) => new BadInput({ message: `${file}: ${withAdvice(refusal(error))}` })
     })
     const exports = yield* Effect.tryPromise({

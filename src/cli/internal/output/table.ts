@@ -1,7 +1,6 @@
-/** Tables for people, in at most 80 columns. */
+/** Tables for people, by default in at most 80 columns. */
 import { oneLine } from "../../Output.js"
 
-const columns = 80
 const gap = "  "
 
 const widthOf = (widths: ReadonlyArray<number>): number =>
@@ -10,7 +9,8 @@ const widthOf = (widths: ReadonlyArray<number>): number =>
 /** Returns the lines of a table. Where it is too wide, the widest cells are cut. */
 export const table = (
   headings: ReadonlyArray<string>,
-  rows: ReadonlyArray<ReadonlyArray<string | number | undefined>>
+  rows: ReadonlyArray<ReadonlyArray<string | number | undefined>>,
+  columns = 80
 ): ReadonlyArray<string> => {
   const lines = [headings, ...rows.map((row) => row.map((cell) => oneLine(String(cell ?? "-"))))]
   const widths = headings.map((_, column) => Math.max(...lines.map((line) => line[column]!.length)))

@@ -6,6 +6,7 @@ import { resolve } from "node:path"
 import process from "node:process"
 import { checkUntestedEffect } from "../../../actor/internal/untestedEffect.js"
 import { problemsOfEnvFiles } from "../../../input/envFiles.js"
+import { harnessedNode } from "../harnessed.js"
 import { simulatedNode } from "../simulated.js"
 import {
   chooseFolder,
@@ -18,7 +19,7 @@ import {
 import { unfinishedRestoreIn } from "../unfinishedRestore.js"
 import { isReadByCaller, noHosts, noStoreIn, problemsOfOptions, withFreePort } from "./caller.js"
 import { type Database, databaseOf, type Plan, planOf, sentenceOf } from "./plan.js"
-import { defaults, InvalidSettings, names, type Settings, variableOf, variables } from "./settings.js"
+import { defaults, InvalidSettings, names, type Settings, variableOf, type Variables, variables } from "./settings.js"
 import { slipsInLines } from "./slips.js"
 import { StoreChoice } from "./StoreChoice.js"
 import { asVariables, problemsOfNewStore, read, unreadIn, writtenIn } from "./written.js"
@@ -34,8 +35,9 @@ export const choosePlan = <E>(
 ): Effect.Effect<Plan, InvalidSettings | E> =>
   Effect.gen(function*() {
     const simulated = yield* simulatedNode
+    const placed = (yield* harnessedNode)?.place(options) ?? options
     const plan = simulated === undefined
-      ? yield* realPlan(options, chooseSchema, { hasOwnNetwork, hasOwnStorage, isCaller: false })
+      ? yield* realPlan(placed, chooseSchema, { hasOwnNetwork, hasOwnStorage, isCaller: false })
       : planOf(options, {}, { simulated: simulated.name, peers: simulated.peers, joins: simulated.joins })
     if (plan instanceof InvalidSettings) return yield* plan
     const place = simulated !== undefined ? "the test's memory" : hasOwnStorage ? "the option storage" : undefined
@@ -69,7 +71,7 @@ const realPlan = <E>(
 ): Effect.Effect<Plan, InvalidSettings | E> =>
   Effect.gen(function*() {
     yield* checkUntestedEffect
-    const all = yield* variables
+    const all: Variables = (yield* harnessedNode) === undefined ? yield* variables : {}
     const needed = names.filter((name) => options[name] === undefined && (!isCaller || isReadByCaller(name)))
     const written = writtenIn(all, needed).map((one) => isCaller ? withFreePort(one) : one)
     const reading = read(written)

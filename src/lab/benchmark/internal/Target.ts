@@ -27,6 +27,8 @@ export interface Target {
   /** Begins a fault. Returns what has happened, such as `kill b, the leader`, and the effect that ends it. */
   readonly inject: (fault: Fault) => Effect.Effect<{ readonly text: string; readonly end: Effect.Effect<void> }, Error>
   readonly usage: Effect.Effect<Usage>
+  /** Fails when a node dies without a fault. */
+  readonly crashed?: Effect.Effect<never, Error> | undefined
 }
 
 /**

@@ -1,0 +1,21 @@
+/** What a benchmark gives to a node that it runs as a process. That node has real sockets and files, and reads no variables. */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import type * as Scope from "effect/Scope"
+import type { NetworkService } from "../../network/Network.js"
+import type { Services } from "./Services.js"
+import type { Settings } from "./settings/settings.js"
+
+export class HarnessedNode extends Context.Tag("synod/internal/HarnessedNode")<
+  HarnessedNode,
+  {
+    /** Returns the options of the application with the name, the peers and the folder of the benchmark. */
+    readonly place: (options: Settings) => Settings
+    /** Returns the network of the node, with the faults of the benchmark. */
+    readonly wrap: (tcp: NetworkService) => Effect.Effect<NetworkService, never, Scope.Scope>
+    readonly onStart: (services: Services) => void
+  }
+>() {}
+
+export const harnessedNode = Effect.map(Effect.serviceOption(HarnessedNode), Option.getOrUndefined)

@@ -1,0 +1,177 @@
+/** Runs in the process of a node: builds the layer of a variant, and does what the generator orders. */
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Runtime from "effect/Runtime"
+import * as Schema from "effect/Schema"
+import { join } from "node:path"
+import process from "node:process"
+import { inspect } from "node:util"
+import { serialize } from "node:v8"
+import { HarnessedNode } from "../../../cluster/internal/harnessed.js"
+import type { Services } from "../../../cluster/internal/Services.js"
+import * as NodeId from "../../../core/NodeId.js"
+import * as Fibers from "../../../edition/Fibers.js"
+import * as Codec from "../../../network/Codec.js"
+import * as FaultInjection from "../../../network/FaultInjection.js"
+import * as Network from "../../../network/Network.js"
+import * as Storage from "../../../storage/Storage.js"
+import type { Variant } from "./definition.js"
+import { type Answer, type Answers, batched, isSetting, type Links, type Order, type Placement } from "./orders.js"
+import { failed, type Outcome } from "./Target.js"
+
+/** The parts of the node that its layer has started. */
+interface Parts {
+  network?: Network.NetworkService
+  faults?: FaultInjection.FaultControl
+  services?: Services
+}
+
+export const serve = (variants: ReadonlyArray<Variant>, placement: Placement): void => {
+  // the user's file may have loaded a file of variables
+  for (const name of Object.keys(process.env).filter(isSetting)) delete process.env[name]
+  const variant = variants.find(({ name }) => name === placement.variant)
+  if (variant === undefined) throw new Error(`the default export of the file has no variant ${placement.variant}`)
+  const parts: Parts = {}
+  const harness = harnessOf(variant, placement, parts)
+  const layer = Layer.provide(variant.layerOf(placement.node), foundationOf(variant, placement, harness))
+  const main = Effect.gen(function*() {
+    const obey = obeying(variant, parts, yield* Effect.runtime<unknown>())
+    process.on("message", (orders: ReadonlyArray<Order>) => orders.forEach(obey))
+    yield* untilReady(variant, placement, parts)
+    answer({ _tag: "Ready" })
+    return yield* Effect.never
+  })
+  process.on("uncaughtException", (error) => answer({ _tag: "Crashed", text: inspect(error) }))
+  Effect.runFork(
+    Effect.scoped(Effect.provide(main, layer)).pipe(
+      Effect.provideService(HarnessedNode, harness),
+      Effect.catchAllCause((cause) => Effect.sync(() => answer({ _tag: "Crashed", text: Cause.pretty(cause) })))
+    )
+  )
+}
+
+const harnessOf = (variant: Variant, placement: Placement, parts: Parts): typeof HarnessedNode.Service => {
+  const { folder, node, ports, secret } = placement
+  const keys = { pbftKeyFile: join(folder, "keys", `${node}.key`), pbftPublicKeys: join(folder, "keys") }
+  return {
+    place: (options) => ({
+      ...options,
+      ...options.algorithm === "pbft" && keys,
+      id: node,
+      peers: Object.fromEntries(Object.entries(ports).map(([name, port]) => [name, `127.0.0.1:${port}`])),
+      data: dataOf(placement),
+      secret,
+      listen: undefined,
+      http: undefined
+    }),
+    wrap: (tcp) =>
+      Effect.gen(function*() {
+        parts.network = tcp
+        if (!variant.faults.some((fault) => "cut" in fault || "delay" in fault)) return tcp
+        const { control, decorated } = yield* FaultInjection.make(tcp)
+        parts.faults = control
+        return decorated
+      }),
+    onStart: (services) => {
+      parts.services = services
+    }
+  }
+}
+
+const dataOf = ({ folder, node }: Placement): string => join(folder, `node-${node}`)
+
+/** The network and the disk of a protocol. Any other layer opens its own. */
+const foundationOf = (
+  variant: Variant,
+  placement: Placement,
+  harness: typeof HarnessedNode.Service
+): Layer.Layer<Network.Network | Storage.Storage, unknown> => {
+  if (variant.kind === "layer") return Layer.empty as Layer.Layer<Network.Network | Storage.Storage>
+  const { node, ports, secret } = placement
+  const peers = Object.fromEntries(Object.entries(ports).map(([name, port]) => [name, { host: "127.0.0.1", port }]))
+  const tcp = Network.layerTcp({ cluster: "synod", secret, node, listen: peers[node]!, peers })
+  return Layer.merge(
+    Layer.provide(Layer.scoped(Network.Network, Effect.flatMap(Network.Network, harness.wrap)), tcp),
+    Storage.layerFile({ directory: dataOf(placement) })
+  )
+}
+
+/** How long a node waits for its peers. One that restarts may find some of them killed. */
+const meetingPolls = 250
+
+const untilReady = (variant: Variant, placement: Placement, { network, services }: Parts) =>
+  Effect.gen(function*() {
+    if (network !== undefined) {
+      const node = NodeId.make(placement.node)
+      const codec = Codec.fromSchema(Schema.Boolean)
+      const { reachable } = yield* Effect.orDie(
+        network.join({ node, channel: "synod/benchmark", codec, receive: () => {} })
+      )
+      const hasMet = () => variant.nodes.every((other) => other === node || reachable(NodeId.make(other)))
+      for (let poll = 0; poll < meetingPolls && !hasMet(); poll++) yield* Effect.sleep(20)
+    }
+    if (services === undefined) return
+    while (services.all.length > 0 && !services.health().isReady) yield* Effect.sleep(20)
+  })
+
+const obeying = (variant: Variant, parts: Parts, runtime: Runtime.Runtime<unknown>) => {
+  const fork = Runtime.runFork(runtime)
+  const running = new Map<number, () => void>()
+  const run = (id: number, work: () => Effect.Effect<unknown, unknown, unknown>) => {
+    const fiber = fork(Effect.suspend(work))
+    running.set(id, () => Fibers.interrupt(fiber))
+    fiber.addObserver((exit) => {
+      running.delete(id)
+      const outcome: Outcome = exit._tag === "Success" ? { _tag: "Done", result: exit.value } : failed(exit.cause)
+      answer({ _tag: "Ended", id, outcome })
+    })
+  }
+  return (order: Order): void => {
+    switch (order._tag) {
+      case "operation":
+      case "event":
+        return run(order.id, () => variant[order._tag]!(order.n))
+      case "term":
+        return run(order.id, () => termOf(parts))
+      case "interrupt":
+        return running.get(order.id)?.()
+      case "links":
+        if (parts.faults !== undefined) Effect.runSync(setLinks(parts.faults, order.links))
+    }
+  }
+}
+
+/** Of several replicated services, the first by name counts. */
+const termOf = ({ services }: Parts): Effect.Effect<number> => {
+  const status = services?.all.find((service) => service.status !== undefined)?.status
+  return status === undefined
+    ? Effect.succeed(-1)
+    : Effect.map(status, ({ role, term }) => role === "leader" ? term : -1)
+}
+
+const setLinks = (faults: FaultInjection.FaultControl, { cut, delayMillis }: Links) =>
+  Effect.gen(function*() {
+    yield* faults.heal
+    for (const node of cut) yield* faults.isolate(NodeId.make(node))
+    yield* faults.setFaults(delayMillis === 0 ? {} : { delay: { _tag: "Constant", millis: delayMillis } })
+  })
+
+const answer = batched<Answer>((answers) => {
+  const { maxRSS, systemCPUTime, userCPUTime } = process.resourceUsage()
+  const batch: Answers = { answers, cpuMillis: (userCPUTime + systemCPUTime) / 1_000, peakBytes: 1_024 * maxRSS }
+  try {
+    process.send?.(batch)
+  } catch {
+    process.send?.({ ...batch, answers: answers.map(cloneable) })
+  }
+})
+
+const cloneable = (given: Answer): Answer => {
+  try {
+    serialize(given)
+    return given
+  } catch (error) {
+    return { _tag: "Crashed", text: `the result of an operation must be plain data: ${String(error)}` }
+  }
+}

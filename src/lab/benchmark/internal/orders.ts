@@ -1,0 +1,48 @@
+/** The messages between the generator and the process of a node. Both sides send them in batches. */
+import type { Outcome } from "./Target.js"
+
+/** The first message to a process. */
+export interface Placement {
+  readonly variant: string
+  readonly node: string
+  /** The port of each node on loopback. */
+  readonly ports: { readonly [node: string]: number }
+  readonly secret: string
+  /** Has the data folders of all nodes, and their keys in `keys`. */
+  readonly folder: string
+}
+
+/** The faults of the network that are in force. */
+export interface Links {
+  readonly cut: ReadonlyArray<string>
+  readonly delayMillis: number
+}
+
+export type Order =
+  | { readonly _tag: "operation" | "event"; readonly id: number; readonly n: number }
+  /** `term` has the term in which the node leads as its result, or -1. */
+  | { readonly _tag: "term" | "interrupt"; readonly id: number }
+  | { readonly _tag: "links"; readonly links: Links }
+
+export type Answer =
+  | { readonly _tag: "Ready" }
+  /** The node has failed its start, or has thrown outside of an operation. */
+  | { readonly _tag: "Crashed"; readonly text: string }
+  | { readonly _tag: "Ended"; readonly id: number; readonly outcome: Outcome }
+
+/** Each batch has the usage of its process, so that a killed node need not be asked. */
+export interface Answers {
+  readonly answers: ReadonlyArray<Answer>
+  readonly cpuMillis: number
+  readonly peakBytes: number
+}
+
+/** Returns a function that collects items, and sends those of one turn of the event loop together. */
+export const batched = <A>(send: (items: ReadonlyArray<A>) => void): (item: A) => void => {
+  const items: Array<A> = []
+  return (item) => {
+    if (items.push(item) === 1) setImmediate(() => send(items.splice(0)))
+  }
+}
+
+export const isSetting = (variable: string): boolean => /SYNOD_/i.test(variable)
