@@ -7,6 +7,8 @@
 
 /** @since 0.4.0 */
 export * as ActorCheck from "./lab/applications/ActorCheck.js"
+/** @since 0.8.0 */
+export * as Benchmark from "./lab/benchmark/Benchmark.js"
 /** @since 0.2.0 */
 export * as Checker from "./lab/checker/Checker.js"
 /** @since 0.2.0 */

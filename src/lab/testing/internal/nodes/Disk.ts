@@ -29,6 +29,8 @@ export class Disk {
   states: StateDisk
   /** The time at which all syncs of journals that have begun are complete. */
   busyUntil = 0
+  /** The number of syncs of journals that have begun. */
+  syncs = 0
   private memory: MemoryDisk.MemoryDisk
   /** The node ids under which journals were opened. */
   private readonly ids = new Set<NodeId>()
@@ -72,6 +74,7 @@ export class Disk {
     return {
       ...disks,
       sync: (sync) => {
+        this.syncs++
         const { user } = this
         const { search } = this.simulation
         // a search fires no timer while a delivery is pending, so every sync would come last

@@ -103,6 +103,11 @@ export class Machine {
     return this.surroundings.wires.routes.nameOf(this.name)
   }
 
+  /** The traffic of the whole cluster. */
+  get traffic(): Readonly<Wires["traffic"]> {
+    return this.surroundings.wires.traffic
+  }
+
   get process(): Process | undefined {
     return this.present?.process
   }

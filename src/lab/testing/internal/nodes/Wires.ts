@@ -97,6 +97,8 @@ class Receiver<M> {
 
 export class Wires {
   readonly routes = new Routes()
+  /** What the nodes have sent to other nodes, whether it has arrived or not. */
+  readonly traffic = { messages: 0, bytes: 0 }
   /** For the address of each machine, its lies. */
   private readonly liars = new Map<NodeId, Liar>()
   /** What a liar has done to the frame that is being sent, for the trace. */
@@ -370,6 +372,8 @@ export class Wires {
     const { search } = simulation
     const onTime = search === undefined ? arrive : () => search.transmit(`${from} -> ${to}`, text(), arrive)
     if (from === to) return search === undefined ? void timers.after(0, arrive) : onTime()
+    this.traffic.messages++
+    this.traffic.bytes += bytes
     if (links.isCut(from, to) || link.isLost(links)) return lose()
     for (let n = link.copies(links); n > 0; n--) {
       receiver.occupy(from, bytes)

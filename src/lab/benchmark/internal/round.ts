@@ -1,0 +1,87 @@
+/** The phases of a started system: the wait until it serves, the warm-up, and a measured round with its faults. */
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import type { Load } from "./definition.js"
+import { asRunError, BenchmarkFailed, type RunError } from "./errors.js"
+import { Timeline, Totals } from "./figures.js"
+import { attempt, type End, generate, type System } from "./generator.js"
+import type { Case } from "./report.js"
+import type { Usage } from "./Target.js"
+
+/** How long a system may take until its first operation succeeds. */
+const startMillis = 20_000
+const retryMillis = 100
+const maxWarmUpMillis = 1_000
+
+export interface Task {
+  readonly load: Load
+  readonly durationMillis: number
+  /** Receives the outcomes of the round. */
+  readonly totals: Totals
+}
+
+export interface Measured extends Pick<Case, "generatorLimit" | "interruptions" | "samples"> {
+  readonly rate: number
+  readonly before: Usage
+  readonly after: Usage
+}
+
+/** Waits until an operation succeeds, and then applies the load without measuring it. */
+export const warmUp = (system: System, { durationMillis, load, totals: { time } }: Task): Effect.Effect<void, RunError> =>
+  Effect.gen(function*() {
+    yield* untilServing(system)
+    const millis = Math.min(durationMillis, maxWarmUpMillis)
+    const discarded = { totals: new Totals(time), timeline: new Timeline(millis, time) }
+    yield* generate(system, { ...discarded, load, startedAt: performance.now(), durationMillis: millis })
+  })
+
+const untilServing = (system: System): Effect.Effect<void, RunError> =>
+  Effect.gen(function*() {
+    const deadline = performance.now() + startMillis
+    for (;;) {
+      const end = yield* Effect.async<End>((resume) =>
+        Effect.sync(attempt(system, (outcome) => resume(Effect.succeed(outcome))))
+      )
+      if (end._tag === "Done") return
+      if (end._tag === "WrongResult") return yield* Effect.fail(end)
+      if (performance.now() >= deadline) {
+        const stack = end._tag === "Failed" ? end.stack ?? "" : ""
+        const last = stack.includes(end.message) ? stack : `${end.message}\n${stack}`.trimEnd()
+        const reason = `no operation has succeeded within ${startMillis / 1_000} seconds. The last one: ${last}`
+        return yield* Effect.fail(new BenchmarkFailed({ variant: system.variant.name, reason }))
+      }
+      yield* Effect.sleep(retryMillis)
+    }
+  })
+
+export const measure = (system: System, task: Task): Effect.Effect<Measured, RunError> =>
+  Effect.gen(function*() {
+    const { target, variant } = system
+    const before = yield* target.usage
+    const timeline = new Timeline(task.durationMillis, task.totals.time)
+    const startedAt = performance.now()
+    const now = () => performance.now() - startedAt
+
+    const lasting: Array<Effect.Effect<void>> = []
+    const faults = Effect.forEach(variant.faults, (fault) =>
+      Effect.gen(function*() {
+        yield* Effect.sleep(fault.at)
+        const at = now()
+        const { end, text } = yield* Effect.mapError(target.inject(fault), asRunError(variant.name))
+        const onEnd = timeline.addFault(at, text)
+        const millis = fault.for === undefined ? Infinity : Duration.toMillis(fault.for)
+        if (at + millis >= task.durationMillis) {
+          lasting.push(end)
+          return
+        }
+        yield* Effect.sleep(millis)
+        onEnd(now())
+        yield* end
+      }), { concurrency: "unbounded", discard: true })
+    const load = generate(system, { ...task, startedAt, timeline })
+    const [generatorLimit] = yield* Effect.all([load, faults], { concurrency: 2 })
+
+    const after = yield* target.usage
+    yield* Effect.all(lasting, { discard: true })
+    return { ...timeline.finish(), rate: timeline.completed * 1_000 / task.durationMillis, generatorLimit, before, after }
+  })
