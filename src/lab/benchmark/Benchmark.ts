@@ -99,7 +99,7 @@ export const make = <P extends Vocabulary = never, A = never, R = never>(
     variants: variantsOf(definition as unknown as WithVariants<Given>), // it checks each field
     name: definition.name,
     runPromise: async (options, signal) => {
-      const exit = await Effect.runPromiseExit(run(benchmark, options), { signal })
+      const exit = await Effect.runPromiseExit(run(benchmark, options), signal && { signal })
       signal?.throwIfAborted()
       if (Exit.isFailure(exit)) throw Cause.squash(exit.cause)
       return exit.value

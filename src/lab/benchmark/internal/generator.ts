@@ -55,7 +55,11 @@ export const attempt = (
   return interrupt
 }
 
-const wrongResult = ({ check, name: variant }: Variant, operation: number, result: unknown): WrongResult | undefined => {
+const wrongResult = (
+  { check, name: variant }: Variant,
+  operation: number,
+  result: unknown
+): WrongResult | undefined => {
   try {
     const verdict: unknown = check(result, operation)
     if (typeof verdict !== "boolean") throw new TypeError("it must return true or false, and no Effect or promise")

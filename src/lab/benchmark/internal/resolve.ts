@@ -93,7 +93,9 @@ export const loadsOf = (load: Load | ReadonlyArray<Load>): ReadonlyArray<Load> =
   const loads = [load].flat()
   const isLoad = (one: Load) =>
     isObject(one) && Object.keys(one).length === 1 &&
-    ("rate" in one ? typeof one.rate === "number" && one.rate > 0 && one.rate <= 1e6 : isCount(one.inFlight, maxInFlight))
+    ("rate" in one
+      ? typeof one.rate === "number" && one.rate > 0 && one.rate <= 1e6
+      : isCount(one.inFlight, maxInFlight))
   const wanted = `{ inFlight: 1 to ${maxInFlight} }, { rate: up to 1000000 a second }, or a list of these`
   expect(loads.length > 0 && loads.every(isLoad), "`load`", wanted, load)
   return loads

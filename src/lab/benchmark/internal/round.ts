@@ -27,7 +27,10 @@ export interface Measured extends Pick<Case, "generatorLimit" | "interruptions" 
 }
 
 /** Waits until an operation succeeds, and then applies the load without measuring it. */
-export const warmUp = (system: System, { durationMillis, load, totals: { time } }: Task): Effect.Effect<void, RunError> =>
+export const warmUp = (
+  system: System,
+  { durationMillis, load, totals: { time } }: Task
+): Effect.Effect<void, RunError> =>
   Effect.gen(function*() {
     yield* untilServing(system)
     const millis = Math.min(durationMillis, maxWarmUpMillis)
@@ -83,5 +86,11 @@ export const measure = (system: System, task: Task): Effect.Effect<Measured, Run
 
     const after = yield* target.usage
     yield* Effect.all(lasting, { discard: true })
-    return { ...timeline.finish(), rate: timeline.completed * 1_000 / task.durationMillis, generatorLimit, before, after }
+    return {
+      ...timeline.finish(),
+      rate: timeline.completed * 1_000 / task.durationMillis,
+      generatorLimit,
+      before,
+      after
+    }
   })

@@ -41,7 +41,9 @@ export const inSimulator = (seed: number, delayMillis: number): Runner => (varia
     return Effect.flatMap(
       Deterministic.run(program, options),
       ({ exit }) =>
-        Exit.isSuccess(exit) ? Effect.succeed(exit.value) : Effect.fail(asRunError(variant.name)(Cause.squash(exit.cause)))
+        Exit.isSuccess(exit)
+          ? Effect.succeed(exit.value)
+          : Effect.fail(asRunError(variant.name)(Cause.squash(exit.cause)))
     )
   })
 
@@ -154,7 +156,9 @@ class Faults {
     return Effect.flatMap(Effect.all(statuses), (all) => {
       const leader = all.find((status) => status.leader === status.node)?.node
       if (leader !== undefined) return Effect.succeed(leader)
-      const why = all.length === 0 ? "the layer has no replicated service on a ClusterNode" : "no node leads at that time"
+      const why = all.length === 0
+        ? "the layer has no replicated service on a ClusterNode"
+        : "no node leads at that time"
       return Effect.fail(new Error(`a fault names the leader, but ${why}: name a node instead`))
     })
   }
