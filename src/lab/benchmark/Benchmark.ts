@@ -35,6 +35,9 @@ import { expect, type Given, isCount, loadsOf, millisOf, onlyKnown, variantsOf }
 import { onOneSystem, type Progress, type Runner, runRounds } from "./internal/rounds.js"
 
 /** @since 0.8.0 */
+export { datasets } from "./internal/datasets.js"
+
+/** @since 0.8.0 */
 export type { Fault, Load, OfBroadcast, OfLayer, OfProtocol } from "./internal/definition.js"
 
 /** @since 0.8.0 */
@@ -122,7 +125,7 @@ export const run = (
   Effect.gen(function*() {
     onlyKnown(options, "Benchmark.run", ["on", "seed", "delay", "rounds", "duration", "load", "onProgress", "file"])
     const { delay = 5, duration, file, load, on: place = "simulator", onProgress, rounds, seed = 1 } = options
-    expect(place === "simulator" || Object.hasOwn(places, place), "`on`", "simulator, processes or cluster", place)
+    expect(["simulator", "processes", "cluster"].includes(place), "`on`", "simulator, processes or cluster", place)
     expect(Number.isSafeInteger(seed), "`seed`", "an integer", seed)
     expect(rounds === undefined || isCount(rounds, 1_000), "`rounds`", "a number from 1 to 1000", rounds)
     const delayMillis = millisOf("`delay`", delay, 0)
@@ -130,17 +133,15 @@ export const run = (
     const durationMillis = duration === undefined ? undefined : millisOf("`duration`", duration, 1)
     const loads = load === undefined ? undefined : loadsOf(load)
 
-    const runner = yield* Effect.promise(async (): Promise<Runner> =>
-      place === "simulator"
-        ? (await import("./internal/simulator.js")).inSimulator(seed, delayMillis)
-        : onOneSystem((await places[place]()).open, file)
-    )
+    const runner = yield* Effect.promise(async (): Promise<Runner> => {
+      if (place === "simulator") return (await import("./internal/simulator.js")).inSimulator(seed, delayMillis)
+      if (place === "processes") return onOneSystem((await import("./internal/processes.js")).open, file)
+      const { obstacleOf, open } = await import("./internal/cluster.js")
+      const obstacle = obstacleOf(benchmark.variants)
+      if (obstacle !== undefined) throw new RangeError(obstacle)
+      return onOneSystem(open, file)
+    })
     const time = place === "simulator" ? "virtual" : "real"
     const cases = yield* runRounds(benchmark.variants, runner, { time, rounds, durationMillis, loads, onProgress })
     return { name: benchmark.name, place, ...place === "simulator" && { seed, delayMillis }, cases }
   })
-
-const places = {
-  processes: () => import("./internal/processes.js"),
-  cluster: () => import("./internal/cluster.js")
-}

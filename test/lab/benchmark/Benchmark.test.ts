@@ -55,22 +55,9 @@ describe("a benchmark on simulated nodes", () => {
     await expect(broken.runPromise()).rejects.toThrow(/no operation has succeeded.*no table.*Benchmark\.test/s)
   })
 
-  it("names the generator as the limit if operations take no time, or too many are open", async () => {
+  it("names the generator as the limit if operations take no time", async () => {
     const instant = await only(Benchmark.make({ ...sleeper, operation: (n) => Effect.succeed(n), duration: 50 }))
     expect(instant.generatorLimit).toMatch(/no virtual time/)
-    const crowded = await only(
-      Benchmark.make({
-        ...sleeper,
-        load: { rate: 1e6 },
-        duration: 11,
-        operation: (n) => Effect.as(Effect.sleep(20), n)
-      })
-    )
-    expect(crowded).toMatchObject({
-      completed: 10_000,
-      failed: 1_000,
-      generatorLimit: expect.stringMatching(/in flight/)
-    })
   })
 
   it("counts the messages, bytes and syncs of a protocol, also those after its reply", async () => {

@@ -14,7 +14,7 @@ it("a broadcast costs 24, 56 and 576 messages, and takes at most 24, 8 and 1 del
   ])
 })
 
-it.each(["consensus", "lock", "commit", "search", "counters"])("%s runs without errors", async (name) => {
+it.each(["consensus", "lock", "commit", "sort", "search", "counters"])("%s runs without errors", async (name) => {
   const { cases } = await (await load(name)).runPromise({ duration: 300 })
   for (const { completed, errors, perOperation } of cases) {
     expect(errors).toEqual([])

@@ -43,10 +43,11 @@ interface Entry extends Task {
 export const onOneSystem = (open: Open, file: string | undefined): Runner => (variant) =>
   Effect.map(Effect.mapError(open(variant, { file }), asRunError(variant.name)), (target) => {
     const system = { variant, target, next: 0 }
-    return (task, round) =>
-      round === 0 || variant.faults.length > 0
-        ? Effect.zipRight(warmUp(system, task), measure(system, task))
-        : measure(system, task)
+    const crashed = Effect.mapError(target.crashed ?? Effect.never, asRunError(variant.name))
+    return (task, round) => {
+      const prepare = round === 0 || variant.faults.length > 0 ? warmUp(system, task) : Effect.void
+      return Effect.raceFirst(Effect.zipRight(prepare, measure(system, task)), crashed)
+    }
   })
 
 export const runRounds = (
