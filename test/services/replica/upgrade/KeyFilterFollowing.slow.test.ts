@@ -51,6 +51,7 @@ const story = (name, body, ...options) =>
 function* isolated({ at, log, start }, own, theirs) {
   yield* Effect.forEach(names, (node) => start(node, node === "a" ? own : theirs))
   yield* Effect.forEach(names, (node) => at(node).propose(node))
+  yield* Effect.sleep(1_000) // a node keeps its list of the voters for a moment, and `a` was alone at its start
   yield* Effect.forEach(["b", "c"], (node) => log.cut(node))
 }
 
