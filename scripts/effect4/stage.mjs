@@ -3,6 +3,7 @@
 // - In other files, an import of `effect/X` goes to the adapter `src/edition/effect/X.e4.ts` if that exists, and an
 //   import of `@effect/package/X` to `src/edition/effect/package/X.e4.ts`.
 // - Tests and the swarm prefer the adapters in `test/edition/effect`, which add the names that only they use.
+// - The examples are written for Effect 4, and stay as they are.
 // - Node.js itself loads a file `name.fixture.mjs` in a thread, so that gets the compiled adapters of src.
 import { spawnSync } from "node:child_process"
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
@@ -15,7 +16,7 @@ export const home = join(root, "effect4")
 
 export const staged = join(home, "build")
 
-const folders = ["src", "test", "benchmarks", "scripts/package"]
+const folders = ["src", "test", "benchmarks", "examples/benchmarks", "scripts/package"]
 const files = ["config/tsconfig.base.json", "config/vitest.config.e4.ts"]
 
 export const readJson = (file) => JSON.parse(readFileSync(file, "utf8"))
@@ -79,7 +80,7 @@ export const stage = () => {
   const sources = origins()
   for (const [file, origin] of sources) {
     const content = readFileSync(join(root, origin))
-    const isShared = file === origin && (file.endsWith(".ts") || isFixture(file))
+    const isShared = file === origin && !file.startsWith("examples/") && (file.endsWith(".ts") || isFixture(file))
     write(file, isShared ? redirected(content.toString(), file, sources) : content)
   }
   for (const file of folders.flatMap((folder) => filesIn(staged, folder))) {

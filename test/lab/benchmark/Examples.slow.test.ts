@@ -1,12 +1,15 @@
 /** The benchmarks of examples/ on simulated nodes. */
-import type { Benchmark } from "synod/lab"
 import { expect, it } from "vitest"
-
-const load = async (name: string): Promise<Benchmark.Benchmark> =>
-  (await import(`../../../examples/benchmarks/${name}.ts`)).default
+import broadcast from "../../../examples/benchmarks/broadcast.js"
+import commit from "../../../examples/benchmarks/commit.js"
+import consensus from "../../../examples/benchmarks/consensus.js"
+import counters from "../../../examples/benchmarks/counters.js"
+import lock from "../../../examples/benchmarks/lock.js"
+import search from "../../../examples/benchmarks/search.js"
+import sort from "../../../examples/benchmarks/sort.js"
 
 it("a broadcast costs 24, 56 and 576 messages, and takes at most 24, 8 and 1 delays", async () => {
-  const { cases } = await (await load("broadcast")).runPromise({ delay: 100, duration: 1_000 })
+  const { cases } = await broadcast.runPromise({ delay: 100, duration: 1_000 })
   expect(cases.map(({ latency, perOperation, variant }) => [variant, perOperation?.messages, latency?.max])).toEqual([
     ["line", 24, 2_400],
     ["grid", 56, 800],
@@ -14,8 +17,8 @@ it("a broadcast costs 24, 56 and 576 messages, and takes at most 24, 8 and 1 del
   ])
 })
 
-it.each(["consensus", "lock", "commit", "sort", "search", "counters"])("%s runs without errors", async (name) => {
-  const { cases } = await (await load(name)).runPromise({ duration: 300 })
+it.each([consensus, lock, commit, sort, search, counters])("$name runs without errors", async (benchmark) => {
+  const { cases } = await benchmark.runPromise({ duration: 300 })
   for (const { completed, errors, perOperation } of cases) {
     expect(errors).toEqual([])
     expect(completed).toBeGreaterThan(0)

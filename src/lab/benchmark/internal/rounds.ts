@@ -81,7 +81,7 @@ export const runRounds = (
         }
       }
       const baseline = group.find(({ variant }) => variant === variants[0])
-      cases.push(...group.map((entry) => caseOf(entry, entry === baseline ? undefined : baseline)))
+      for (const entry of group) cases.push(caseOf(entry, entry === baseline ? undefined : baseline))
     }
     return cases
   }))

@@ -23,7 +23,7 @@ import { measure, warmUp } from "./round.js"
 import type { Runner } from "./rounds.js"
 import { type Call, failed, inTurns, type Target } from "./Target.js"
 
-/** Virtual time advances after so many turns in one instant. The usual limit would add to the latency of a busy cluster. */
+/** The number of turns after which virtual time advances. The usual 1,000 would add to the latency of a busy cluster. */
 const patience = 1_000_000
 /** Messages count as drained after this many hops, because heartbeats may never pause. */
 const maxHops = 32
