@@ -18,6 +18,7 @@ import { checkLoads } from "../package/loads.mjs"
 import { root } from "../package/manifest.mjs"
 import { install, stage, staged } from "./stage.mjs"
 import { installed, linked } from "./verify/applications.mjs"
+import { benchmarks } from "./verify/benchmarks.mjs"
 import { mixedCluster } from "./verify/cluster.mjs"
 import { frameworks } from "./verify/frameworks.mjs"
 import { examples, firstPages, scheduler, shop } from "./verify/manual.mjs"
@@ -153,6 +154,7 @@ const parts = {
   loads: async () => checkLoads(join((await applications())[4], "node_modules", "synod")),
   pages: async () => firstPages(await applications()),
   examples: async () => examples((await applications())[4]),
+  benchmarks: async () => benchmarks((await applications())[4]),
   shop: async () => shop((await applications())[4], scale > 1),
   scheduler: async () => scheduler((await applications())[4]),
   cluster: async () => mixedCluster(await applications(), join(temporary, "cluster")),

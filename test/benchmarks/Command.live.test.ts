@@ -141,15 +141,14 @@ describe.sequential("synod bench", () => {
     assert.deepStrictEqual(published(), before)
   })
 
-  it("reports in one line that a package has no benchmarks", () => {
+  it("reports in one line that a package has no suites", () => {
     cpSync(join(root, "dist", "cli"), join(folder, "dist", "cli"), { recursive: true })
     cpSync(join(root, "package.json"), join(folder, "package.json"))
     symlinkSync(join(root, "node_modules"), join(folder, "node_modules"))
-    const { status, stderr, stdout } = spawnSync(process.execPath, [join(folder, "dist", "cli", "main.js"), "bench"], {
-      encoding: "utf8"
-    })
+    const args = [join(folder, "dist", "cli", "main.js"), "bench", "log"]
+    const { status, stderr, stdout } = spawnSync(process.execPath, args, { encoding: "utf8" })
     assert.strictEqual(status, 2)
     assert.strictEqual(stdout, "")
-    assert.match(stderr, /^synod: bench runs from a checkout of the repository: [^\n]*bench --list`\n$/)
+    assert.match(stderr, /^synod: log: the suites run only in a checkout of the repository[^\n]*\n$/)
   })
 })

@@ -118,7 +118,8 @@ const tasks: Record<string, { readonly [name in Name | "demo bank" | "demo shop"
   },
   "Test your application": {
     check: "visit every reachable state of your actors or of a model, and check claims",
-    "check-history": "judge recorded histories, such as those of Jepsen or Porcupine"
+    "check-history": "judge recorded histories, such as those of Jepsen or Porcupine",
+    bench: "measure your actors, services or protocol, also under faults"
   },
   "Develop protocols, or Synod itself": {
     simulate: "run a protocol or all of Synod in virtual time under faults",
@@ -126,8 +127,7 @@ const tasks: Record<string, { readonly [name in Name | "demo bank" | "demo shop"
     shrink: "find a smaller form of a failure of `simulate`",
     explore: "show the state space of a model in a browser",
     verify: "check a protocol against the requirements of its problem, under faults",
-    theory: "run a theorem of distributed systems",
-    bench: "run the benchmarks of a checkout"
+    theory: "run a theorem of distributed systems"
   },
   "Run a service without writing a program": {
     node: "run one member of the stand-alone key-value server",

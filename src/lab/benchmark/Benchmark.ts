@@ -30,6 +30,7 @@ import * as Exit from "effect/Exit"
 import type { Vocabulary } from "../../core/Protocol.js"
 import type { Load, OfBroadcast, OfLayer, OfProtocol, Variant, WithVariants } from "./internal/definition.js"
 import type { BenchmarkFailed, WrongResult } from "./internal/errors.js"
+import type { Placement } from "./internal/orders.js"
 import type { Place, Report } from "./internal/report.js"
 import { expect, type Given, isCount, loadsOf, millisOf, onlyKnown, variantsOf } from "./internal/resolve.js"
 import { onOneSystem, type Progress, type Runner, runRounds } from "./internal/rounds.js"
@@ -62,6 +63,12 @@ export interface Benchmark {
   readonly variants: ReadonlyArray<Variant>
   /** `run` for callers without Effect, or with another copy of it. It settles when all nodes have ended. */
   readonly runPromise: (options?: Options, signal?: AbortSignal) => Promise<Report>
+  /**
+   * Runs one node in this process. The place `processes` calls it.
+   *
+   * @internal
+   */
+  readonly serve: (placement: Placement) => Promise<void>
 }
 
 /**
@@ -83,7 +90,7 @@ export interface Options {
   readonly load?: Load | ReadonlyArray<Load> | undefined
   /** Called before each round. */
   readonly onProgress?: ((progress: Progress) => void) | undefined
-  /** For `processes`: the file whose default export is this benchmark. Each node imports it. */
+  /** For `processes`: the file whose default export is this benchmark. Each node imports it, so Node.js must be able to. */
   readonly file?: string | undefined
 }
 
@@ -106,7 +113,8 @@ export const make = <P extends Vocabulary = never, A = never, R = never>(
       signal?.throwIfAborted()
       if (Exit.isFailure(exit)) throw Cause.squash(exit.cause)
       return exit.value
-    }
+    },
+    serve: async (placement) => (await import("./internal/child.js")).serve(benchmark.variants, placement)
   }
   return benchmark
 }

@@ -68,7 +68,9 @@ const overTime = (one: Case): ReadonlyArray<string> => {
     points: one.samples.map((sample) => ({ x: sample.atMillis / 1_000, y: y(sample) }))
   })
   const common = { xTitle: "seconds of the last round", faults: one.interruptions }
-  const errors = one.samples.some((sample) => sample.errors > 0) ? [line("errors", (sample) => sample.errors)] : []
+  const errors = one.samples.some((sample) => sample.errors > 0)
+    ? [line("errors", (sample) => sample.errors || undefined)]
+    : []
   const latencies = (["p50", "p99"] as const).map((part) => line(part, ({ latency }) => latency?.[part]))
   return [
     text("h3", labelOf(one)),

@@ -1,0 +1,212 @@
+/** `synod bench FILE` on real processes. */
+import { afterEach, assert, beforeEach, describe, it, vi } from "@effect/vitest"
+import { spawn } from "node:child_process"
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import process from "node:process"
+import type { Report } from "../../src/lab/benchmark/Benchmark.js"
+import { freePorts } from "../../src/lab/benchmark/internal/ports.js"
+import { repository } from "../edition/repository.js"
+import { buildFirst, built, refusal, synod } from "./support.js"
+
+buildFirst()
+
+vi.setConfig({ testTimeout: 180_000 })
+
+const patient = { timeout: 90_000, interval: 50 }
+
+/** It is in the checkout, so that its files find Synod and Effect. */
+let folder = ""
+const path = (name: string) => join(folder, name)
+
+beforeEach(() => {
+  folder = mkdtempSync(join(repository, "build", "bench-test-"))
+  mkdirSync(path("tmp"))
+})
+
+afterEach(() => rmSync(folder, { recursive: true, force: true }))
+
+/** Writes a benchmark of durable counters. `fields` begins in line 13, and overrides those before it. */
+const write = (fields = ""): string => {
+  const source = `import { Effect, Layer, Schema } from "effect"
+    import { appendFileSync } from "node:fs"
+    import { Actor, ActorNode, ClusterNode, DurableActor, KeyValue } from "synod"
+    import { Benchmark } from "synod/lab"
+    class Add extends Actor.Request("Add", { success: Schema.Int }) {}
+    const Counter = DurableActor.make("Counter", { messages: [Add], state: Schema.Int, initial: () => 0 })
+      .on({ Add: (count: number) => Actor.reply(count + 1, count + 1) })
+    const add = (n: number) => Effect.flatMap(DurableActor.ref(Counter, String(n % 50)), (ref) => DurableActor.ask(ref, new Add()))
+    const note = (line: unknown) => appendFileSync(${JSON.stringify(path("notes"))}, line + "\\n")
+    export const node = ActorNode.layer([Counter])
+    export default Benchmark.make({
+      ...{ name: "counters", layer: node, operation: add, check: (count) => count > 0 },
+      ${fields}
+    })`
+  writeFileSync(path("mine.ts"), source)
+  return path("mine.ts")
+}
+
+const notes = (): ReadonlyArray<number> =>
+  existsSync(path("notes")) ? readFileSync(path("notes"), "utf8").split("\n").slice(0, -1).map(Number) : []
+
+const bench = (args: ReadonlyArray<string>, env = {}) =>
+  synod(["bench", ...args], { env: { TMPDIR: path("tmp"), ...env }, timeout: 170_000 })
+
+const measured = async (args: ReadonlyArray<string>, env = {}) => {
+  const { status, stderr, stdout } = await bench([...args, "--json"], env)
+  assert.strictEqual(status, 0, stderr)
+  assert.deepStrictEqual(readdirSync(path("tmp")), [])
+  return (JSON.parse(stdout) as Report).cases[0]!
+}
+
+const brief = ["--rounds", "1", "--duration", "500ms"]
+
+const writes = `layer: Layer.provide(KeyValue.layer, ClusterNode.layer()), check: () => true,
+  operation: (n) => Effect.tap(KeyValue.put("key", String(n)), () => Effect.sync(() => note(Date.now()))),`
+
+describe("on processes", () => {
+  it("shows a kill of the leader as a gap, which agrees with the clock of the clients", async () => {
+    const file = write(`name: "<script>", ${writes} load: { rate: 200 }, faults: [{ at: 2000, kill: "leader" }]`)
+    const { interruptions, resources, samples } = await measured([file, "--duration", "10s", "--html", path("p.html")])
+    const { atMillis, fault, interruptedMillis, isUnrecovered } = interruptions[0]!
+    assert.match(fault, /^kill [abc], the leader$/)
+    assert.isFalse(isUnrecovered)
+    assert.isAbove(resources!.cpuMillisPerOperation, 0)
+    assert.isTrue(samples.some((sample) => sample.atMillis > atMillis && sample.rate === 0))
+
+    // the last nine seconds have the fault, but not the start of the cluster
+    const times = notes().toSorted((a, b) => a - b)
+    const gaps = times.map((time, index) => time < times.at(-1)! - 9_000 ? 0 : time - (times[index - 1] ?? time))
+    assert.approximately(interruptedMillis, Math.max(...gaps), 200)
+
+    const page = readFileSync(path("p.html"), "utf8")
+    assert.include(page, `${fault}: interrupted for`)
+    assert.notInclude(page, "<script")
+  })
+
+  it("cuts, pauses and restarts the leader, and serves again after each", async () => {
+    const faults = `{ at: 500, cut: "leader", for: 4000 }, { at: 6500, pause: "leader", for: 4000 },
+      { at: 12500, kill: "leader", for: 500 }`
+    const { interruptions } = await measured([write(`${writes} load: { rate: 50 }, faults: [${faults}]`)])
+    assert.deepStrictEqual(interruptions.map(({ fault }) => fault.split(" ")[0]), ["cut", "pause", "kill"])
+    for (const { fault, interruptedMillis } of interruptions.slice(0, 2)) assert.isAbove(interruptedMillis, 300, fault)
+    assert.isFalse(interruptions.at(-1)!.isUnrecovered)
+  })
+
+  it("delays the messages between nodes", async () => {
+    const file = write(`${writes} load: { inFlight: 1 }, faults: [{ at: 0, delay: "100 millis" }]`)
+    assert.isAtLeast((await measured([file, "--duration", "2s"])).latency!.p50, 200)
+  })
+
+  it("keeps the user's settings from the nodes, also those that the file loads", async () => {
+    const file = write(`nodes: 1, name: process.env.SYNOD_DATA = ${JSON.stringify(path("precious"))},
+      operation: (n) => Effect.map(add(n), () => Object.keys(process.env).filter((name) => name.startsWith("SYNOD_"))),
+      check: (names) => names.length === 0`)
+    // a node that read both would refuse to start
+    assert.isAbove((await measured([file, ...brief], { SYNOD_POSTGRES_SCHEMA: "production" })).completed, 0)
+    assert.isFalse(existsSync(path("precious")))
+  })
+
+  it.each([
+    ["a wrong result", "check: () => false", /has the wrong result 1/],
+    [
+      "a failed start",
+      `layer: Layer.effectDiscard(Effect.sync(() => JSON.parse("{")))`,
+      /could not start[^]*mine.ts:13/
+    ],
+    ["a node that exits", "operation: () => Effect.sync(() => process.exit(7))", /a has died: it ended with status 7/],
+    [
+      "an exception outside of an operation",
+      `operation: (n) => Effect.tap(add(n), () => Effect.sync(() => setTimeout(() => JSON.parse("{"))))`,
+      /has died: SyntaxError[^]*mine.ts:13/
+    ],
+    ["a result that cannot be cloned", "operation: () => Effect.succeed(() => 1)", /must be plain data/]
+  ])("fails with the cause of %s, and leaves no folder", async (_, fields, cause) => {
+    const { status, stderr, stdout } = await bench([write(`nodes: 1, ${fields}`), ...brief])
+    assert.deepStrictEqual({ status, stdout }, { status: 1, stdout: "" }, stderr)
+    assert.match(stderr, cause)
+    assert.deepStrictEqual(readdirSync(path("tmp")), [])
+  })
+
+  /** A process that nobody has waited for still has an id. */
+  const runs = (pid: number): boolean => {
+    try {
+      return !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, "latin1"))
+    } catch {
+      return false
+    }
+  }
+
+  it.runIf(process.platform === "linux").each(["SIGINT", "SIGTERM", "SIGKILL"] as const)(
+    "leaves no process and no folder after %s, although one node is paused and the other spins",
+    async (signal) => {
+      const file = write(`nodes: 2, layer: Layer.empty, load: { rate: 100 },
+        operation: (n) => Effect.sync(() => { note(process.pid); while (n > 1); return 1 })`)
+      const env = { ...process.env, TMPDIR: path("tmp") }
+      const command = spawn(process.execPath, [built, "bench", file], { env, detached: true, stdio: "ignore" })
+      try {
+        await vi.waitUntil(() => notes().length === 4, patient)
+        const pids = [...new Set(notes())]
+        assert.strictEqual(pids.filter(runs).length, 2)
+        assert.isNotEmpty(readdirSync(path("tmp")))
+        process.kill(pids[0]!, "SIGSTOP")
+
+        // a terminal sends Ctrl-C to the whole group
+        process.kill(-command.pid!, signal)
+        await vi.waitUntil(
+          () => ![command.pid!, ...pids].some(runs) && readdirSync(path("tmp")).length === 0,
+          patient
+        )
+      } finally {
+        command.kill("SIGKILL")
+      }
+    }
+  )
+})
+
+describe("on a cluster", () => {
+  it("calls the running host that the settings name", async () => {
+    const file = write("caller: ActorNode.layerCaller([Counter])")
+    const [port] = await freePorts(1)
+    const settings = { SYNOD_PEERS: `a=127.0.0.1:${port}` }
+    const { buildSync } = await import("esbuild")
+    const contents = `import { Effect, Layer } from "effect"; import { node } from "./mine.ts"
+      Effect.runFork(Layer.launch(Layer.tap(node, () => Effect.sync(() => console.log("started")))))`
+    const options = { bundle: true, packages: "external", format: "esm", platform: "node", tsconfigRaw: {} } as const
+    buildSync({ stdin: { contents, resolveDir: folder }, outfile: path("host.mjs"), ...options })
+    const env = { ...process.env, ...settings, SYNOD_ID: "a", SYNOD_DATA: path("data") }
+    const host = spawn(process.execPath, [path("host.mjs")], { env })
+    try {
+      let output = ""
+      host.stdout.on("data", (text) => output += text)
+      await vi.waitUntil(() => /^started$/m.test(output), patient)
+      const { completed, failed, resources } = await measured([file, "--on", "cluster", ...brief], settings)
+      assert.isAbove(completed, 0)
+      assert.deepStrictEqual({ failed, resources }, { failed: 0, resources: undefined })
+    } finally {
+      host.kill("SIGKILL")
+    }
+  })
+})
+
+describe("bad input", () => {
+  const caller = "caller: ActorNode.layerCaller([Counter])"
+
+  it.each([
+    ["", ["--on", "cluster"], /needs the option caller/],
+    [`${caller}, faults: [{ at: 0, kill: "a" }]`, ["--on", "cluster"], /remove the option faults/],
+    [`${caller}, variants: { few: { nodes: 1 }, many: { nodes: 5 } }`, ["--on", "cluster"], /remove these variants/],
+    ["nodes: missing", [], /mine.ts: line 13: missing is not defined/],
+    ["nodes: 0", [], /mine.ts: line 11: .*`nodes`/],
+    ["", ["--quick"], /remove --quick/],
+    ["", ["--seed", "1"], /--seed needs --on simulator/],
+    ["", ["--rate", "1", "--in-flight", "1"], /exclude each other/],
+    ["", ["--duration", "10"], /--duration takes .* with a unit/]
+  ])("refuses %j with %j", async (fields, args, reason) => {
+    assert.match(refusal(await bench([write(fields), ...args])), new RegExp(`^synod: .*${reason.source}`))
+  })
+
+  it("refuses an option of a file for a suite", async () => {
+    assert.match(refusal(await bench(["log", "--on", "simulator"])), /^synod: --on needs a file/)
+  })
+})
