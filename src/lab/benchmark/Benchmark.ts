@@ -101,12 +101,14 @@ export interface Options {
  * @since 0.8.0
  * @category constructors
  */
-export const make = <P extends Vocabulary = never, A = never, R = never>(
-  definition: WithVariants<OfLayer<A, R>> | WithVariants<OfProtocol<P>> | WithVariants<OfBroadcast<P>>
-): Benchmark => {
+export const make: {
+  <A, R>(definition: WithVariants<OfLayer<A, R>>): Benchmark
+  <P extends Vocabulary>(definition: WithVariants<OfBroadcast<P>>): Benchmark
+  <P extends Vocabulary>(definition: WithVariants<OfProtocol<P>>): Benchmark
+} = (definition: { readonly name: string }): Benchmark => {
   const benchmark: Benchmark = {
     _tag: "Benchmark",
-    variants: variantsOf(definition as unknown as WithVariants<Given>), // it checks each field
+    variants: variantsOf(definition as WithVariants<Given>), // it checks each field
     name: definition.name,
     runPromise: async (options, signal) => {
       const exit = await Effect.runPromiseExit(run(benchmark, options), signal && { signal })
