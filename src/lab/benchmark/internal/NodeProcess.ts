@@ -28,7 +28,10 @@ export class NodeProcess {
       execArgv: [],
       serialization: "advanced",
       stdio: ["ignore", "pipe", "pipe", "ipc"],
-      env: Object.fromEntries(Object.entries(process.env).filter(([name]) => !isSetting(name)))
+      env: {
+        ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !isSetting(name))),
+        TMPDIR: placement.folder // the temporary files of a killed node go with this folder
+      }
     })
     for (const stream of [this.child.stdout, this.child.stderr]) {
       stream?.setEncoding("utf8").on("data", (text) => this.output = (this.output + text).slice(-shownOutput))
