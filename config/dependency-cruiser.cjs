@@ -282,6 +282,7 @@ const shared = {
   "services/internal/sort/replaceFile": ["cli/internal/output/"],
   "lab/checker/internal/space/premises": ["cli/internal/check/"],
   "lab/checker/internal/vacuity": ["cli/Verify"],
+  "lab/checker/internal/validation": ["cli/internal/models/"],
   "lab/consistency/internal/registerHistory": ["lab/explorer/", "catalogue/published/"],
   "lab/model/internal/Hooks": ["lab/(checker|explorer|simulation)/"],
   "lab/model/internal/TimerBudget": ["lab/(checker|simulation)/"],

@@ -5,7 +5,7 @@
 import * as Effect from "effect/Effect"
 import type { Entry, Opened } from "../../../catalogue/scenarios/Catalog.js"
 import type { Vocabulary } from "../../../core/Protocol.js"
-import { Refusal } from "../../../lab/checker/internal/Refusal.js"
+import { Refusal } from "../../../lab/checker/Checker.js"
 import { validSystem } from "../../../lab/checker/internal/validation.js"
 import * as Models from "../../../lab/model/Entry.js"
 import type { SystemModel } from "../../../lab/model/SystemModel.js"
