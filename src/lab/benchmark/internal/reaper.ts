@@ -54,6 +54,11 @@ export const startReaper = (): Reaper => {
     children.add(child)
     list()
     child.once("exit", () => {
+      try {
+        process.kill(-child.pid!, "SIGKILL")
+      } catch {
+        // it has left no process of its own
+      }
       children.delete(child)
       list()
     })
