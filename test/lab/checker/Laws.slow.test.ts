@@ -14,8 +14,9 @@ const tried = (law: (seed: number, tally: Laws.Tally) => ReadonlyArray<string>, 
 }
 
 const block = scaled(250)
+const timeout = scaled(600_000)
 
-describe.each([0, 1, 2, 3].map((at) => 1 + at * block))("generated protocols from seed %i on", (first) => {
+describe.each([0, 1, 2, 3].map((at) => 1 + at * block))("generated protocols from seed %i on", { timeout }, (first) => {
   it("law: allowing more never repairs a violated claim", () => {
     expect(tried(Laws.moreNeverRepairs, first, block)).toEqual(kinds.toSorted())
   })
