@@ -68,6 +68,12 @@ export interface Setup {
 const patience = 1_000
 
 /**
+ * A loop that waits for timers without a delay is idle in each round, and never uses up `patience`. In a run with ranks,
+ * where `ActorTest.settle` and the actor system set such timers, time advances after this many times as many turns.
+ */
+const idlePatience = 5
+
+/**
  * The number of operations that logging one line costs a fiber. They are added to its turn, so that logging does not
  * change the schedule.
  */
@@ -140,6 +146,8 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   /** Only a run with a trace pays for it. */
   readonly narration: Narration | undefined
   private strideMillis = 0
+  /** The counted turns when time last advanced. */
+  private movedAt = 0
   private readonly fibers = new Roster()
   private readonly coordinators = new Coordinators()
   private readonly jobs = new Jobs()
@@ -563,7 +571,8 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     try {
       for (;;) {
         if (this.isOver) return Globals.enter(undefined)
-        if (++this.turns - (this.steering?.extraTurns ?? 0) > this.maxTurns) return this.end(Exit.fail(this.limit()))
+        this.turns++
+        if (this.countedTurns > this.maxTurns) return this.end(Exit.fail(this.limit()))
         if (this.stirs) {
           this.stirs = false
           if (++this.rounds === Math.min(maxRounds, this.maxTurns >> 1)) this.warnOfLoop()
@@ -575,17 +584,37 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
         if (this.defect !== undefined) return this.end(Exit.failCause(Cause.empty))
         if (this.search?.isBlocked(this.ready) === true) return this.end(Exit.failCause(Cause.empty))
         if (this.ready.length > 0 && this.instant < this.patience) this.turn()
-        else {
-          this.instant = 0
-          if (this.ready.length === 0) this.steering?.onIdle()
-          // a crowded instant must not skip to a distant timeout, and a fiber that spins must still reach it
-          this.strideMillis = this.ready.length === 0 ? 0 : 1 + 2 * this.strideMillis
-          if (!this.timers.advance(this.strideMillis || Infinity) && this.ready.length === 0) return this.standStill()
-        }
+        else if (!this.fireTimers() && this.ready.length === 0) return this.standStill()
       }
     } catch (defect) { // a callback that the program passed to a timer has thrown
       this.end(Exit.die(defect))
     }
+  }
+
+  private get countedTurns(): number {
+    return this.turns - (this.steering?.extraTurns ?? 0)
+  }
+
+  /** Returns false if there is no timer. */
+  private fireTimers(): boolean {
+    const { steering, timers } = this
+    const { now } = timers
+    const isIdle = this.ready.length === 0
+    const isStuck = steering !== undefined && this.countedTurns - this.movedAt > idlePatience * this.patience
+    this.instant = 0
+    if (isIdle) steering?.onIdle()
+
+    let hasTimer: boolean
+    if (isIdle && !isStuck) {
+      hasTimer = timers.advance()
+      if (steering === undefined || timers.now > now) this.strideMillis = 0
+    } else {
+      // a crowded instant must not skip to a distant timeout, and a fiber that spins must still reach it
+      this.strideMillis = 1 + 2 * this.strideMillis
+      hasTimer = steering === undefined ? timers.advance(this.strideMillis) : timers.overtake(this.strideMillis)
+    }
+    if (timers.now > now || !hasTimer) this.movedAt = this.countedTurns
+    return hasTimer
   }
 
   /** Nothing can end a loop of promises, and no report is delivered while it runs. So this prints at once. */

@@ -51,7 +51,7 @@ export class Timers {
   advance(mostMillis = Infinity): boolean {
     const next = this.next()
     if (next === undefined) return false
-    this.now = Math.min(next.at, this.now + mostMillis)
+    this.now = Math.max(this.now, Math.min(next.at, this.now + mostMillis))
     const before = this.set // timers that these callbacks set for the same instant come after the fibers that they wake
     for (let timer: Timer | undefined = next; timer !== undefined; timer = this.next()) {
       if (timer.at > this.now || timer.order >= before) break
@@ -61,6 +61,15 @@ export class Timers {
       run?.()
     }
     return true
+  }
+
+  /** Like `advance`, but timers that are due now do not hold the clock back. They fire late. */
+  overtake(mostMillis: number): boolean {
+    const due: Array<Timer> = []
+    while ((this.next()?.at ?? Infinity) <= this.now) due.push(this.heap.pop()!)
+    this.now = Math.min(this.next()?.at ?? this.now, this.now + mostMillis)
+    for (const timer of due) this.heap.push(timer)
+    return this.advance(0)
   }
 
   private next(): Timer | undefined {

@@ -23,6 +23,9 @@ export interface Ranking {
 /** The number of turns that ranks decide after the program was idle. */
 const steeredTurns = 2_000
 
+/** After this number of extra turns, ranks end for good. Otherwise `maxTurns` would hardly bound a run that hangs. */
+const maxExtraTurns = 100_000
+
 /** The most turns for which ranks hold a task back. In production an actor may wait for a batch of 512 messages. */
 const longestWait = 500
 
@@ -55,7 +58,7 @@ export class RankedOrder implements Order, Steering {
   }
 
   onIdle(): void {
-    this.turnsLeft = steeredTurns
+    this.turnsLeft = this.extraTurns < maxExtraTurns ? steeredTurns : 0
     this.loneTurns = 0
     this.running = undefined
     this.ranking.onTurn?.(undefined)
