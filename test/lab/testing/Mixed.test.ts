@@ -2,7 +2,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Deferred, Effect, Exit, Layer, Schema, type Scope } from "effect"
 import { createHash } from "node:crypto"
-import { Actor, ActorRef, ActorSystem, Codec, Network } from "synod"
+import { Actor, ActorRef, ActorSystem, Codec, Network, Storage } from "synod"
 import * as NodeId from "synod/core/NodeId"
 import { edition } from "synod/edition/Schemas"
 import { ActorTest, Deterministic, Nodes } from "synod/testing"
@@ -36,6 +36,14 @@ const countdown = (onCount: (n: number) => Effect.Effect<unknown>) =>
     )
     return ref
   })
+
+const join = (node: string, receive: (sentAt: number) => void = () => {}) =>
+  Effect.flatMap(Network.Network, (network) =>
+    network.join({
+      node: NodeId.make(node),
+      codec: Codec.fromSchema(Schema.Number),
+      receive: (_, sentAt) => receive(sentAt)
+    }))
 
 describe("the strategy random", () => {
   // a digest of the hashes that release 0.7.0 gives to the seeds 1 to 20
@@ -119,13 +127,30 @@ describe("the strategy mixed", () => {
     expect(new Set(ranked.map(({ exit }) => Exit.isSuccess(exit) && exit.value))).toEqual(new Set([0]))
   })
 
-  const join = (node: string, receive: (sentAt: number) => void = () => {}) =>
-    Effect.flatMap(Network.Network, (network) =>
-      network.join({
-        node: NodeId.make(node),
-        codec: Codec.fromSchema(Schema.Number),
-        receive: (_, sentAt) => receive(sentAt)
-      }))
+  const Idle = Actor.make("Idle", { messages: [Count], initial: () => 0 }).on({ Count: (state) => state })
+
+  it.each([
+    ["is never idle", Effect.scoped(ActorSystem.spawn(Idle))],
+    ["waits for the next turn of the event loop", ActorTest.settle]
+  ])("lets time pass for a loop that %s", async (_, step: Effect.Effect<unknown, unknown, ActorSystem.ActorSystem>) => {
+    const program = locally(Effect.raceFirst(Effect.forever(step), Effect.sleep(3)))
+    const reports = await reportsOf(program, 2, { maxTurns: 20_000 })
+    expect(reports.filter(({ exit }) => Exit.isFailure(exit))).toEqual([])
+  })
+
+  it("ends a hung program, although each timer begins many ranked turns", async () => {
+    const program = locally(Effect.gen(function*() {
+      const ref = yield* ActorSystem.spawn(Idle)
+      const burst = Effect.sync(() => {
+        for (let n = 0; n < 1_000; n++) ActorRef.unsafeTell(ref, new Count({ n }))
+      })
+      yield* Effect.forever(Effect.delay(burst, 100))
+    }))
+    const { exit, turns } = await Effect.runPromise(Deterministic.run(program, { seed: 1, maxTurns: 2_000 }))
+    expect(JSON.stringify(exit)).toContain("TurnLimit")
+    expect(turns).toBeGreaterThan(100_000)
+    expect(turns).toBeLessThan(110_000)
+  })
 
   /** Node a sends the time to node b, every 37 ms for a while. */
   const ticks = (cluster: Nodes.Cluster, receive?: (sentAt: number) => void) =>
@@ -205,11 +230,47 @@ describe("a search that passes", () => {
       const cluster = yield* Nodes.make({ links: { loss: 0.5 } })
       const [a, b] = yield* Effect.forEach(["a", "b"], (name) => cluster.start(name, Layer.empty))
       yield* Effect.all([a!.run(Effect.void), b!.run(Effect.void), a!.pause, cluster.cut(a!, b!)])
+      yield* cluster.setLinks(a!, b!, { delay: { _tag: "Constant", millis: 50 } })
+      yield* b!.setDiskFaults({ failure: { code: "EIO" }, delay: { min: 5, max: 9 } })
     })
     expect((await summaryOf(program, { seeds: 3, strategy: "random" })).replace(/\d+ turns/, "some turns")).toBe(
-      "passes under seeds 1 to 3, in some turns of the strategy random; seeds with faults: pause 3, partition 3; " +
-        "never happened: kill, stop, wipe, damage, skew, failing-disk, slow-disk, slow-link, loss, duplication, " +
-        "reordering, lie"
+      "passes under seeds 1 to 3, in some turns of the strategy random; seeds with faults: pause 3; " +
+        "never happened: kill, stop, wipe, damage, skew, failing-disk, slow-disk, partition, slow-link, loss, " +
+        "duplication, reordering, lie"
     )
+  })
+
+  type Faulty = (cluster: Nodes.Cluster, a: Nodes.Node<never>, b: Nodes.Node<never>) => Effect.Effect<unknown, unknown>
+
+  const send = Effect.gen(function*() {
+    const endpoint = yield* join("a")
+    endpoint.send(NodeId.make("b"), 1)
+  })
+  const write = Effect.gen(function*() {
+    const storage = yield* Storage.Storage
+    const journal = yield* storage.open({ node: NodeId.make("a"), cluster: "own" })
+    yield* journal.append([Uint8Array.of(1)])
+  })
+
+  it.each<readonly [string, Faulty]>([
+    ["partition", (cluster, a, b) => Effect.andThen(cluster.cut(a, b), a.run(send))],
+    ["partition", (cluster, a, b) => Effect.andThen(a.run(send), cluster.cut(a, b))],
+    [
+      "slow-link",
+      (cluster, a, b) =>
+        Effect.andThen(cluster.setLinks(a, b, { delay: { _tag: "Constant", millis: 50 } }), a.run(send))
+    ],
+    ["slow-disk", (_, a) => Effect.andThen(a.setDiskFaults({ delay: { min: 5, max: 9 } }), a.run(write))],
+    ["failing-disk", (_, a) => Effect.andThen(a.setDiskFaults({ failure: { code: "EIO" } }), Effect.exit(a.run(write)))]
+  ])("counts a %s that a message or a write has met", async (kind, faulty) => {
+    const program = Effect.gen(function*() {
+      const cluster = yield* Nodes.make()
+      const a = yield* cluster.start("a", Layer.empty)
+      const b = yield* cluster.start("b", Layer.scopedDiscard(join("b")))
+      yield* b.run(Effect.void)
+      yield* faulty(cluster, a, b)
+      yield* Effect.sleep(100)
+    })
+    expect(await summaryOf(program, { seeds: 2 })).toContain(`seeds with faults: ${kind} 2;`)
   })
 })

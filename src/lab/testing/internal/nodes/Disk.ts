@@ -63,6 +63,10 @@ export class Disk {
       openUnchanged: (options) => Effect.suspend(() => this.states.under({ open }).open(options))
     }
     this.faults = control
+    simulation.atEnd(() => {
+      const { failedJournals, failedOpens } = Effect.runSync(control.stats)
+      if (failedJournals + failedOpens > 0) simulation.faults.add("failing-disk")
+    })
   }
 
   private blank(): MemoryDisk.MemoryDisk {
@@ -81,6 +85,7 @@ export class Disk {
         if (search !== undefined && user !== undefined && this.delay === undefined) {
           return search.transmit(`the disk of ${user.name}`, "sync", () => user.enter(sync))
         }
+        if (this.delay !== undefined) this.simulation.faults.add("slow-disk")
         const { max, min } = this.delay ?? { min: 0, max: maxSyncMillis }
         const spread = Math.floor(max - min)
         const extra = delayAt(this.speed, { min: 0, max: spread }) ?? choice.below(1 + spread, "sync")
@@ -97,6 +102,7 @@ export class Disk {
     return new StateDisk(this.choice.fork("states"), {
       delayMillis: maxSyncMillis,
       stallMillis: () => this.stallMillis,
+      onFailure: () => this.simulation.faults.add("failing-disk"),
       ...states
     })
   }

@@ -289,8 +289,6 @@ export class Machine {
   setDiskFaults(faults: DiskFaults.Faults): void {
     const isFaulty = faults.failure !== undefined || faults.delay !== undefined
     this.disk.setFaults(faults)
-    if (faults.failure !== undefined) this.surroundings.simulation.faults.add("failing-disk")
-    if (faults.delay !== undefined) this.surroundings.simulation.faults.add("slow-disk")
     this.isDiskFailing = faults.failure !== undefined
     this.defects.isDiskFaulty ||= this.isDiskFailing
     if (!isFaulty && !this.hasDiskFaults) return

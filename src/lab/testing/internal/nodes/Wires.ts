@@ -107,8 +107,8 @@ export class Wires {
   private readonly disturbances = new Set<Disturbance>()
   private readonly backlogs = new Map<Links.Link, Backlog>()
   private readonly speeds = new Map<Links.Link, Speed>()
-  /** How often each link has been cut. */
-  private readonly cuts = new Map<Links.Link, number>()
+  /** The latest event that has lost the messages in flight on each link. Each event is a new object. */
+  private readonly cuts = new Map<Links.Link, { readonly by: "partition" | "lie" }>()
   /** Closes the endpoints of a process. */
   private readonly joined = new Map<Process, Set<Effect.Effect<void>>>()
 
@@ -139,7 +139,7 @@ export class Wires {
   /** Adds a fault, and returns a function that ends it. */
   disturb(disturbance: Disturbance): () => void {
     for (const [from, to] of disturbance.faults === "cut" ? disturbance.pairs : []) {
-      if (from !== to) this.loseInFlight(this.links.link(from, to))
+      if (from !== to) this.cuts.set(this.links.link(from, to), { by: "partition" })
     }
     this.change(() => this.disturbances.add(disturbance))
     return () => this.change(() => this.disturbances.delete(disturbance))
@@ -152,8 +152,11 @@ export class Wires {
     return node
   }
 
-  private loseInFlight(link: Links.Link): void {
-    this.cuts.set(link, (this.cuts.get(link) ?? 0) + 1)
+  /** Returns whether a link is cut. If so, the run has met a partition. */
+  private meetsCut(from: NodeId, to: NodeId): boolean {
+    const isCut = this.links.isCut(from, to)
+    if (isCut) this.simulation.faults.add("partition")
+    return isCut
   }
 
   private change(edit: () => void): void {
@@ -202,6 +205,7 @@ export class Wires {
     if (search !== undefined && millis === 0) return arrive()
     if (search !== undefined) search.hasSlowLink = true
     if (!this.isSlow(link)) return void timers.after(millis, arrive)
+    this.simulation.faults.add("slow-link")
     const backlog = this.backlogs.get(link) ?? { after: lastDue, timers: new Set() }
     const timer = timers.after(millis, () => {
       backlog.timers.delete(timer)
@@ -283,8 +287,8 @@ export class Wires {
         drains.add(wake)
         return true
       },
-      reachable: (to) => !this.links.isCut(address, addressOf(to)) && endpoint.reachable(addressOf(to)),
-      isReachedBy: (from) => !this.links.isCut(addressOf(from), address) && endpoint.reachable(addressOf(from)),
+      reachable: (to) => !this.meetsCut(address, addressOf(to)) && endpoint.reachable(addressOf(to)),
+      isReachedBy: (from) => !this.meetsCut(addressOf(from), address) && endpoint.reachable(addressOf(from)),
       peer: (name) => endpoint.peer?.(this.routes.addressOf(address, name) ?? name),
       pause,
       resume
@@ -332,7 +336,7 @@ export class Wires {
     if (reason !== "malformed" || this.links.isCut(address, to)) return
     const link = this.links.link(address, to)
     this.noteLost(address, to, () => "a frame that cannot be decoded (garbled)")
-    this.delay(link, () => this.loseInFlight(link))
+    this.delay(link, () => this.cuts.set(link, { by: "lie" }))
   }
 
   private noteLost(from: NodeId, to: NodeId, text: () => string): void {
@@ -363,9 +367,11 @@ export class Wires {
       }
     }
     const link = links.link(from, to)
-    const cuts = this.cuts.get(link)
+    const earlierCut = this.cuts.get(link)
     const arrive = () => {
-      if (this.cuts.get(link) === cuts && receiver.isOpen) return receiver.offer(deliver)
+      const cut = this.cuts.get(link)
+      if (cut === earlierCut && receiver.isOpen) return receiver.offer(deliver)
+      if (cut !== earlierCut && cut?.by === "partition") simulation.faults.add("partition")
       receiver.occupy(from, -bytes)
       lose()
     }
@@ -374,7 +380,7 @@ export class Wires {
     if (from === to) return search === undefined ? void timers.after(0, arrive) : onTime()
     this.traffic.messages++
     this.traffic.bytes += bytes
-    if (links.isCut(from, to) || link.isLost(links)) return lose()
+    if (this.meetsCut(from, to) || link.isLost(links)) return lose()
     for (let n = link.copies(links); n > 0; n--) {
       receiver.occupy(from, bytes)
       this.delay(link, onTime)

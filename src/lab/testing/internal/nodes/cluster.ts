@@ -88,9 +88,7 @@ const membersOf = (cluster: ReadonlyMap<string, Machine>, group: Group): Readonl
     return machine
   })
 
-const disturber = ({ report, simulation, wires }: Surroundings): Disturb => (from, to, faults, isOneWay) => {
-  if (faults === "cut") simulation.faults.add("partition")
-  else if (faults.delay !== undefined) simulation.faults.add("slow-link")
+const disturber = ({ report, wires }: Surroundings): Disturb => (from, to, faults, isOneWay) => {
   const forward = from.flatMap((sender) => to.map((receiver) => [sender, receiver] as const))
   const end = wires.disturb({
     faults,

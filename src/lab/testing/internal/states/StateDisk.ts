@@ -20,6 +20,8 @@ export interface StateDiskOptions extends Partial<Thresholds> {
   readonly delayMillis?: number
   /** Returns the time that such an operation waits in addition, if it begins now. */
   readonly stallMillis?: () => number
+  /** Called when an operation meets the `failure` of the disk. */
+  readonly onFailure?: () => void
   /** Whether a start reads all rows, as it does in a small file. Otherwise a later read finds damage. Defaults to true. */
   readonly checksAtStart?: boolean
 }
@@ -160,8 +162,9 @@ export class StateDisk {
         const millis = stallMillis() + this.choice.below(delayMillis + 1, "delay of the disk")
         await (millis === 0 ? undefined : new Promise((resolve) => setTimeout(resolve, millis)))
         assertAlive()
-        if (this.failure !== undefined && (!onlyReads || this.failure === "EIO")) throw errorOf(this.failure)
-        return run()
+        if (this.failure === undefined || (onlyReads && this.failure !== "EIO")) return run()
+        this.options.onFailure?.()
+        throw errorOf(this.failure)
       }
     }
   }
