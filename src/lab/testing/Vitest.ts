@@ -36,7 +36,10 @@ export interface SimOptions extends Deterministic.CheckOptions {
  * @since 0.1.0
  * @category models
  */
-export type Sim = <A, E>(name: string, options: SimOptions, program: Effect.Effect<A, E, Scope.Scope>) => void
+export interface Sim {
+  <A, E>(name: string, program: Effect.Effect<A, E, Scope.Scope>): void
+  <A, E>(name: string, options: SimOptions, program: Effect.Effect<A, E, Scope.Scope>): void
+}
 
 /**
  * Registers a test that passes if a check of actors holds. `unknown` fails too. Only the check's own `timeout` applies.
@@ -114,7 +117,10 @@ const pagesOf = ({ id, name }: { readonly id: string; readonly name: string }): 
 /** A seed or a search blocks its thread, so no other test may run beside it. */
 const alone = { timeout: 0, concurrent: false, sequential: true }
 
-const sim: Sim = (name, options, program) =>
+type Program = Effect.Effect<unknown, unknown, Scope.Scope>
+
+const sim: Sim = (name: string, ...rest: [Program] | [SimOptions, Program]) => {
+  const [options, program] = rest.length === 1 ? [{}, ...rest] : rest
   // the timeout of vitest is off, because it would replace the report of a failure that is being reduced
   effectIt(name, { ...alone }, async ({ annotate, task }) => {
     const { page = pagesOf(task), ...given } = fromEnvironment(options)
@@ -124,6 +130,7 @@ const sim: Sim = (name, options, program) =>
       `replay: ${replayLine(seed, task.file.name, name, given.strategy ?? defaultStrategy)}`
     await simulate(name, { ...given, page }, program, replay)
   })
+}
 
 const check: Check = <R, P>(name: string, options: ActorCheck.Options<R, P> & Pick<SimOptions, "page">) =>
   effectIt(name, { ...alone }, async ({ annotate, task }) => {

@@ -1,5 +1,6 @@
 /** The test function `it.sim`. */
 import { describe, expect } from "@effect/vitest"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Queue from "effect/Queue"
 import { fromEnvironment, replayLine } from "synod/lab/testing/Vitest"
@@ -16,6 +17,11 @@ describe("it.sim", () => {
       )
       expect(yield* Effect.replicateEffect(Queue.take(queue), 3)).toEqual([1, 2, 3])
     })
+  )
+
+  it.sim(
+    "needs no options",
+    Effect.map(Effect.andThen(Effect.sleep("1 hour"), Clock.currentTimeMillis), (now) => expect(now).toBe(3_600_000))
   )
 
   it("prints a replay command that the shell and vitest understand", () => {
