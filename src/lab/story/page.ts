@@ -90,7 +90,7 @@ export const pageOfScenes = (
     paragraphs("finding", omissions),
     folded.length === 0
       ? ""
-      : `<details><summary>The runtime: faults, elections and the schedule</summary>${
+      : `<details><summary>What the runtime and the simulator did meanwhile</summary>${
         paragraphs("tree", folded)
       }</details>`
   ]

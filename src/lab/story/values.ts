@@ -5,9 +5,10 @@ import * as HashMap from "effect/HashMap"
 import * as HashSet from "effect/HashSet"
 import * as Redacted from "effect/Redacted"
 import { Buffer } from "node:buffer"
+import { createHash } from "node:crypto"
 import { TypeId as RefTypeId } from "../../actor/internal/types.js"
 import { type Change, difference } from "../explorer/Difference.js"
-import { type Value, view } from "../explorer/Value.js"
+import { text as textOf, type Value, view } from "../explorer/Value.js"
 
 const maxDepth = 32
 const maxChanges = 8
@@ -45,8 +46,9 @@ export const changesOf = (before: unknown, after: unknown): ReadonlyArray<string
 
 export const changesBetween = (before: Value, after: Value): ReadonlyArray<string> =>
   atMost(difference(before, after, "").filter(isRead), maxChanges, "changes", (change) => {
-    const path = plain(/^(\[|$)/.test(change.path) ? `state${change.path}` : change.path, 80)
+    const path = plain(withoutDigests(/^(\[|$)/.test(change.path) ? `state${change.path}` : change.path), 80)
     const [old, now] = apart(change.before, change.after).map((one) => one === undefined ? undefined : print(one, 80))
+    if (old === "<redacted>" && now === old) return `${path}: changed (<redacted>)`
     return `${path}: ${old === undefined ? `added ${now}` : now === undefined ? `removed ${old}` : `${old} → ${now}`}`
   })
 
@@ -69,6 +71,11 @@ const apart = (a: Value | undefined, b: Value | undefined): ReadonlyArray<Value 
 const leaf = (text: string): Value => ({ "#unserializable": text })
 
 const unread = leaf("…")
+
+/** A `Redacted` value keeps a digest, so that a comparison sees its change. No text may show that digest. */
+const secretOf = (tree: Value): Value => leaf(`<redacted ${createHash("sha256").update(textOf(tree)).digest("hex")}>`)
+
+const withoutDigests = (text: string): string => text.replaceAll(/<redacted [\da-f]{64}>/g, "<redacted>")
 
 /** Unlike `Value.of`, it looks into classes, and keeps the order of fields. */
 const treeOf = (value: unknown, parents: ReadonlyArray<object>, budget: { left: number; isWhole: boolean }): Value => {
@@ -100,7 +107,7 @@ const sizeOf = (value: object): number => {
 }
 
 const treeOfObject = (value: object, of: (part: unknown) => Value): Value => {
-  if (Redacted.isRedacted(value)) return leaf("<redacted>")
+  if (Redacted.isRedacted(value)) return secretOf(of(Redacted.value(value)))
   if (Array.isArray(value)) return Array.from(value, of)
   if (Fiber.isFiber(value)) return leaf("a fiber")
   // the text of a ref ends with its incarnation, a long random number
@@ -143,7 +150,7 @@ const print = (value: Value, room: number): string => {
   const shape = view(value)
   switch (shape._tag) {
     case "Leaf":
-      return plain(shape.text, most)
+      return plain(withoutDigests(shape.text), most)
     case "List":
       return `[${listed(shape.items, room, print)}]`
     case "Set":

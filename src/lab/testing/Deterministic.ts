@@ -80,7 +80,10 @@ export interface Schedule {
    * fiber is delayed, and timers are exact.
    */
   readonly stall?: { readonly chance: number; readonly upTo: Duration.DurationInput }
-  /** The maximum number of turns. A longer run fails with `TurnLimit`. Defaults to 200,000, or 5,000,000 with `Nodes`. */
+  /**
+   * The maximum number of turns. A longer run fails with `TurnLimit`. Defaults to 200,000, or 5,000,000 with `Nodes`.
+   * The strategy `mixed` may take about 100,000 more, because it divides the same work into more turns.
+   */
   readonly maxTurns?: number
   /**
    * Whether the report and the page of a run with actors also show Synod's own actors and frames, and the turns of
@@ -216,9 +219,9 @@ export class Counterexample extends Data.TaggedError("Counterexample")<{
   override get message(): string {
     const { choices, failure, runs, seed } = this
     const needs = choices === 0
-      ? "it fails under the plain schedule"
+      ? "it needs no special order of fibers or messages"
       : this.isOverBudget === true
-      ? `${choices} of the schedule's choices were left when \`reduceFor\` ended`
+      ? "this run is real, but a longer `reduceFor` may find a simpler one"
       : `${choices} of the schedule's choices matter`
     return `fails under seed ${seed}, after ${runs} ${runs === 1 ? "run" : "runs"}; ${needs}:\n${
       Narration.of(this.trace)?.text(summary(failure)) ?? story(this.trace)

@@ -203,6 +203,18 @@ describe.each([["on one node", locally], ["on two nodes", remotely]])("the story
 })
 
 describe("the story of plain actors", () => {
+  it("shows no value for an answer that has none", async () => {
+    class Ping extends Actor.Request("Ping", { success: Schema.Void }) {}
+    const Echo = Actor.make("Echo", { messages: [Ping], initial: () => 0 }).on({
+      Ping: (n) => Actor.reply(undefined, n)
+    })
+    const { page, text } = await failureOf(
+      locally(() => Effect.flatMap(ActorSystem.spawn(Echo), (ref) => ActorRef.ask(ref, new Ping())))
+    )
+    expect(text).toMatch(/answers\n.*gets the answer to Ping/s)
+    expect(text + page).not.toContain("undefined")
+  })
+
   it("shows a user's frames, and Synod's own only on request", async () => {
     const codec = Codec.fromSchema(Schema.Struct({ owner: Schema.String }))
     const program = Effect.gen(function*() {

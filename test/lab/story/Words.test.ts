@@ -47,6 +47,13 @@ describe("a value", () => {
     )
   })
 
+  it("shows that a secret has changed, and nothing of it", () => {
+    const state = (secret: string) => ({ token: Redacted.make({ secret }) })
+    expect(changesOf(state("a"), state("a"))).toEqual([])
+    expect(changesOf(state("a"), state("b"))).toEqual(["token: changed (<redacted>)"])
+    expect(changesOf(new Map(), new Map([[Redacted.make("a"), 1]]))).toEqual(["state[<redacted>]: added 1"])
+  })
+
   it("is short, however long, deep or circular it is", () => {
     const circle: Array<unknown> = []
     circle.push(circle, circle)

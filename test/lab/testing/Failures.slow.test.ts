@@ -34,7 +34,7 @@ describe("a failure", () => {
       onFailure: (seed, failure) => reported.push(runs, seed, Cause.squash(failure))
     })
     expect(reported).toEqual([runs - 1, found.seed, "the count is lost"])
-    expect(found.message).toMatch(/^fails under seed \d+, .* when `reduceFor` ended.*the count is lost$/s)
+    expect(found.message).toMatch(/^fails under seed \d+, .* a longer `reduceFor` may find.*the count is lost$/s)
   })
 
   it("is named even if its seed does not fail again", async () => {

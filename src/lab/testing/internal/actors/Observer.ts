@@ -342,15 +342,16 @@ export class Observer {
     const isCurrent = actor.step?.message === ask.message && actor.step.send === send
     const request = `${send?.text ?? show(ask.message)}${asker === undefined ? "" : ` of ${asker}`}`
     const line = this.continued(actor)
-    add(line, isCurrent ? `answers ${result}` : `answers ${request} with ${result}`)
+    if (result === undefined) add(line, isCurrent ? "answers" : `answers ${request}`)
+    else add(line, isCurrent ? `answers ${result}` : `answers ${request} with ${result}`)
     for (let one = send; one !== undefined; one = one.first) one.answer = line.mark
   }
 
   private onResult(sender: Actor | undefined, send: Send, exit: Exit.Exit<unknown, unknown>): void {
     const { answer, message, origin } = send
-    const reply = exit._tag === "Success" ? answerOf(message, exit.value) : undefined
+    const reply = exit._tag === "Success" ? answerOf(message, exit.value) : "error"
     const text = exit._tag === "Success"
-      ? `gets ${reply} for ${send.text}`
+      ? `gets ${reply === undefined ? "the answer to" : `${reply} for`} ${send.text}`
       : `gets an error for ${send.text}: ${errorOf(exit.cause)}`
     // a timeout may come after an answer that is lost or late
     const isAnswered = exit._tag === "Success" || !isUnanswered(send.to.address, exit.cause)
@@ -358,7 +359,7 @@ export class Observer {
     const line = isAnswered
       ? this.note(origin, text, { kind: "ignore", arrow })
       : this.note(origin, text, { kind: "drop" }, "unusual")
-    if (origin.call !== undefined) origin.call.end = { id: line.mark.id, reply: reply ?? "error" }
+    if (origin.call !== undefined) origin.call.end = { id: line.mark.id, reply: reply ?? "done" }
     if (sender !== undefined) sender.latest = { line, time: this.here().time, events: this.events }
   }
 

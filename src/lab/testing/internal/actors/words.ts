@@ -24,7 +24,11 @@ export const placeOf = (actor: Receiver): Place => {
   return { lane: node === undefined ? name : `${name} on ${node}`, node, role: "actor" }
 }
 
-export const answerOf = (request: Tagged, value: unknown): string => streamMark in request ? "a stream" : show(value)
+/** Returns undefined for an answer without a value, such as that of `Schema.Void`. */
+export const answerOf = (request: Tagged, value: unknown): string | undefined => {
+  if (streamMark in request) return "a stream"
+  return value === undefined ? undefined : show(value)
+}
 
 export const errorOf = (cause: Cause.Cause<unknown>): string => {
   const error = Cause.squash(cause)
