@@ -83,7 +83,9 @@ export interface FaultPlan {
   readonly repetition: number
   /** After each step of a burst: the node crashes. Half of the time it restarts at once. */
   readonly burstCrash: number
-  /** After each step of a burst: the node crashes and restarts at once, unless it writes or serves a request. */
+  /** After each step of a burst that sends several messages: the node crashes and restarts at once. Under `lostInCrash`, at least one of them is lost. */
+  readonly burstCrashBroadcast: number
+  /** After each step of a burst: the node crashes and restarts at once, unless it serves a request. Mostly it first ends its write. */
   readonly burstRestart: number
   /** At each message of a burst: it waits for up to 64 steps or 2 s, alone or with its whole link. */
   readonly burstHoldLink: number
@@ -93,6 +95,8 @@ export interface FaultPlan {
   readonly burstHoldNode: number
   /** After each step of a burst that sends several messages: they wait, unless others wait already. */
   readonly burstHoldBroadcast: number
+  /** After each step of a burst that sends several messages: those to the node wait, unless others wait already. */
+  readonly burstHoldAnswers: number
   /** After each step of a burst: the node's clock jumps ahead by up to 1 s. */
   readonly burstClockJump: number
   /** At each message of a burst: it is lost. */
@@ -137,11 +141,13 @@ export const none: FaultPlan = {
   collusion: 0,
   repetition: 0,
   burstCrash: 0,
+  burstCrashBroadcast: 0,
   burstRestart: 0,
   burstHoldLink: 0,
   burstHoldCompeting: 0,
   burstHoldNode: 0,
   burstHoldBroadcast: 0,
+  burstHoldAnswers: 0,
   burstClockJump: 0,
   burstDrop: 0,
   burstDuplicate: 0,

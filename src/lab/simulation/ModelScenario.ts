@@ -142,6 +142,9 @@ interface Finding {
 /** Maximum number of characters of a state in a violation. */
 const longestState = 400
 
+/** Maximum number of nodes whose states a violation shows. */
+const mostStates = 9
+
 class Run<P extends Vocabulary, H> {
   history: H
   /** The history before the present step, if that has only ignored a message. */
@@ -167,6 +170,8 @@ class Run<P extends Vocabulary, H> {
   private readsLiar = false
   private keeps: ReadonlyArray<Assumption> = []
   private strategy: Strategy = "random"
+  /** Returns whether `used` is known to count no faults. */
+  private isFaultless = (): boolean => false
   /** The claims that have read a part that a simulation does not see. */
   private readonly unjudged = new Set<string>()
 
@@ -198,7 +203,7 @@ class Run<P extends Vocabulary, H> {
 
   /** Returns the system as claims see it. Reading a part that a simulation does not know throws `Unseen`. */
   private system(members: ReadonlyArray<Member<P>>): System<P, H> {
-    const { history } = this
+    const { history, isFaultless } = this
     const past = <A>(value: A): A => {
       this.readsPast = true
       return value
@@ -233,7 +238,13 @@ class Run<P extends Vocabulary, H> {
         return past(history)
       },
       get used() {
-        return instead("used", noFaults)
+        if (!isFaultless()) return instead("used", noFaults)
+        return {
+          ...noFaults,
+          get timers() {
+            return instead("used.timers", noFaults.timers)
+          }
+        }
       },
       get network() {
         return unseen("messages in flight")
@@ -264,9 +275,10 @@ class Run<P extends Vocabulary, H> {
     return {
       clients: model.clients.map((client, i) => (api: ClientApi<P>) => new Asker(api, client, i, this)),
       operations: () => this.answered,
-      onStart: (keeps, strategy) => {
+      onStart: (keeps, strategy, isFaultless) => {
         this.keeps = keeps
         this.strategy = strategy
+        if (strategy !== "random") this.isFaultless = isFaultless
       },
       unjudged: () => [...this.unjudged],
       onSend,
@@ -304,7 +316,9 @@ class Run<P extends Vocabulary, H> {
           { kind, name }
         ) => ({
           property: name,
-          detail: kind === "leadsTo" ? "`to` did not become true after `from`" : "is false at the end"
+          detail: `${kind === "leadsTo" ? "`to` did not become true after `from`" : "it is false at the end"}; ${
+            statesOf(members)
+          }`
         }))
         return broken === undefined ? left : [broken, ...left]
       }
@@ -358,7 +372,10 @@ class Run<P extends Vocabulary, H> {
       if (property.kind !== "always") this.open[at] = answer
       else if (answer) {
         const doubt = `, but it reads ${this.substitute}, which only the checker knows`
-        return { property: property.name, detail: `is false${this.substitute === undefined ? "" : doubt}` }
+        return {
+          property: property.name,
+          detail: `it is false${this.substitute === undefined ? "" : doubt}; ${statesOf(members)}`
+        }
       }
     }
     return undefined
@@ -423,6 +440,15 @@ const shown = (state: unknown): string => {
   } catch {
     return "(not data)"
   }
+}
+
+/** Returns the states of the first nodes, for a violation. */
+const statesOf = <P extends Vocabulary>(members: ReadonlyArray<Member<P>>): string => {
+  const states = members.slice(0, mostStates).map(({ id, isLiar, state }) => {
+    if (isLiar === true) return `${id} lies`
+    return state === undefined ? `${id} is down` : `${id} has ${shown(state)}`
+  })
+  return [...states, ...members.length > mostStates ? ["..."] : []].join(", ")
 }
 
 /** A client of the model, which pauses between its requests so that faults come between them. */

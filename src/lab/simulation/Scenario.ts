@@ -116,11 +116,12 @@ export interface Session<P extends Vocabulary> {
     isWriting: boolean
   ) => { readonly property: string; readonly detail: string } | undefined
   /**
-   * Called before the nodes start, with the assumptions that the run keeps, and its strategy.
+   * Called before the nodes start, with the assumptions that the run keeps, and its strategy. `isFaultless` returns
+   * whether the run has had no crash, partition, lost message or duplicate so far.
    *
    * @since 0.8.0
    */
-  readonly onStart?: (keeps: ReadonlyArray<Assumption>, strategy: Strategy) => void
+  readonly onStart?: (keeps: ReadonlyArray<Assumption>, strategy: Strategy, isFaultless: () => boolean) => void
   /**
    * Returns the properties that the run could not always judge, because they read what a simulation does not see.
    *

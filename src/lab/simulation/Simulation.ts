@@ -80,6 +80,12 @@ export interface Report {
   readonly plan: FaultPlan
   readonly counters: Cluster<Vocabulary>["counters"]
   /**
+   * The counters without the faults that came after the nodes had come to rest for good.
+   *
+   * @since 0.8.0
+   */
+  readonly countersAtWork: Cluster<Vocabulary>["counters"]
+  /**
    * Whether the run was kept within all that its model declares, and had no liar. A failure of another run may need further
    * faults, which `Shrink.shrink` finds out.
    *
@@ -309,6 +315,7 @@ const drive = <P extends Vocabulary>(
     },
     plan,
     counters: cluster.counters,
+    countersAtWork: { ...cluster.nemesis.countersAtRest ?? cluster.counters, lies: cluster.counters.lies },
     isWithinModel: scenario.declared !== undefined && cluster.liars.size === 0 &&
       assumptions.every((one) => course.keeps?.includes(one)),
     unjudged: cluster.unjudged,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import type { Vocabulary } from "synod/core/Protocol"
 import type { SystemModel } from "synod/lab/model/SystemModel"
-import type { FaultKind, Strategy } from "synod/lab/simulation/Faults"
+import type { FaultKind, FaultPlan, Strategy } from "synod/lab/simulation/Faults"
 import { ofSystem } from "synod/lab/simulation/ModelScenario"
 import * as Recording from "synod/lab/simulation/Recording"
 import * as Simulation from "synod/lab/simulation/Simulation"
@@ -32,6 +32,19 @@ describe("the strategy mixed", () => {
   finds("a retransmission without deduplication", Textbook.payment)
   finds("a read without write-back", Textbook.register, 300)
 
+  finds("a decision that reaches only one participant", Textbook.announcement)
+
+  finds("an answer to an earlier attempt that counts for the next", Textbook.retry)
+
+  it("often crashes a node in a broadcast, and often lets it time out before its answers", () => {
+    const failed = <P extends Vocabulary, H>(model: SystemModel<P, H>, kind: keyof FaultPlan) =>
+      Simulation.runSeeds(ofSystem(model), 1, 200, defaults, () => {}, 200).failures.filter(({ plan }) =>
+        plan[kind] > 0
+      ).length
+    expect(failed(Textbook.announcement("buggy"), "burstCrashBroadcast")).toBeGreaterThan(5)
+    expect(failed(Textbook.retry("buggy"), "burstHoldAnswers")).toBeGreaterThan(0)
+  })
+
   it("leaves about a fifth of the seeds with their runs of the strategy random", () => {
     const scenario = ofSystem(Textbook.paxos("correct"))
     const hash = (seed: number, strategy: Strategy) =>
@@ -49,6 +62,15 @@ describe("the strategy mixed", () => {
     expect(counted("none")).toMatchObject({ crashes: 0, holds: 0, dropped: 0, duplicated: 0, grayFailures: 0 })
     expect(counted("network")).toMatchObject({ crashes: 0, pauses: 0 })
     expect(counted("crash")).toMatchObject({ partitions: 0, duplicated: 0, reordered: 0 })
+  })
+
+  it("tells the faults that hit nodes at work from those that hit idle ones", () => {
+    const scenario = ofSystem(Textbook.announcement("correct"))
+    const run = (plan: Partial<FaultPlan>) => Simulation.run(scenario, { ...defaults, seed: 1, plan })
+    const idle = run({ hurry: 1, pause: 1 })
+    expect(idle.counters.pauses).toBeGreaterThan(10)
+    expect(idle.countersAtWork.pauses).toBeLessThan(3)
+    expect(run({ burstCrashBroadcast: 1 }).countersAtWork.crashes).toBe(1)
   })
 
   it("ends every hold with the faults", () => {

@@ -93,7 +93,10 @@ describe("a model with Byzantine nodes", () => {
   it("then fails with two, and its tape remembers their number", () => {
     const model = voting(voter(2))
     const [failure] = failures(model, { liars: 2, plan: { byzantine: 0.5 } })
-    expect(failure!.violations).toMatchObject([{ property: "valid", detail: expect.stringMatching(/^is false/) }])
+    expect(failure!.violations).toMatchObject([{
+      property: "valid",
+      detail: expect.stringMatching(/^it is false; \w (lies|has)/)
+    }])
     expect(failure!.liars).toHaveLength(2)
     const recording = Recording.decode(Recording.encode(failure!.recording))
     if (recording instanceof Error) throw recording

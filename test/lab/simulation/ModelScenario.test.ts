@@ -89,7 +89,7 @@ it("leaves a claim unjudged that reads only late in a run what a simulation does
     ...notes(true),
     properties: [
       { name: "network", kind: "always", holds: (system) => !system.history.told || system.network.length >= 0 },
-      { name: "used", kind: "always", holds: (system) => !system.history.told || system.used.crashes > 0 },
+      { name: "used", kind: "always", holds: (system) => !system.history.told || system.used.timers !== 0 },
       { name: "live", kind: "eventually", holds: (system) => system.history.told && system.network.length >= 0 },
       { name: "never told", kind: "eventuallyAlways", holds: ({ history }) => !history.told }
     ]
@@ -103,4 +103,24 @@ it("leaves a claim unjudged that reads only late in a run what a simulation does
   expect(Simulation.run(scenario, { ...options, strategy: "random" }).violations).toMatchObject([{
     property: "network"
   }])
+})
+
+it("judges a claim that reads `used` until the first fault", () => {
+  const scenario = ofSystem({
+    ...notes(true),
+    properties: [{
+      name: "used",
+      kind: "always",
+      holds: (system) => !system.history.told || system.used.duplicates > 0
+    }]
+  })
+  const options = { seed: 1, faults: "none", duration: 5_000, calm: 1_000 } as const
+  expect(Simulation.run(scenario, { ...options, plan: {} })).toMatchObject({
+    unjudged: [],
+    violations: [{ property: "used" }]
+  })
+  expect(Simulation.run(scenario, { ...options, plan: { duplicate: 1 } })).toMatchObject({
+    unjudged: ["used"],
+    violations: []
+  })
 })

@@ -474,3 +474,87 @@ export const bracha = (form: "correct" | "counts a vote twice" | "delivers at tw
     ]
   })
 }
+
+type Announcement = Protocol.Types<{
+  state: string
+  message: string
+  request: null
+  reply: null
+  record: string
+  durable: string
+}>
+
+/** A coordinator announces a commit. After a restart it announces what its disk has, or else an abort. */
+export const announcement = (form: Form) => {
+  const nodes = ["coordinator", "p", "q"].map(NodeId.make)
+  const participants = nodes.slice(1)
+  return SystemModel.make<Announcement, unknown>({
+    name: "announcement",
+    nodes,
+    network: NetworkModel.ordered(),
+    faults: { crashes: 1, restarts: 1 },
+    history: { initial: null, onSend: (seen) => seen, onDeliver: (seen) => seen },
+    clients: [Workload.script<Announcement>([nodes[0]!], [null])],
+    protocol: {
+      name: "announcement",
+      durable: { empty: "none", fold: (_, record) => record },
+      start: ({ id }, durable, out) => {
+        const decision = durable === "commit" ? "commit" : "abort"
+        if (id === nodes[0] && durable !== "none") { for (const to of participants) out.send(to, decision) }
+        return durable
+      },
+      onRequest: (_, __, ___, out) => {
+        out.persist(form === "correct" ? "commit" : "begun")
+        for (const to of participants) out.send(to, "commit")
+        return "commit"
+      },
+      onMessage: (state, _, decision, out) => {
+        if (state !== "none") return state
+        out.persist(decision)
+        return decision
+      }
+    },
+    properties: [{
+      name: "atomic",
+      kind: "always",
+      holds: ({ nodes: [, p, q] }) => p!.durable === q!.durable || [p!.durable, q!.durable].includes("none")
+    }]
+  })
+}
+
+type Retry = Protocol.Types<{
+  state: { readonly attempt: number; readonly answered: number | null }
+  message: { readonly kind: "ask" | "answer"; readonly attempt: number }
+  timer: "retry"
+}>
+
+/** A node asks two others, and asks again after 1.5 s. Only an answer to its last attempt may count. */
+export const retry = (form: Form) => {
+  const nodes = ["a", "b", "c"].map(NodeId.make)
+  const ask = (attempt: number, out: Protocol.Outbox<Retry>): Retry["state"] => {
+    for (const to of nodes.slice(1)) out.send(to, { kind: "ask", attempt })
+    out.setTimer("retry", 1_500)
+    return { attempt, answered: null }
+  }
+  return SystemModel.make<Retry, unknown>({
+    name: "retry",
+    nodes,
+    network: NetworkModel.ordered(),
+    history: { initial: null, onSend: (seen) => seen, onDeliver: (seen) => seen },
+    protocol: {
+      name: "retry",
+      start: ({ id }, _, out) => id === nodes[0] ? ask(1, out) : { attempt: 0, answered: null },
+      onTimer: (state, _, out) => state.answered === null ? ask(state.attempt + 1, out) : state,
+      onMessage: (state, from, { attempt, kind }, out) => {
+        if (kind === "ask") out.send(from, { kind: "answer", attempt })
+        const isStale = form === "correct" && attempt !== state.attempt
+        return kind === "ask" || isStale || state.answered !== null ? state : { ...state, answered: attempt }
+      }
+    },
+    properties: [{
+      name: "the answer is fresh",
+      kind: "always",
+      holds: ({ nodes: [a] }) => !a!.up || a!.state.answered === null || a!.state.answered === a!.state.attempt
+    }]
+  })
+}

@@ -11,11 +11,13 @@ import type { FaultPlan } from "../Faults.js"
 
 const kinds = [
   "burstCrash",
+  "burstCrashBroadcast",
   "burstRestart",
   "burstHoldLink",
   "burstHoldCompeting",
   "burstHoldNode",
   "burstHoldBroadcast",
+  "burstHoldAnswers",
   "burstClockJump",
   "burstDrop",
   "burstDuplicate"

@@ -31,6 +31,9 @@ export interface Host<P extends Vocabulary> {
 /** The number of pauses of each client that `hurry` shortens. Later ones are whole, which bounds the cost of a run. */
 const hurriedPauses = 16
 
+/** The microseconds for which a node may work on a request that it has answered at once. */
+const afterwork = 100_000
+
 /** @internal */
 export class Clients<P extends Vocabulary> {
   /** The microseconds that a millisecond of a client's first pauses takes. */
@@ -41,6 +44,8 @@ export class Clients<P extends Vocabulary> {
    * The client that waits for each request, by node. Requests that a crash ended remain until their client gives up.
    */
   private readonly waiting: ReadonlyArray<Map<RequestId, Caller<P>>>
+  /** The time of the last request, by node. Only the seeds that count work after an answer have it. */
+  private readonly askedAt: Map<SimulatedNode<P>, number> | undefined
   private sequence = 0
 
   constructor(
@@ -56,6 +61,7 @@ export class Clients<P extends Vocabulary> {
       this.pace = [10, 2, 50][own.below(3, "pace")]!
       // some protocols are not ready before an election
       this.start = own.below(3, "late") === 2 ? own.below(1_000, "start") * 1_000 : 0
+      if (own.below(2, "afterwork") === 1) this.askedAt = new Map()
     }
     session.clients.forEach((make, i) => new Caller(host, this, make, choice.fork(`client-${i}`), i))
   }
@@ -81,14 +87,15 @@ export class Clients<P extends Vocabulary> {
     this.waiting[node.index]!.set(id, caller)
     this.host.digest.int(Mark.request | node.index << 12).number(id)
     this.session.onRequest?.(node.id, id, request, caller.index)
+    this.askedAt?.set(node, this.host.now)
     this.host.bursts.request()
     node.request(id, request)
     return id
   }
 
-  /** Returns whether a client waits for an answer of this node. */
-  awaits(node: SimulatedNode<P>): boolean {
-    return this.waiting[node.index]!.size > 0
+  /** Returns whether a node serves a request: a client waits for its answer, or has just asked it. */
+  isServedBy(node: SimulatedNode<P>): boolean {
+    return this.waiting[node.index]!.size > 0 || this.host.now < (this.askedAt?.get(node) ?? -Infinity) + afterwork
   }
 
   forget(node: SimulatedNode<P>, id: RequestId): void {

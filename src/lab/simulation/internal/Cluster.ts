@@ -68,7 +68,7 @@ export class Cluster<P extends Vocabulary> implements Target<P> {
     this.bursts = new Bursts(plan, choice.fork("bursts"))
     this.pacedNodes = terms.strategy === "mixed" ? scenario.declared?.adversaries ?? [] : []
     this.session = scenario.session()
-    this.session.onStart?.(terms.keeps ?? [], terms.strategy ?? "random")
+    this.session.onStart?.(terms.keeps ?? [], terms.strategy ?? "random", () => this.isFaultless)
     const skew = choice.fork("skew")
     const ofNode = (id: NodeId): Choice => choice.fork(`node-${id}`)
     const liars = plan.byzantine === 0
@@ -167,8 +167,8 @@ export class Cluster<P extends Vocabulary> implements Target<P> {
     this.bursts.step()
   }
 
-  isAwaited(node: SimulatedNode<P>): boolean {
-    return this.hasStarted && this.clients.awaits(node)
+  isServing(node: SimulatedNode<P>): boolean {
+    return this.hasStarted && this.clients.isServedBy(node)
   }
 
   restOf(node: SimulatedNode<P>): number {
@@ -251,6 +251,11 @@ export class Cluster<P extends Vocabulary> implements Target<P> {
     if (this.limits.hasStoppedTimer) return []
     const atMillis = Math.floor(this.now / 1000)
     return this.session.atEnd(this.members).map((found) => ({ ...found, atMillis }))
+  }
+
+  private get isFaultless(): boolean {
+    const { crashes, dropped, duplicated, partitions } = this.counters
+    return crashes + dropped + duplicated + partitions === 0
   }
 
   get unjudged(): ReadonlyArray<string> {

@@ -34,6 +34,7 @@ const noDelays: Partial<FaultPlan> = {
   burstHoldCompeting: 0,
   burstHoldNode: 0,
   burstHoldBroadcast: 0,
+  burstHoldAnswers: 0,
   burstClockJump: 0,
   lateTimer: 0
 }

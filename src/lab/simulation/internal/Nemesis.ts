@@ -46,8 +46,8 @@ export interface Target<P extends Vocabulary> extends Host<P> {
   readonly counters: ReturnType<typeof noCounters>
   readonly bursts: Bursts
   readonly watcher?: Watcher | undefined
-  /** Returns whether a client waits for an answer of this node. */
-  isAwaited(node: SimulatedNode<P>): boolean
+  /** Returns whether this node serves a request. */
+  isServing(node: SimulatedNode<P>): boolean
   /** Delivers the messages that have waited for a node. */
   restarted(): void
 }
@@ -59,6 +59,8 @@ export class Nemesis<P extends Vocabulary> {
    * so that a healthy network costs one comparison.
    */
   spoiledUntil = 0
+  /** The counters before the first fault that no step has followed yet. A restart does not count as a step. */
+  countersAtRest: Target<P>["counters"] | undefined
   private grudge: Grudge | undefined
   /** The times until which the link from i to j is cut, or loses every second message, at j * n + i. */
   private readonly cutUntil: Array<number>
@@ -71,7 +73,7 @@ export class Nemesis<P extends Vocabulary> {
   /** Whether the present partition is one that the model declares. */
   private isDeclared = false
   /** Whether the present step is a restart. A crash after it could repeat for the whole burst. */
-  private isRestarting = false
+  isRestarting = false
 
   constructor(private readonly cluster: Target<P>, private readonly choice: Choice) {
     const { length } = cluster.nodes
@@ -127,6 +129,7 @@ export class Nemesis<P extends Vocabulary> {
   afterStep(node: SimulatedNode<P>): void {
     const { cluster } = this
     if (this.isRestarting) return
+    this.countersAtRest = undefined
     const jumping = cluster.bursts.strikes("burstClockJump")
     if (jumping !== undefined) this.jump(node, jumping)
 
@@ -134,13 +137,15 @@ export class Nemesis<P extends Vocabulary> {
     if (crashing !== undefined) return this.crashSoon(node, crashing, crashing.below(2, "stays") === 0 ? 1 : undefined)
 
     // requests survive these restarts, so they can be frequent
-    if (cluster.now === 0 || node.isWriting || cluster.isAwaited(node)) return
+    if (cluster.now === 0 || cluster.isServing(node)) return
     const restarting = cluster.bursts.strikes("burstRestart")
-    if (restarting !== undefined) this.crashSoon(node, restarting, 1)
+    if (restarting === undefined) return
+    // most writes must end, or nothing would happen
+    if (!node.isWriting || restarting.below(4, "whileWriting") === 3) this.crashSoon(node, restarting, 1)
   }
 
   /** Crashes a node when its present step has ended. */
-  private crashSoon(node: SimulatedNode<P>, choice: Choice, down: number | undefined): void {
+  crashSoon(node: SimulatedNode<P>, choice: Choice, down: number | undefined): void {
     const { incarnation } = node
     this.cluster.at(1, () => {
       if (node.incarnation === incarnation && !this.cluster.healed) this.crash(node, choice, down)
@@ -195,6 +200,7 @@ export class Nemesis<P extends Vocabulary> {
     const next = (): void =>
       cluster.at(250_000 + own.below(500_000, "beat"), () => {
         if (cluster.healed) return
+        this.countersAtRest ??= { ...cluster.counters }
         if (chance(own, kind)) act(own)
         next()
       })

@@ -50,8 +50,8 @@ export class Network<P extends Vocabulary> {
   private readonly links: Links
   private readonly holds: Holds<Scheduled<P>>
   private readonly losing: Choice
-  /** The messages of the present step, if they may be held together. */
-  private sent: Array<Scheduled<P>> = []
+  /** The messages of the present step. */
+  private readonly sent: Array<Scheduled<P>> = []
   /** For each link, the time at which its last delivered message was due. A message that was due before was held. */
   private readonly lastDue: Array<number>
   /** For each link, the last incarnation of its sender whose crash has lost a message. */
@@ -86,11 +86,11 @@ export class Network<P extends Vocabulary> {
       const { incarnation } = from
       const passage = { time: now + latency, run: undefined, from, to, message, incarnation, next: undefined }
       host.agenda.add(passage)
-      if (host.plan.burstHoldBroadcast > 0) this.sent.push(passage)
+      this.sent.push(passage)
       const own = bursts.strikes("burstHoldLink")
       if (own !== undefined) this.holdLink(passage, own)
     }
-    if (host.plan.burstHoldCompeting === 0 || !host.isAwaited(from) || !host.isAwaited(to)) return
+    if (host.plan.burstHoldCompeting === 0 || !host.isServing(from) || !host.isServing(to)) return
     if (bursts.strikes("burstHoldCompeting") === undefined) return
     host.counters.holds++
     this.holds.add(between(from, to), 32, 200_000)
@@ -140,7 +140,12 @@ export class Network<P extends Vocabulary> {
   /** Counts a step for the holds, and may hold its messages, or those to the node, from it, or both. */
   afterStep(node: SimulatedNode<P>): void {
     this.holds.step()
-    if (this.sent.length > 0) this.holdBroadcast()
+    if (this.sent.length > 1) {
+      if (!this.host.nemesis.isRestarting) this.interruptBroadcast(node)
+      if (this.holds.isEmpty) this.holdBroadcast()
+      if (this.holds.isEmpty) this.holdAnswers(node)
+    }
+    while (this.sent.length > 0) this.sent.pop()
     const own = this.host.bursts.strikes("burstHoldNode")
     if (own === undefined) return
     const side = (["to", "from", "both"] as const)[own.below(3, "side")]
@@ -156,17 +161,34 @@ export class Network<P extends Vocabulary> {
     this.holds.clear()
   }
 
+  /** May crash a node after its step, so that at least one of its messages is lost. */
+  private interruptBroadcast(node: SimulatedNode<P>): void {
+    const { host, sent } = this
+    const own = host.bursts.strikes("burstCrashBroadcast")
+    if (own === undefined) return
+    const { to } = sent[own.below(sent.length, "lost")]!
+    this.broken.set(node.index * host.nodes.length + to!.index, node.incarnation)
+    host.nemesis.crashSoon(node, own, 1)
+  }
+
   /** May hold the messages of a step while everything else runs freely, which leaves an operation half done. */
   private holdBroadcast(): void {
-    const { holds, host, sent } = this
-    this.sent = []
-    const own = sent.length > 1 && holds.isEmpty ? host.bursts.strikes("burstHoldBroadcast") : undefined
+    const { holds, host } = this
+    const own = host.bursts.strikes("burstHoldBroadcast")
     if (own === undefined) return
+    const sent = [...this.sent]
     const late = own.below(4, "some") < 3 ? sent : sent.toSpliced(own.below(sent.length, "spared"), 1)
     const covers = (other: Scheduled<P>): boolean =>
       host.plan.reorder > 0 ? late.includes(other) : late.some(({ from, to }) => other.from === from && other.to === to)
     host.counters.holds++
     holds.add(covers, own.below(3, "short") < 2 ? 64 : 1 + own.below(8, "steps"), 2_000_000)
+  }
+
+  /** May hold the messages to a node, so that it times out and then gets the answers to its earlier attempt. */
+  private holdAnswers(node: SimulatedNode<P>): void {
+    if (this.host.bursts.strikes("burstHoldAnswers") === undefined) return
+    this.host.counters.holds++
+    this.holds.add(({ to }) => to === node, 64, 2_000_000)
   }
 
   /** Holds the link of a message, both directions of it, or the message alone if others may overtake it. */

@@ -42,6 +42,19 @@ const stalls: Profile = {
   burstHoldBroadcast: [0.3, 0.7]
 }
 
+/** A node crashes while its broadcast is on its way, so that only some receivers get it. */
+const interruptions: Profile = {
+  hurry: [1, 1, 0],
+  burstCrashBroadcast: [0.3, 0.5],
+  lostInCrash: [0.01, 0.3]
+}
+
+/** A node hears nothing for a while, so that it tries again before its answers arrive. */
+const timeouts: Profile = {
+  hurry: [1],
+  burstHoldAnswers: [0.5]
+}
+
 /** Anything can happen after any step, in addition to the faults that follow the clock. */
 const everything: Profile = {
   hurry: [1, 1, 0],
@@ -54,18 +67,30 @@ const everything: Profile = {
   burstDuplicate: [0, 0, 0.3]
 }
 
-/** Each entry stands for a tenth of the seeds. `undefined` leaves the run of `random` unchanged. */
-const portfolio = [undefined, undefined, restarts, restarts, restarts, delays, delays, stalls, everything, everything]
+/** How many of 20 seeds get each profile. `undefined` leaves the run of `random` unchanged. */
+const shares: ReadonlyArray<readonly [Profile | undefined, number]> = [
+  [undefined, 4],
+  [restarts, 5],
+  [interruptions, 3],
+  [delays, 3],
+  [stalls, 2],
+  [timeouts, 1],
+  [everything, 2]
+]
+
+const portfolio = shares.flatMap(([profile, seeds]) => Array.from({ length: seeds }, () => profile))
 
 /** The kind of fault that a named plan must have for a profile to add another. */
 const requires: { readonly [Kind in keyof FaultPlan]?: keyof FaultPlan } = {
   reorder: "reorder",
   burstCrash: "crash",
+  burstCrashBroadcast: "crash",
   burstRestart: "crash",
   lostInCrash: "crash",
   burstHoldLink: "slowLink",
   burstHoldCompeting: "slowLink",
   burstHoldBroadcast: "slowLink",
+  burstHoldAnswers: "slowLink",
   burstHoldNode: "pause",
   burstClockJump: "clockJump",
   burstDrop: "drop",
@@ -94,8 +119,10 @@ export const mix = ({ declared, faults, named }: Asked, drawn: FaultPlan, choice
   const picked = portfolio[choice.below(portfolio.length, "profile")]
   if (picked === undefined) return { plan: drawn, keeps: [] }
 
+  const mayCrash = named.crash > 0 && (faults === "crash" || declared?.faults.crashes !== 0)
   const mayRestart = named.crash > 0 && (faults === "crash" || declared?.faults.restarts !== 0)
-  const profile = picked === restarts && !mayRestart ? [delays, stalls][choice.below(2, "instead")]! : picked
+  const isPointless = picked === restarts ? !mayRestart : picked === interruptions && !mayCrash
+  const profile = isPointless ? [delays, stalls][choice.below(2, "instead")]! : picked
   const plan = { ...(profile === everything ? drawn : Faults.none), byzantine: named.byzantine }
   for (const kind of Faults.kinds) {
     const rates = profile[kind]
