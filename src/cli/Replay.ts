@@ -104,7 +104,7 @@ export const replay = Command.make(
           `seed ${seed} of the strategy ${strategy}: ${events} events, ${virtualMillis} virtual ms, trace ${traceHash}`
         )
         for (const { atMillis, detail, property } of violations) {
-          printLine(`${property} at ${atMillis} ms: ${detail}`)
+          printLine(`${property} is violated at ${atMillis} ms: ${detail}`)
         }
         for (const line of lies) printLine(`  ${line}`)
         if (violation === undefined) printLine("every property held")
@@ -112,7 +112,7 @@ export const replay = Command.make(
         for (const file of [given.test, given.html]) if (Option.isSome(file)) printLine(`wrote ${file.value}`)
       }
       if (violation !== undefined) {
-        return yield* new CheckFailed({ message: `${violation.property} at ${violation.atMillis} ms` })
+        return yield* new CheckFailed({ message: `${violation.property} is violated at ${violation.atMillis} ms` })
       }
     })
 )

@@ -13,9 +13,9 @@ import { suggestion } from "./internal/arguments/nearest.js"
 import { choice, integer } from "./internal/arguments/options.js"
 import type { Scenarios } from "./internal/models/scenarioOptions.js"
 import { stopSignal } from "./internal/process/signals.js"
-import { coverageOption, seedRange, seedsOption, strategyOption, workersOption } from "./internal/simulate/options.js"
+import { coverageOption, seedRange, strategyOption, workersOption } from "./internal/simulate/options.js"
 import { conclude } from "./internal/simulate/report.js"
-import { runSeeds } from "./internal/simulate/seeds.js"
+import { affordableSeeds, runSeeds } from "./internal/simulate/seeds.js"
 import { progress } from "./Output.js"
 
 const options = {
@@ -28,7 +28,10 @@ const options = {
     Options.optional,
     Options.withDescription("number of nodes, 1 to 9; defaults to 3, or to what the protocol needs")
   ),
-  seeds: seedsOption,
+  seeds: Options.text("seeds").pipe(
+    Options.withDefault(undefined),
+    Options.withDescription("range of seeds; defaults to 1..100, or up to 1..3000 for a small model of your own")
+  ),
   strategy: strategyOption,
   faults: choice("faults", Faults.names).pipe(
     Options.withDefault("all" as const),
@@ -77,7 +80,7 @@ export const simulateOf = ({ entries, own }: Scenarios) =>
     options,
     (given) =>
       Effect.gen(function*() {
-        const [from, to] = yield* seedRange(given.seeds)
+        const [from, last] = yield* seedRange(given.seeds ?? "1..100")
         const duration = yield* virtualTime("duration", given.duration)
         const calm = yield* virtualTime("calm", given.calm)
         const entry = Object.hasOwn(entries, given.protocol) ? entries[given.protocol] : undefined
@@ -109,26 +112,28 @@ export const simulateOf = ({ entries, own }: Scenarios) =>
           scenario,
           own === undefined ? "try consistent-broadcast" : "give its scenario `liars: { most: 1 }`"
         )
-        if (given.faults === "declared" && scenario.use(({ declared }) => declared === undefined)) {
+        const isModel = scenario.use(({ declared }) => declared !== undefined)
+        if (given.faults === "declared" && !isModel) {
           return yield* new BadInput({
-            message: `--faults declared: ${given.protocol} is not a model, so it declares none`
+            message: `--faults declared: ${given.protocol} is not a valid model, so it declares none`
           })
         }
-        const requested = to - from + 1
-        const bar = progress("seeds", given.json ? 0 : requested)
-        const before = process.cpuUsage()
-        const work = {
+        const terms = {
           scenario: given.protocol,
           own: own?.code,
           parameters,
-          from,
-          to,
           faults: given.faults,
           duration,
           calm,
           liars: given.liars,
           strategy: given.strategy
         }
+        const isOpenEnded = given.seeds === undefined && isModel && given.strategy === "mixed"
+        const to = isOpenEnded ? affordableSeeds(terms, scenario) : last
+        const work = { ...terms, from, to }
+        const requested = to - from + 1
+        const bar = progress("seeds", given.json ? 0 : requested)
+        const before = process.cpuUsage()
         const stop = { isAsked: false }
         const asked = Effect.tap(stopSignal, () => Effect.sync(() => stop.isAsked = true))
         const summary = yield* Effect.scoped(Effect.zipRight(

@@ -113,7 +113,8 @@ export default ActionModel.make<{ readonly n: number }>({
     assert.strictEqual(property, "an accepted job is printed")
     const again = await call(replay.split(" ").slice(1))
     assert.strictEqual(again.status, 1)
-    assert.match(again.stdout, /an accepted job is printed at 16000 ms/)
+    assert.match(again.stdout, /an accepted job is printed is violated at 16000 ms: .*; broker has /)
+    assert.match(again.stderr, /is printed is violated at 16000 ms\n$/)
     assert.match(refusal(await call(["simulate", counters])), /counters\.ts: exports /)
     assert.match(refusal(await call(["simulate", `${counters}#small`])), /has no nodes to simulate; synod check /)
   })
@@ -124,9 +125,10 @@ export default ActionModel.make<{ readonly n: number }>({
     assert.strictEqual(status, 0)
     assert.match(
       stdout,
-      /^100 seeds of the strategy mixed .* passed, .*crashes \d+.*never happened: partitions.*lies\n$/
+      /^\d{2}00 seeds of the strategy mixed .* passed, .*crashes \d+.*never happened: partitions.*lies; .* synod check \S+\n$/
     )
-    assert.match((await call(["simulate", queue, "--coverage"])).stdout, /^delivered +\d+$/m)
+    const released = await call(["simulate", queue, "--coverage", "--strategy", "random"])
+    assert.match(released.stdout, /^delivered +\d+$[^]*^100 seeds /m)
   })
 
   const telling = `import { NetworkModel, SystemModel } from "synod/lab"
@@ -144,6 +146,7 @@ const model = (holds: (system: any) => boolean) => ({
 })
 export const trusting = model(({ nodes: [, b] }) => !b.up || [0, 1].includes(b.state))
 export const late = model((system) => system.nodes[1].state !== 1 || system.network.length === 0)
+export const sloppy = { ...trusting, network: "tcp" }
 export const forgetful = { ...trusting, history: undefined }
 `
 
@@ -162,7 +165,13 @@ export const forgetful = { ...trusting, history: undefined }
     assert.include(stderr, "only synod check can check these properties: claim\n")
   })
 
-  it("refuses to simulate an invalid model in the words of the checker", async () => {
+  it("simulates an invalid model that can run", async () => {
+    const model = `${file("telling.ts", telling)}#sloppy`
+    assert.include(refusal(await call(["check", model])), "telling.network")
+    assert.match((await call(["simulate", model])).stdout, /^100 seeds .* passed/)
+  })
+
+  it("refuses a model that cannot run in the words of the checker", async () => {
     const model = `${file("telling.ts", telling)}#forgetful`
     const line = refusal(await call(["simulate", model]))
     assert.include(line, "telling.history must be a record")
@@ -188,7 +197,7 @@ export const forgetful = { ...trusting, history: undefined }
     assert.match(failure.note, /more crashes than `faults.crashes`.*--faults declared/)
     assert.strictEqual((await call(failure.replay.split(" ").slice(1))).status, 1)
     assert.strictEqual((await call([...words, "--faults", "declared"])).status, 0)
-    assert.include(refusal(await call(["simulate", "raft", "--faults", "declared"])), "raft is not a model")
+    assert.include(refusal(await call(["simulate", "raft", "--faults", "declared"])), "raft is not a valid model")
   })
 
   it("renames the logs and persistent maps of a module, which has its own copy of their classes", async () => {

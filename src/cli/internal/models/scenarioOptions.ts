@@ -9,8 +9,9 @@ import { Refusal } from "../../../lab/checker/Checker.js"
 import { validSystem } from "../../../lab/checker/internal/validation.js"
 import * as Models from "../../../lab/model/Entry.js"
 import type { SystemModel } from "../../../lab/model/SystemModel.js"
-import { ofSystem } from "../../../lab/simulation/ModelScenario.js"
+import { type ModelScenario, ofSystem } from "../../../lab/simulation/ModelScenario.js"
 import type { Scenario } from "../../../lab/simulation/Scenario.js"
+import * as Simulation from "../../../lab/simulation/Simulation.js"
 import { BadInput } from "../../Errors.js"
 import type { Chooser, Item } from "../arguments/help.js"
 import type { Offer } from "./userModels.js"
@@ -70,10 +71,32 @@ const ofScenario = (scenario: Scenario<Vocabulary>): Entry => ({
   open: () => opened(scenario)
 })
 
+/** Returns the scenario of a model. Throws the checker's `Refusal` only if the model cannot run at all. */
+const scenarioOf = <P extends Vocabulary, H>(model: SystemModel<P, H>): ModelScenario<P> => {
+  try {
+    return ofSystem(validSystem(model))
+  } catch (error) {
+    const scenario = error instanceof Refusal ? ofInvalid(model) : undefined
+    if (scenario === undefined) throw error
+    return scenario
+  }
+}
+
+/** Returns the scenario of an invalid model if it can start. The faults that such a model declares are ignored. */
+const ofInvalid = <P extends Vocabulary, H>(model: SystemModel<P, H>): ModelScenario<P> | undefined => {
+  try {
+    const { declared: _, ...scenario } = ofSystem(model)
+    Simulation.run(scenario, { seed: 1, faults: "none", duration: 1, calm: 1 })
+    return scenario
+  } catch {
+    return undefined
+  }
+}
+
 const reader: Models.Reader<Opened | string> = {
   actions: (model) => `${model.name} has no nodes to simulate; synod check FILE --walks 1000 takes random walks`,
   system: <P extends Vocabulary, H>(model: SystemModel<P, H>) => {
-    const scenario = ofSystem(validSystem(model))
+    const scenario = scenarioOf(model)
     const { unjudged } = scenario
     return { ...opened(scenario), unjudged, judgesNothing: unjudged.length === model.properties.length }
   }

@@ -67,7 +67,7 @@ export const conclude = (request: Request, scenario: Opened, summary: Outcome, s
       })
     } else {
       if (request.coverage) printCoverage(summary, rate)
-      printLine(describeSearch(request, summary))
+      printLine(describeSearch(request, scenario, summary))
       printFailedSeeds(violations)
       if (shrunk !== undefined && failure !== undefined) {
         printFailure(request, failure, stepsOf(scenario, shrunk.recording))
@@ -111,8 +111,8 @@ const keepShrunk = (request: Request, scenario: Opened, { after, before, beyond,
 
 type Failure = Effect.Effect.Success<ReturnType<typeof keepShrunk>>
 
-const describeSearch = ({ strategy }: Request, summary: Outcome): string => {
-  const { counters, events, failed, operations, seeds, seedsWithinModel } = summary
+const describeSearch = ({ model, strategy }: Request, scenario: Opened, summary: Outcome): string => {
+  const { countersAtWork: counters, events, failed, operations, seeds, seedsWithinModel } = summary
   const within = seedsWithinModel === 0 ? "" : ` (${seedsWithinModel} within the model's faults)`
   const tried = `${plural(seeds, "seed")} of the strategy ${strategy}`
   if (failed > 0) return `${failed} of ${tried} failed`
@@ -121,16 +121,19 @@ const describeSearch = ({ strategy }: Request, summary: Outcome): string => {
     restarts: counters.restarts,
     partitions: counters.partitions,
     pauses: counters.pauses,
-    "gray failures": counters.grayFailures,
-    "torn writes": counters.tornFlushes,
-    "damaged disks": counters.damagedDisks,
+    "slow nodes or bad links or clock jumps": counters.grayFailures,
+    "crashes during a write": counters.tornFlushes,
+    "crashes with a long repair": counters.damagedDisks,
     drops: counters.dropped,
     duplicates: counters.duplicated,
     reorderings: counters.reordered,
     "held links": counters.holds,
     lies: counters.lies
   })
-  return `${tried}${within} passed, with ${plural(events, "event")} and ${plural(operations, "operation")}; ${faults}`
+  const size = `${plural(events, "event")} and ${plural(operations, "operation")}`
+  const isModel = model !== undefined && scenario.use(({ declared }) => declared !== undefined)
+  const next = isModel ? `; to try every order, run synod check ${model}` : ""
+  return `${tried}${within} passed, with ${size}; while the nodes were at work: ${faults}${next}`
 }
 
 const printCoverage = ({ counters, events, operations, traceHash, virtualMillis }: Outcome, rate: number): void => {
@@ -152,6 +155,6 @@ const printFailure = ({ strategy }: Request, failure: Failure, steps: ReadonlyAr
   const shrunk = `shrunk from ${before.decisions} to ${plural(after.decisions, "random choice")}`
   printLine(`the run of seed ${seed} of the strategy ${strategy}, ${shrunk}:`)
   for (const step of steps) printLine(`  ${step}`)
-  printLine(`seed ${seed}: ${property} at ${atMillis} ms: ${detail}`)
+  printLine(`seed ${seed}: ${property} is violated at ${atMillis} ms: ${detail}`)
   for (const line of [...lies, ...note === undefined ? [] : [note], replay]) printLine(`  ${line}`)
 }

@@ -31,7 +31,15 @@ export interface Work {
 export interface SeedResult extends
   Pick<
     Report,
-    "seed" | "events" | "virtualMillis" | "operations" | "traceHash" | "counters" | "isWithinModel" | "unjudged"
+    | "seed"
+    | "events"
+    | "virtualMillis"
+    | "operations"
+    | "traceHash"
+    | "counters"
+    | "countersAtWork"
+    | "isWithinModel"
+    | "unjudged"
   >
 {
   /** The recording of a failed seed. Only the first ones of a chunk have it, because recording needs a second run. */
@@ -50,6 +58,7 @@ export interface Outcome extends Omit<Summary, "failures"> {
   readonly withinModel: Recording | undefined
   /** The claims that some seed could not judge. */
   readonly unjudged: ReadonlyArray<string>
+  readonly countersAtWork: Report["counters"]
 }
 
 const maxFailures = 20
@@ -65,6 +74,26 @@ export const runner = (work: Work, scenario: Opened): (chunk: Chunk) => Readonly
   return (chunk) => runChunk(scenario, work, chunk)
 }
 
+/** The work for a model's default seeds, in events. A seed costs `eventsOfSetup` before its first event. */
+const eventsOfSearch = 500_000
+const eventsOfSetup = 100
+const fewestSeeds = 100
+const mostSeeds = 3_000
+const sampledSeeds = 20
+
+/** Returns how many seeds fit into `eventsOfSearch`, in whole hundreds, if they are like the first ones. */
+export const affordableSeeds = (work: Omit<Work, "from" | "to">, scenario: Opened): number => {
+  const { calm, duration, faults, liars, strategy } = work
+  let events = 0
+  for (let seed = 1; seed <= sampledSeeds; seed++) {
+    const report = scenario.use((one) => Simulation.run(one, { seed, faults, duration, calm, liars, strategy }))
+    events += eventsOfSetup + report.events
+    if (events / sampledSeeds * fewestSeeds > eventsOfSearch) return fewestSeeds
+  }
+  const fitting = Math.floor(eventsOfSearch * sampledSeeds / events)
+  return Math.min(mostSeeds, fitting - fitting % fewestSeeds)
+}
+
 const runChunk = (
   scenario: Opened,
   { calm, duration, faults, liars, strategy }: Work,
@@ -74,7 +103,7 @@ const runChunk = (
   let kept = 0
   for (let seed = from; seed <= to; seed++) {
     const report = scenario.use((one) => Simulation.run(one, { seed, faults, duration, calm, liars, strategy }))
-    const { counters, events, isWithinModel, operations, traceHash, unjudged, virtualMillis } = report
+    const { counters, countersAtWork, events, isWithinModel, operations, traceHash, unjudged, virtualMillis } = report
     const hasFailed = report.violations.length > 0
     const failure = hasFailed && kept++ < maxFailures ? report.recording : undefined
     results.push({
@@ -84,6 +113,7 @@ const runChunk = (
       operations,
       traceHash,
       counters,
+      countersAtWork,
       isWithinModel,
       unjudged,
       failure,
@@ -126,6 +156,7 @@ class Tally {
   private seedsWithinModel = 0
   private withinModel: Recording | undefined
   private counters: Report["counters"] | undefined
+  private countersAtWork = Simulation.noCounters()
   private seeds = 0
   private events = 0
   private virtualMillis = 0
@@ -138,6 +169,7 @@ class Tally {
     this.operations += result.operations
     this.digest.string(result.traceHash)
     this.counters = this.counters === undefined ? result.counters : sum(this.counters, result.counters)
+    this.countersAtWork = sum(this.countersAtWork, result.countersAtWork)
     for (const name of result.unjudged) this.unjudged.add(name)
     if (result.hasFailed) this.failed++
     if (result.isWithinModel) {
@@ -161,6 +193,7 @@ class Tally {
       withinModel,
       unjudged: [...this.unjudged],
       traceHash: digest.toString(),
+      countersAtWork: this.countersAtWork,
       counters
     }
   }
