@@ -146,7 +146,7 @@ const model = (holds: (system: any) => boolean) => ({
 })
 export const trusting = model(({ nodes: [, b] }) => !b.up || [0, 1].includes(b.state))
 export const late = model((system) => system.nodes[1].state !== 1 || system.network.length === 0)
-export const sloppy = { ...trusting, network: "tcp" }
+export const sloppy = { ...trusting, network: { kind: "tcp" } }
 export const forgetful = { ...trusting, history: undefined }
 `
 
@@ -189,7 +189,7 @@ export const forgetful = { ...trusting, history: undefined }
     )
 
     const crashless = file("crashless.ts", text.replace("crashes: 1", "crashes: 0"))
-    const words = ["simulate", crashless, "--tapes", folder]
+    const words = ["simulate", crashless, "--seeds", "1..100", "--tapes", folder]
     const beyond = await call([...words, "--faults", "crash", "--json"])
     const { failure } = JSON.parse(beyond.stdout)
     assert.strictEqual(beyond.status, 1)
