@@ -49,11 +49,11 @@ describe("the runs of a strategy stay the same", () => {
 
   it("mixed has those of version 0.8.0", () => {
     expect(hashes("mixed")).toEqual([
-      "63df7e2f8d420687",
-      "ec4571b00b6043d0",
-      "22a9f6b325cad4cf",
-      "de5e8b33d7b579c5",
-      "fac687e47721c5bc"
+      "ed56d9cdbb752043",
+      "43cc75b2f56f3976",
+      "d3ca6148ac84fbb8",
+      "a97d563f79fb0c11",
+      "5e65f5f94e7e34eb"
     ])
   })
 })

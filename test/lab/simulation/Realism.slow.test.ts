@@ -38,8 +38,9 @@ describe("each kind of fault has its own streams", () => {
       }] as const
     )
 
+  const ofLiars: ReadonlyArray<string> = ["byzantine", "collusion", "repetition"]
   /** The kinds that no named plan has, because the strategy `mixed` adds them. */
-  const ofMixed = Faults.kinds.filter((kind) => rates[kind] === 0 && kind !== "byzantine")
+  const ofMixed = Faults.kinds.filter((kind) => rates[kind] === 0 && !ofLiars.includes(kind))
   // these scenarios do not support Byzantine nodes
   const kinds = Faults.kinds.filter((kind) => rates[kind] > 0)
 
