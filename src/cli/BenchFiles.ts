@@ -47,8 +47,8 @@ export const fileOptions = {
   seed: optional(integer("seed", { min: 0, max: 2 ** 32 - 1 }), "the seed of the simulator"),
   delay: optional(millis("delay", 0), "the delay of each message in the simulator, such as 5ms"),
   duration: optional(millis("duration", 1), "the length of a round, such as 10s"),
-  rate: optional(decimal("rate", { min: 0.001, max: 10_000_000 }), "begin this many operations per second"),
-  "in-flight": optional(integer("in-flight", { min: 1, max: 100_000 }), "keep this many operations in flight"),
+  rate: optional(decimal("rate", { min: 0.001, max: 1_000_000 }), "begin this many operations per second"),
+  "in-flight": optional(integer("in-flight", { min: 1, max: 10_000 }), "keep this many operations in flight"),
   html: optional(Options.text("html").pipe(Options.withValue("FILE")), "write a page with charts")
 }
 

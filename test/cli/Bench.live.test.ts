@@ -1,8 +1,10 @@
 /** `synod bench FILE` on real processes. */
 import { afterEach, assert, beforeEach, describe, it, vi } from "@effect/vitest"
 import { spawn } from "node:child_process"
+import { once } from "node:events"
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
-import { join } from "node:path"
+import { type AddressInfo, createServer } from "node:net"
+import { basename, join } from "node:path"
 import process from "node:process"
 import type { Report } from "../../src/lab/benchmark/Benchmark.js"
 import { freePorts } from "../../src/lab/benchmark/internal/ports.js"
@@ -28,9 +30,9 @@ afterEach(() => rmSync(folder, { recursive: true, force: true }))
 
 /** Writes a benchmark of durable counters. `fields` begins in line 13, and overrides those before it. */
 const write = (fields = ""): string => {
-  const source = `import { Effect, Layer, Schema } from "effect"
-    import { appendFileSync } from "node:fs"
-    import { Actor, ActorNode, ClusterNode, DurableActor, KeyValue } from "synod"
+  const source = `import { Effect, Layer, Option, Schema } from "effect"
+    import { appendFileSync, statSync } from "node:fs"
+    import { Actor, ActorNode, ClusterNode, DurableActor, KeyValue, Network, Storage } from "synod"
     import { Benchmark } from "synod/lab"
     class Add extends Actor.Request("Add", { success: Schema.Int }) {}
     const Counter = DurableActor.make("Counter", { messages: [Add], state: Schema.Int, initial: () => 0 })
@@ -58,6 +60,8 @@ const measured = async (args: ReadonlyArray<string>, env = {}) => {
   assert.deepStrictEqual(readdirSync(path("tmp")), [])
   return (JSON.parse(stdout) as Report).cases[0]!
 }
+
+const real = () => JSON.stringify(path("real"))
 
 const brief = ["--rounds", "1", "--duration", "500ms"]
 
@@ -107,7 +111,60 @@ describe("on processes", () => {
     assert.isFalse(existsSync(path("precious")))
   })
 
+  it("counts the processor time of a variant only in its own rounds", async () => {
+    // a node works for 300 ms whenever the other variant has had an operation, and so while that one is measured
+    const file = write(`nodes: 1, load: { rate: 10 }, check: () => true, variants: {
+      idle: { operation: () => Effect.void, layer: Layer.effectDiscard(Effect.sync(() => {
+        const size = () => statSync(${JSON.stringify(path("notes"))}, { throwIfNoEntry: false })?.size
+        let seen = size()
+        setInterval(() => {
+          const start = process.cpuUsage()
+          if (size() !== seen) while (process.cpuUsage(start).user < 300_000);
+          seen = size()
+        }, 20)
+      })) },
+      other: { layer: Layer.empty, operation: (n) => Effect.sync(() => n % 20 === 0 && note(n)) }
+    }`)
+    const { resources } = await measured([file, "--rounds", "3", "--duration", "2s"])
+    assert.isBelow(resources!.cpuMillisPerOperation, 7)
+  })
+
+  it("keeps datasets with relative names out of the working directory", async () => {
+    const name = basename(folder)
+    const file = write(`nodes: 1, layer: Layer.empty, load: { rate: 10 }, check: (size) => size === 7, operation: () =>
+      Effect.flatMap(Benchmark.datasets.allocate("${name}", 7), () => Benchmark.datasets.size("${name}"))`)
+    assert.isAbove((await measured([file, ...brief])).completed, 0)
+    assert.isFalse(existsSync(name))
+  })
+
   it.each([
+    ["the option storage", () => `ClusterNode.layer({ storage: Storage.layerFile({ directory: ${real()} }) })`],
+    ["the option network", () => "ClusterNode.layer({ network: Network.layerMemory() })"],
+    [
+      "the option postgresUrl",
+      (port: number) => `ClusterNode.layer({ postgresUrl: "postgres://127.0.0.1:${port}/db" })`
+    ],
+    ["ActorNode.layerCaller", (port: number) => `ActorNode.layerCaller([Counter], { peers: "p=127.0.0.1:${port}" })`]
+  ])("refuses %s, which could reach real data", async (part, layerOn) => {
+    let connections = 0
+    const server = createServer((socket) => {
+      connections++
+      socket.destroy()
+    })
+    await once(server.listen(0, "127.0.0.1"), "listening")
+    const file = write(`nodes: 1, layer: ${layerOn((server.address() as AddressInfo).port)}`)
+    const { status, stderr } = await bench([file, ...brief]).finally(() => server.close())
+    assert.match(stderr, new RegExp(`${part} could reach real data.*--on cluster`))
+    assert.deepStrictEqual({ status, connections }, { status: 1, connections: 0 })
+    assert.isFalse(existsSync(path("real")))
+  })
+
+  it.each([
+    [
+      "a wrong Option",
+      "operation: () => Effect.succeed(Option.none()), check: (value) => !Option.isNone(value)",
+      /has the wrong result/
+    ],
     ["a wrong result", "check: () => false", /has the wrong result 1/],
     [
       "a failed start",
@@ -201,6 +258,8 @@ describe("bad input", () => {
     ["", ["--quick"], /remove --quick/],
     ["", ["--seed", "1"], /--seed needs --on simulator/],
     ["", ["--rate", "1", "--in-flight", "1"], /exclude each other/],
+    ["", ["--rate", "1000001"], /--rate/],
+    ["", ["--in-flight", "10001"], /--in-flight/],
     ["", ["--duration", "10"], /--duration takes .* with a unit/]
   ])("refuses %j with %j", async (fields, args, reason) => {
     assert.match(refusal(await bench([write(fields), ...args])), new RegExp(`^synod: .*${reason.source}`))

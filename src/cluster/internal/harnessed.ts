@@ -19,3 +19,8 @@ export class HarnessedNode extends Context.Tag("synod/internal/HarnessedNode")<
 >() {}
 
 export const harnessedNode = Effect.map(Effect.serviceOption(HarnessedNode), Option.getOrUndefined)
+
+/** The problem of a part of a layer that could reach real data. */
+export const outsideOfBenchmark = (part: string): string =>
+  `${part} could reach real data, but a benchmark on processes has its own network and folders. Remove it from ` +
+  "`layer`. To measure a running cluster, give the benchmark a `caller`, and run it with --on cluster"

@@ -6,7 +6,7 @@ import { resolve } from "node:path"
 import process from "node:process"
 import { checkUntestedEffect } from "../../../actor/internal/untestedEffect.js"
 import { problemsOfEnvFiles } from "../../../input/envFiles.js"
-import { harnessedNode } from "../harnessed.js"
+import { harnessedNode, outsideOfBenchmark } from "../harnessed.js"
 import { simulatedNode } from "../simulated.js"
 import {
   chooseFolder,
@@ -35,7 +35,13 @@ export const choosePlan = <E>(
 ): Effect.Effect<Plan, InvalidSettings | E> =>
   Effect.gen(function*() {
     const simulated = yield* simulatedNode
-    const placed = (yield* harnessedNode)?.place(options) ?? options
+    const harness = yield* harnessedNode
+    if (harness !== undefined) {
+      if (hasOwnStorage) return yield* refusal([outsideOfBenchmark("the option storage")])
+      if (hasOwnNetwork) return yield* refusal([outsideOfBenchmark("the option network")])
+      if (options.postgresUrl !== undefined) return yield* refusal([outsideOfBenchmark("the option postgresUrl")])
+    }
+    const placed = harness?.place(options) ?? options
     const plan = simulated === undefined
       ? yield* realPlan(placed, chooseSchema, { hasOwnNetwork, hasOwnStorage, isCaller: false })
       : planOf(options, {}, { simulated: simulated.name, peers: simulated.peers, joins: simulated.joins })
@@ -51,6 +57,7 @@ export const chooseCallerPlan = <E>(
   chooseSchema: ChooseSchema<E>
 ): Effect.Effect<Plan, InvalidSettings | E> =>
   Effect.gen(function*() {
+    if ((yield* harnessedNode) !== undefined) return yield* refusal([outsideOfBenchmark("ActorNode.layerCaller")])
     yield* refuse(problemsOfOptions(options))
     const simulated = yield* simulatedNode
     const plan = simulated === undefined

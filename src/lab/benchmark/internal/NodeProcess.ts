@@ -1,7 +1,8 @@
 /** The process of one node, as the generator sees it. A restart makes a new one. */
 import { type ChildProcess, fork } from "node:child_process"
 import process from "node:process"
-import { type Answer, type Answers, batched, isSetting, type Order, type Placement } from "./orders.js"
+import { type Answer, batched, isSetting, type Order, type Placement } from "./orders.js"
+import { unpack } from "./results.js"
 import type { Outcome } from "./Target.js"
 
 /** The number of characters of a node's output that its error shows. */
@@ -36,9 +37,7 @@ export class NodeProcess {
     for (const stream of [this.child.stdout, this.child.stderr]) {
       stream?.setEncoding("utf8").on("data", (text) => this.output = (this.output + text).slice(-shownOutput))
     }
-    this.child.on("message", ({ answers, cpuMillis, peakBytes }: Answers) => {
-      this.cpuMillis = cpuMillis
-      this.peakBytes = peakBytes
+    this.child.on("message", (answers: ReadonlyArray<Answer>) => {
       for (const answer of answers) this.receive(answer)
     })
     this.child.on("error", (error) => this.crash(error.message))
@@ -50,7 +49,7 @@ export class NodeProcess {
   readonly send = batched<Order>((orders) => this.child.send(orders, () => {}))
 
   /** Has the rules of `Target.begin`. */
-  call(_tag: "operation" | "event" | "term", n: number, onEnd: (outcome: Outcome) => void): () => void {
+  call(_tag: "operation" | "event" | "term" | "usage", n: number, onEnd: (outcome: Outcome) => void): () => void {
     const id = this.nextId++
     this.pending.set(id, onEnd)
     if (this.state === "starting" || this.state === "down") setTimeout(() => this.end(id, this.isDown), 1)
@@ -71,7 +70,15 @@ export class NodeProcess {
   }
 
   private receive(answer: Answer): void {
-    if (answer._tag === "Ended") return this.end(answer.id, answer.outcome)
+    if (answer._tag === "Ended") {
+      const { id, outcome } = answer
+      return this.end(id, outcome._tag === "Done" ? { _tag: "Done", result: unpack(outcome.result) } : outcome)
+    }
+    if (answer._tag === "Usage") {
+      this.cpuMillis = answer.cpuMillis
+      this.peakBytes = answer.peakBytes
+      return
+    }
     if (answer._tag === "Crashed") return this.crash(answer.text)
     if (this.state !== "starting") return
     this.state = "up"

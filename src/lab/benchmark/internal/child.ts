@@ -4,10 +4,10 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Runtime from "effect/Runtime"
 import * as Schema from "effect/Schema"
+import { mkdirSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
 import { inspect } from "node:util"
-import { serialize } from "node:v8"
 import { HarnessedNode } from "../../../cluster/internal/harnessed.js"
 import type { Services } from "../../../cluster/internal/Services.js"
 import * as NodeId from "../../../core/NodeId.js"
@@ -16,9 +16,11 @@ import * as Codec from "../../../network/Codec.js"
 import * as FaultInjection from "../../../network/FaultInjection.js"
 import * as Network from "../../../network/Network.js"
 import * as Storage from "../../../storage/Storage.js"
+import { keepDatasetsIn } from "./datasets.js"
 import type { Variant } from "./definition.js"
-import { type Answer, type Answers, batched, isSetting, type Links, type Order, type Placement } from "./orders.js"
-import { failed, type Outcome } from "./Target.js"
+import { type Answer, batched, isSetting, type Links, type Order, type Placement } from "./orders.js"
+import { pack } from "./results.js"
+import { failed } from "./Target.js"
 
 /** The parts of the node that its layer has started. */
 interface Parts {
@@ -32,6 +34,10 @@ export const serve = (variants: ReadonlyArray<Variant>, placement: Placement): v
   for (const name of Object.keys(process.env).filter(isSetting)) delete process.env[name]
   const variant = variants.find(({ name }) => name === placement.variant)
   if (variant === undefined) throw new Error(`the default export of the file has no variant ${placement.variant}`)
+  const datasets = join(placement.folder, "datasets")
+  mkdirSync(datasets, { recursive: true })
+  keepDatasetsIn(datasets)
+
   const parts: Parts = {}
   const harness = harnessOf(variant, placement, parts)
   const layer = Layer.provide(variant.layerOf(placement.node), foundationOf(variant, placement, harness))
@@ -123,8 +129,7 @@ const obeying = (variant: Variant, parts: Parts, runtime: Runtime.Runtime<unknow
     running.set(id, () => Fibers.interrupt(fiber))
     fiber.addObserver((exit) => {
       running.delete(id)
-      const outcome: Outcome = exit._tag === "Success" ? { _tag: "Done", result: exit.value } : failed(exit.cause)
-      answer({ _tag: "Ended", id, outcome })
+      answer(exit._tag === "Success" ? done(id, exit.value) : { _tag: "Ended", id, outcome: failed(exit.cause) })
     })
   }
   return (order: Order): void => {
@@ -134,6 +139,8 @@ const obeying = (variant: Variant, parts: Parts, runtime: Runtime.Runtime<unknow
         return run(order.id, () => variant[order._tag]!(order.n))
       case "term":
         return run(order.id, () => termOf(parts))
+      case "usage":
+        return run(order.id, () => Effect.sync(() => answer(usage())))
       case "interrupt":
         return running.get(order.id)?.()
       case "links":
@@ -157,21 +164,28 @@ const setLinks = (faults: FaultInjection.FaultControl, { cut, delayMillis }: Lin
     yield* faults.setFaults(delayMillis === 0 ? {} : { delay: { _tag: "Constant", millis: delayMillis } })
   })
 
-const answer = batched<Answer>((answers) => {
-  const { maxRSS, systemCPUTime, userCPUTime } = process.resourceUsage()
-  const batch: Answers = { answers, cpuMillis: (userCPUTime + systemCPUTime) / 1_000, peakBytes: 1_024 * maxRSS }
+const done = (id: number, result: unknown): Answer => {
   try {
-    process.send?.(batch)
-  } catch {
-    process.send?.({ ...batch, answers: answers.map(cloneable) })
-  }
-})
-
-const cloneable = (given: Answer): Answer => {
-  try {
-    serialize(given)
-    return given
+    return { _tag: "Ended", id, outcome: { _tag: "Done", result: pack(result) } }
   } catch (error) {
-    return { _tag: "Crashed", text: `the result of an operation must be plain data: ${String(error)}` }
+    // a result with a cycle overflows the stack
+    const text = error instanceof RangeError ? "a result must be plain data, without cycles" : (error as Error).message
+    return { _tag: "Crashed", text }
   }
 }
+
+const usage = (): Answer => {
+  const { maxRSS, systemCPUTime, userCPUTime } = process.resourceUsage()
+  return { _tag: "Usage", cpuMillis: (userCPUTime + systemCPUTime) / 1_000, peakBytes: 1_024 * maxRSS }
+}
+
+/** A killed node cannot be asked for its usage, so a node that answers also tells it this often. */
+const usageMillis = 100
+let usageDueAt = 0
+
+const answer = batched<Answer>((answers) => {
+  const now = performance.now()
+  const isDue = now >= usageDueAt
+  if (isDue) usageDueAt = now + usageMillis
+  process.send?.(isDue ? [...answers, usage()] : answers)
+})

@@ -20,22 +20,18 @@ export interface Links {
 
 export type Order =
   | { readonly _tag: "operation" | "event"; readonly id: number; readonly n: number }
-  /** `term` has the term in which the node leads as its result, or -1. */
-  | { readonly _tag: "term" | "interrupt"; readonly id: number }
+  /** `term` has the term in which the node leads as its result, or -1. `usage` ends after an answer `Usage`. */
+  | { readonly _tag: "term" | "usage" | "interrupt"; readonly id: number }
   | { readonly _tag: "links"; readonly links: Links }
 
 export type Answer =
   | { readonly _tag: "Ready" }
   /** The node has failed its start, or has thrown outside of an operation. */
   | { readonly _tag: "Crashed"; readonly text: string }
+  /** Totals since the start of the process. */
+  | { readonly _tag: "Usage"; readonly cpuMillis: number; readonly peakBytes: number }
+  /** A result is packed. */
   | { readonly _tag: "Ended"; readonly id: number; readonly outcome: Outcome }
-
-/** Each batch has the usage of its process, so that a killed node need not be asked. */
-export interface Answers {
-  readonly answers: ReadonlyArray<Answer>
-  readonly cpuMillis: number
-  readonly peakBytes: number
-}
 
 /** Returns a function that collects items, and sends those of one turn of the event loop together. */
 export const batched = <A>(send: (items: ReadonlyArray<A>) => void): (item: A) => void => {

@@ -123,10 +123,15 @@ class Nodes {
     return yield* Effect.fail(new Error(`the node ${late} is not ready after ${startSeconds} s\n${output}`))
   })
 
-  readonly usage: Target["usage"] = Effect.sync(() => ({
-    cpuMillis: this.all.reduce((sum, one) => sum + one.cpuMillis, 0),
-    peakBytes: Math.max(...this.all.map((one) => one.peakBytes))
-  }))
+  /** A node that is not up, or does not answer, counts with its last known usage. */
+  readonly usage: Target["usage"] = Effect.gen(this, function*() {
+    const up = this.all.filter((one) => one.state === "up")
+    yield* Effect.forEach(up, (one) => ask(one, "usage"), { concurrency: "unbounded", discard: true })
+    return {
+      cpuMillis: this.all.reduce((sum, one) => sum + one.cpuMillis, 0),
+      peakBytes: Math.max(...this.all.map((one) => one.peakBytes))
+    }
+  })
 
   inject(fault: Fault): ReturnType<Target["inject"]> {
     return Effect.gen(this, function*() {
@@ -202,13 +207,20 @@ class Nodes {
   })
 }
 
-/** A node that does not answer within a second counts as a follower. */
-const termOf = (node: NodeProcess): Effect.Effect<number> =>
+/** A node that does not answer counts as a follower. */
+const termOf = (node: NodeProcess): Effect.Effect<number> => Effect.map(ask(node, "term"), (term) => Number(term ?? -1))
+
+/** Returns the answer of a node, or `undefined` if it gives none within a second. */
+const ask = (node: NodeProcess, question: "term" | "usage"): Effect.Effect<unknown> =>
   Effect.raceFirst(
-    Effect.async<number>((resume) =>
+    Effect.async<unknown>((resume) =>
       Effect.sync(
-        node.call("term", 0, (outcome) => resume(Effect.succeed(outcome._tag === "Done" ? Number(outcome.result) : -1)))
+        node.call(
+          question,
+          0,
+          (outcome) => resume(Effect.succeed(outcome._tag === "Done" ? outcome.result : undefined))
+        )
       )
     ),
-    Effect.as(Effect.sleep(1_000), -1)
+    Effect.as(Effect.sleep(1_000), undefined)
   )
