@@ -1,5 +1,6 @@
 /** What the generator records. The memory of each class is independent of the number of operations. */
 import { createHistogram } from "node:perf_hooks"
+import type { Load } from "./definition.js"
 import type { Case, Interruption, Latency, Sample } from "./report.js"
 
 /** Virtual time has whole milliseconds, and code takes none of it. */
@@ -61,18 +62,29 @@ export class Totals {
 const maxSamples = 100
 const leastSampleMillis = 50
 
-/** The course of one round. Times count from its start, and what happens after its end is left out. */
+/** A result is overdue after twice the last latency, and at least after this time. */
+const leastOverdueMillis = 50
+
+/** The course of one round. Times count from its start. Operations have numbers, in the order in which they began. */
 export class Timeline {
-  /** The number of right results. */
-  completed = 0
   private readonly samples: Array<Sample> = []
   private readonly sampleCount: number
   private readonly sampleMillis: number
   private readonly latencies: Latencies
   private errors = 0
-  private lastResultAt = 0
-  /** For each fault, the longest gap between right results so far, and the start of that gap. */
-  private readonly faults: Array<{ text: string; at: number; until?: number; longest: number; since: number }> = []
+  private results = 0
+  private resultsInTime = 0
+  private firstEndAt: number | undefined
+  private lastEndAt = 0
+  private lastLatency = 0
+  private begun = 0
+  private open = 0
+  /** The highest numbers of an operation with a right result, and of one with an error. */
+  private lastRight = -1
+  private lastFailed = -1
+  /** The start of the present gap: a time without a right result, in which operations are open or failing. */
+  private gapSince: number | undefined
+  private readonly faults: Array<{ text: string; at: number; until?: number; longest: number }> = []
 
   constructor(private readonly durationMillis: number, time: Time) {
     this.sampleCount = Math.min(maxSamples, Math.ceil(durationMillis / leastSampleMillis))
@@ -80,24 +92,47 @@ export class Timeline {
     this.latencies = new Latencies(time)
   }
 
-  addResult(at: number, latencyMillis: number): void {
-    if (at > this.durationMillis) return
-    this.closeSamples(at)
-    this.latencies.add(latencyMillis)
-    this.completed++
-    this.measureGap(at)
-    this.lastResultAt = at
+  /** Returns the number of the operation. */
+  begin(at: number): number {
+    this.open++
+    this.gapSince ??= at
+    return this.begun++
   }
 
-  addError(at: number): void {
-    this.closeSamples(at)
+  addResult(operation: number, at: number, latencyMillis: number): void {
+    this.end(at)
+    this.results++
+    if (at <= this.durationMillis) {
+      this.resultsInTime++
+      this.latencies.add(latencyMillis)
+    }
+    this.measureGap(at)
+    this.gapSince = this.open > 0 ? at : undefined
+    this.lastLatency = latencyMillis
+    this.lastRight = Math.max(this.lastRight, operation)
+  }
+
+  addError(operation: number, at: number): void {
+    this.end(at)
     this.errors++
+    this.lastFailed = Math.max(this.lastFailed, operation)
+  }
+
+  /**
+   * Returns the right results per second, as the higher of two figures. Those within the duration miss the work on
+   * operations that are open at its end. All results, over the time that they took, miss that the load ebbs then.
+   */
+  rate(load: Load): number {
+    const { durationMillis, firstEndAt = 0, lastEndAt } = this
+    const millis = "rate" in load ? lastEndAt - firstEndAt + 1_000 / load.rate : lastEndAt
+    const ofAll = this.results * 1_000 / Math.max(durationMillis, millis)
+    const rate = Math.max(ofAll, this.resultsInTime * 1_000 / durationMillis)
+    return "rate" in load ? Math.min(rate, load.rate) : rate
   }
 
   /** Returns a function that takes the time at which the fault has ended. */
   addFault(at: number, text: string): (until: number) => void {
-    this.measureGap(at)
-    const fault: Timeline["faults"][number] = { text, at, longest: 0, since: this.lastResultAt }
+    const fault: Timeline["faults"][number] = { text, at, longest: 0 }
     this.faults.push(fault)
     return (until) => {
       if (until < this.durationMillis) fault.until = until
@@ -106,22 +141,42 @@ export class Timeline {
 
   finish(): Pick<Case, "interruptions" | "samples"> {
     this.closeSamples(Infinity)
-    this.measureGap(this.durationMillis)
+    const isDown = this.lastFailed > this.lastRight
+    if (isDown) this.measureGap(this.durationMillis)
+    const downFrom = this.culprits()[0]?.at ?? 0
     const interruptions = this.faults.map((fault): Interruption => ({
       fault: fault.text,
       atMillis: fault.at,
       untilMillis: fault.until,
       interruptedMillis: fault.longest,
-      isUnrecovered: fault.since === this.lastResultAt
+      isUnrecovered: isDown && fault.at >= downFrom
     }))
     return { samples: this.samples, interruptions }
   }
 
-  private measureGap(at: number): void {
-    const fault = this.faults.at(-1)
-    if (fault === undefined || at - this.lastResultAt <= fault.longest) return
-    fault.longest = at - this.lastResultAt
-    fault.since = this.lastResultAt
+  private end(at: number): void {
+    this.closeSamples(at)
+    this.open--
+    this.firstEndAt ??= at
+    this.lastEndAt = at
+  }
+
+  private measureGap(until: number): void {
+    const millis = until - (this.gapSince ?? until)
+    for (const fault of this.culprits()) fault.longest = Math.max(fault.longest, millis)
+  }
+
+  /**
+   * Returns the faults to which the present gap belongs: those in it that came before a result was overdue, or else the
+   * last one before it, or else the first one in it.
+   */
+  private culprits(): Timeline["faults"] {
+    const { faults, gapSince = this.lastEndAt } = this
+    const overdueAt = gapSince + Math.max(leastOverdueMillis, 2 * this.lastLatency)
+    const early = faults.filter(({ at }) => at >= gapSince && at <= overdueAt)
+    if (early.length > 0) return early
+    const one = faults.findLast(({ at }) => at < gapSince) ?? faults[0]
+    return faults.filter(({ at }) => at === one?.at)
   }
 
   private closeSamples(at: number): void {

@@ -138,7 +138,7 @@ class Generator {
       else {
         this.limit = `it allows only ${maxInFlight} operations in flight`
         totals.addError("failed", `not begun, because ${maxInFlight} operations were in flight`)
-        timeline.addError(now)
+        timeline.addError(timeline.begin(now), now)
       }
     }
   }
@@ -166,6 +166,7 @@ class Generator {
 
   private begin(since: number, next: (outcome: "Done" | "Failed" | "TimedOut") => void): void {
     const { timeline, totals } = this.round
+    const operation = timeline.begin(since)
     const interrupt = attempt(this.system, (end) => {
       const now = this.now
       this.open.delete(interrupt)
@@ -175,10 +176,10 @@ class Generator {
       }
       if (end._tag === "Done") {
         totals.latencies.add(now - since)
-        timeline.addResult(now, now - since)
+        timeline.addResult(operation, now, now - since)
       } else {
         totals.addError(end._tag === "Failed" ? "failed" : "timedOut", end.message)
-        timeline.addError(now)
+        timeline.addError(operation, now)
       }
       if (this.isSending) next(end._tag)
       else this.endIfIdle()

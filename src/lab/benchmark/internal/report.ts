@@ -26,9 +26,9 @@ export interface Interruption {
   readonly fault: string
   readonly atMillis: number
   readonly untilMillis: number | undefined
-  /** The longest time without a right result, from the last one before this fault up to the next fault. */
+  /** The longest gap that began during or after this fault: operations were open or failing, and none succeeded. */
   readonly interruptedMillis: number
-  /** Whether no operation succeeded again before the end. */
+  /** Whether the service went down with this fault or before it, and was still down at the end. */
   readonly isUnrecovered: boolean
 }
 
@@ -47,8 +47,10 @@ export interface Case {
   readonly rate: Spread
   /** Absent if no operation has completed. */
   readonly latency?: Latency | undefined
-  /** On simulated nodes: the work for each completed operation. */
+  /** On simulated nodes: the work for each completed operation, with the background work of that time. */
   readonly perOperation?: { readonly messages: number; readonly bytes: number; readonly syncs: number } | undefined
+  /** On simulated nodes: the background work, such as heartbeats, in a second without operations. */
+  readonly idlePerSecond?: { readonly messages: number; readonly syncs: number } | undefined
   /** On processes: the processor time of all nodes for each completed operation, and the peak memory of the largest. */
   readonly resources?: { readonly cpuMillisPerOperation: number; readonly peakBytes: number } | undefined
   /** Why the generator, and not the system, may have been the limit. */

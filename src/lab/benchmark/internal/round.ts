@@ -20,7 +20,7 @@ export interface Task {
   readonly totals: Totals
 }
 
-export interface Measured extends Pick<Case, "generatorLimit" | "interruptions" | "samples"> {
+export interface Measured extends Pick<Case, "generatorLimit" | "idlePerSecond" | "interruptions" | "samples"> {
   readonly rate: number
   readonly before: Usage
   readonly after: Usage
@@ -88,7 +88,7 @@ export const measure = (system: System, task: Task): Effect.Effect<Measured, Run
     yield* Effect.all(lasting, { discard: true })
     return {
       ...timeline.finish(),
-      rate: timeline.completed * 1_000 / task.durationMillis,
+      rate: timeline.rate(task.load),
       generatorLimit,
       before,
       after

@@ -94,7 +94,7 @@ const caseOf = ({ load, measured, totals, variant }: Entry, baseline: Entry | un
   const completed = totals.latencies.count
   const rates = measured.map(({ rate }) => rate)
   const baseRates = baseline?.measured.map(({ rate }) => rate)
-  const { after, interruptions, samples } = measured.at(-1)!
+  const { after, idlePerSecond, interruptions, samples } = measured.at(-1)!
   const has = (key: "messages" | "cpuMillis") => completed > 0 && after[key] !== undefined
   const each = (key: "messages" | "bytes" | "syncs" | "cpuMillis") =>
     measured.reduce((sum, round) => sum + (round.after[key] ?? 0) - (round.before[key] ?? 0), 0) / completed
@@ -111,6 +111,7 @@ const caseOf = ({ load, measured, totals, variant }: Entry, baseline: Entry | un
     perOperation: has("messages")
       ? { messages: each("messages"), bytes: each("bytes"), syncs: each("syncs") }
       : undefined,
+    idlePerSecond,
     resources: has("cpuMillis")
       ? { cpuMillisPerOperation: each("cpuMillis"), peakBytes: after.peakBytes ?? 0 }
       : undefined,

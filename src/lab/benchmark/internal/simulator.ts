@@ -29,13 +29,17 @@ const patience = 1_000_000
 const maxHops = 32
 /** The time that a node may need for its disk between two hops. */
 const diskMillis = 10
+/** More messages in flight count as a storm, which would use up the memory. */
+const maxMessages = 100_000
+const idleMillis = 1_000
 
 export const inSimulator = (seed: number, delayMillis: number): Runner => (variant) =>
   Effect.succeed((task, round) => {
     const program = Effect.gen(function*() {
       const system = { variant, target: yield* open(variant, delayMillis), next: 0 }
       yield* warmUp(system, task)
-      return yield* measure(system, task)
+      const idlePerSecond = yield* measureIdle(system.target)
+      return { ...yield* measure(system, task), idlePerSecond }
     })
     const options = { seed: seed + round, strategy: "random", preemption: 0, maxTurns: 2 ** 31 - 1 } as const
     return Effect.flatMap(
@@ -45,6 +49,17 @@ export const inSimulator = (seed: number, delayMillis: number): Runner => (varia
           ? Effect.succeed(exit.value)
           : Effect.fail(asRunError(variant.name)(Cause.squash(exit.cause)))
     )
+  })
+
+const measureIdle = ({ usage }: Target) =>
+  Effect.gen(function*() {
+    const before = yield* usage
+    const since = performance.now()
+    yield* Effect.sleep(idleMillis)
+    const after = yield* usage
+    const seconds = (performance.now() - since) / 1_000
+    const perSecond = (key: "messages" | "syncs") => (after[key]! - before[key]!) / seconds
+    return { messages: perSecond("messages"), syncs: perSecond("syncs") }
   })
 
 const open = (variant: Variant, delayMillis: number): Effect.Effect<Target, Error, Scope.Scope> =>
@@ -69,6 +84,7 @@ const open = (variant: Variant, delayMillis: number): Effect.Effect<Target, Erro
       nodes.set(name, yield* cluster.start(name, layer))
     }
     const all = [...nodes.values()]
+    machineOf(all[0]!).limitMessages(maxMessages)
     yield* Effect.timeoutFail(Effect.forEach(all, (node) => node.run(Effect.void), { concurrency: "unbounded" }), {
       duration: "1 minute",
       onTimeout: () => new Error("the layers of the nodes were not built within a minute of virtual time")
@@ -100,9 +116,17 @@ const open = (variant: Variant, delayMillis: number): Effect.Effect<Target, Erro
     return { begin: inTurns(variant, () => faults.healthy(), call), inject: (fault) => faults.inject(fault), usage }
   })
 
+/** A fault that has not ended. */
+interface Present {
+  readonly name?: string
+  /** What it adds to the delay of each message. */
+  readonly millis?: number
+  /** Begins it, and brings it back after `heal`. */
+  readonly apply: Effect.Effect<void>
+}
+
 class Faults {
-  /** Each present fault has its node, if any, and the effect that brings it back after `heal`. */
-  private readonly present = new Set<{ readonly name?: string; readonly apply: Effect.Effect<void> }>()
+  private readonly present = new Set<Present>()
 
   constructor(
     private readonly cluster: Nodes.Cluster,
@@ -122,8 +146,11 @@ class Faults {
     const all = [...this.nodes.values()]
     if ("delay" in fault) {
       const millis = Duration.toMillis(fault.delay)
-      const apply = cluster.slow(all, all, this.delayMillis + millis, { oneWay: true })
-      return this.begin(`delay ${millis} ms`, { apply }, Effect.void)
+      const apply = Effect.suspend(() => {
+        const total = [...this.present].reduce((sum, one) => sum + (one.millis ?? 0), this.delayMillis)
+        return cluster.slow(all, all, total, { oneWay: true })
+      })
+      return this.begin(`delay ${millis} ms`, { millis, apply }, Effect.void)
     }
 
     const given = "kill" in fault ? fault.kill : "pause" in fault ? fault.pause : fault.cut
@@ -136,7 +163,7 @@ class Faults {
     })
   }
 
-  private begin(text: string, fault: { name?: string; apply: Effect.Effect<void> }, undo: Effect.Effect<void>) {
+  private begin(text: string, fault: Present, undo: Effect.Effect<void>) {
     const { cluster, present } = this
     const end = Effect.suspend(() => {
       present.delete(fault)

@@ -20,7 +20,7 @@ export const labelOf = ({ load, variant }: Case): string =>
   variant === "default" ? loadText(load) : `${variant}, ${loadText(load)}`
 
 export const interruptionText = ({ fault, interruptedMillis, isUnrecovered }: Interruption): string =>
-  `${fault}: interrupted for ${figure(interruptedMillis)} ms${isUnrecovered ? ", until the end" : ""}`
+  `${fault}: interrupted for ${figure(interruptedMillis)} ms${isUnrecovered ? ", and down at the end" : ""}`
 
 const range = ({ max, median, min }: Spread): string =>
   min === max ? figure(median) : `${figure(median)} (${figure(min)}-${figure(max)})`
@@ -48,13 +48,19 @@ export const rowsOf = ({ cases }: Report): ReadonlyArray<ReadonlyArray<string>> 
   return [used.map(([heading]) => heading), ...cases.map((one) => used.map(([, cell]) => text(cell(one))))]
 }
 
-/** Returns what the table cannot show: interruptions, errors, and the limit of the generator. */
+const backgroundNotes = ({ idlePerSecond: idle }: Case): ReadonlyArray<string> => {
+  if (idle === undefined || idle.messages + idle.syncs === 0) return []
+  const work = `${figure(idle.messages)} messages and ${figure(idle.syncs)} syncs a second`
+  return [`the counts for each operation include background work: idle nodes have ${work}`]
+}
+
+/** Returns what the table cannot show: interruptions, errors, background work, and the limit of the generator. */
 export const notesOf = ({ cases }: Report): ReadonlyArray<string> =>
   cases.flatMap((one) =>
     [
       ...one.interruptions.map((fault) => `at ${figure(fault.atMillis / 1_000)} s, ${interruptionText(fault)}`),
       ...one.errors.map(({ count, message }) => `${figure(count)} failed: ${message}`),
-      ...one.timedOut > 0 ? [`${figure(one.timedOut)} timed out`] : [],
+      ...backgroundNotes(one),
       ...one.generatorLimit === undefined ? [] : [`the generator may have been the limit: ${one.generatorLimit}`]
     ].map((note) => cases.length === 1 ? note : `${labelOf(one)}: ${note}`)
   )

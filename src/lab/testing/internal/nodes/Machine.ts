@@ -108,6 +108,11 @@ export class Machine {
     return this.surroundings.wires.traffic
   }
 
+  /** Ends the run if the whole cluster has more messages in flight than this. */
+  limitMessages(count: number): void {
+    this.surroundings.wires.maxInFlight = count
+  }
+
   get process(): Process | undefined {
     return this.present?.process
   }

@@ -99,6 +99,9 @@ export class Wires {
   readonly routes = new Routes()
   /** What the nodes have sent to other nodes, whether it has arrived or not. */
   readonly traffic = { messages: 0, bytes: 0 }
+  /** More messages in flight than this end the run. */
+  maxInFlight = Infinity
+  private inFlight = 0
   /** For the address of each machine, its lies. */
   private readonly liars = new Map<NodeId, Liar>()
   /** What a liar has done to the frame that is being sent, for the trace. */
@@ -369,6 +372,7 @@ export class Wires {
     const link = links.link(from, to)
     const earlierCut = this.cuts.get(link)
     const arrive = () => {
+      this.inFlight--
       const cut = this.cuts.get(link)
       if (cut === earlierCut && receiver.isOpen) return receiver.offer(deliver)
       if (cut !== earlierCut && cut?.by === "partition") simulation.faults.add("partition")
@@ -377,13 +381,21 @@ export class Wires {
     }
     const { search } = simulation
     const onTime = search === undefined ? arrive : () => search.transmit(`${from} -> ${to}`, text(), arrive)
+    if (from === to) this.depart()
     if (from === to) return search === undefined ? void timers.after(0, arrive) : onTime()
     this.traffic.messages++
     this.traffic.bytes += bytes
     if (this.meetsCut(from, to) || link.isLost(links)) return lose()
     for (let n = link.copies(links); n > 0; n--) {
       receiver.occupy(from, bytes)
+      this.depart()
       this.delay(link, onTime)
     }
+  }
+
+  private depart(): void {
+    if (this.inFlight++ !== this.maxInFlight) return
+    const what = `a storm of messages: more than ${this.maxInFlight} were in flight at once`
+    this.simulation.fail(new Error(`${what}. Look for messages that nodes pass on without end, or lower the load`))
   }
 }
