@@ -81,7 +81,7 @@ it("the messages of an idle cluster are reported beside those for each operation
     layer: Layer.provide(KeyValue.layer, ClusterNode.layer()),
     operation: (n) => KeyValue.put(`key ${n}`, "value"),
     check: () => true,
-    load: { rate: 1 }
+    load: { rate: 20 }
   }).runPromise()
   expect(report.cases[0]!.idlePerSecond?.messages).toBeGreaterThan(10)
   expect(notesOf(report)).toEqual([expect.stringMatching(/include background work.* messages and 0 syncs a second/)])

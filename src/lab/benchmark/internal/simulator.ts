@@ -53,6 +53,7 @@ export const inSimulator = (seed: number, delayMillis: number): Runner => (varia
 
 const measureIdle = ({ usage }: Target) =>
   Effect.gen(function*() {
+    yield* Effect.sleep(idleMillis) // the work that the warm-up has left is no background work
     const before = yield* usage
     const since = performance.now()
     yield* Effect.sleep(idleMillis)
