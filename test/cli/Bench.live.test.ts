@@ -31,7 +31,7 @@ afterEach(() => rmSync(folder, { recursive: true, force: true }))
 /** Writes a benchmark of durable counters. `fields` begins in line 13, and overrides those before it. */
 const write = (fields = ""): string => {
   const source = `import { Effect, Layer, Option, Schema } from "effect"
-    import { appendFileSync, statSync } from "node:fs"
+    import fs, { appendFileSync } from "node:fs"
     import { Actor, ActorNode, ClusterNode, DurableActor, KeyValue, Network, Storage } from "synod"
     import { Benchmark } from "synod/lab"
     class Add extends Actor.Request("Add", { success: Schema.Int }) {}
@@ -112,21 +112,22 @@ describe("on processes", () => {
   })
 
   it("counts the processor time of a variant only in its own rounds", async () => {
-    // a node works for 300 ms whenever the other variant has had an operation, and so while that one is measured
+    // an operation of `other` makes the node of `idle` work for 400 ms, and waits until it has done so
+    const request = JSON.stringify(path("request"))
     const file = write(`nodes: 1, load: { rate: 10 }, check: () => true, variants: {
-      idle: { operation: () => Effect.void, layer: Layer.effectDiscard(Effect.sync(() => {
-        const size = () => statSync(${JSON.stringify(path("notes"))}, { throwIfNoEntry: false })?.size
-        let seen = size()
-        setInterval(() => {
-          const start = process.cpuUsage()
-          if (size() !== seen) while (process.cpuUsage(start).user < 300_000);
-          seen = size()
-        }, 20)
-      })) },
-      other: { layer: Layer.empty, operation: (n) => Effect.sync(() => n % 20 === 0 && note(n)) }
+      idle: { operation: () => Effect.void, layer: Layer.effectDiscard(Effect.sync(() => setInterval(() => {
+        if (!fs.existsSync(${request})) return
+        const millis = () => (process.cpuUsage().user + process.cpuUsage().system) / 1000
+        for (const end = millis() + 400; millis() < end;);
+        fs.rmSync(${request})
+      }, 50))) },
+      other: { layer: Layer.empty, operation: (n) => Effect.gen(function*() {
+        if (n % 10 === 5) fs.writeFileSync(${request}, "")
+        while (fs.existsSync(${request})) yield* Effect.sleep(20)
+      }) }
     }`)
-    const { resources } = await measured([file, "--rounds", "3", "--duration", "2s"])
-    assert.isBelow(resources!.cpuMillisPerOperation, 7)
+    const { resources } = await measured([file, "--rounds", "3", "--duration", "1s"])
+    assert.isBelow(resources!.cpuMillisPerOperation, 10)
   })
 
   it("keeps datasets with relative names out of the working directory", async () => {
