@@ -80,6 +80,8 @@ export const benchFiles = (files: ReadonlyArray<string>, given: Given): Effect.E
       reports.push(report)
     }
     if (page !== undefined) yield* writeText(page, toHtml(reports))
+    const dead = reports.find(({ cases }) => cases.some(({ completed }) => completed === 0))
+    if (dead !== undefined) yield* new CheckFailed({ message: `${dead.name}: a case had no successful operation` })
   })
 
 const measure = (word: string, given: Given) =>

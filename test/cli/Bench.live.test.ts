@@ -68,6 +68,13 @@ const brief = ["--rounds", "1", "--duration", "500ms"]
 const writes = `layer: Layer.provide(KeyValue.layer, ClusterNode.layer()), check: () => true,
   operation: (n) => Effect.tap(KeyValue.put("key", String(n)), () => Effect.sync(() => note(Date.now()))),`
 
+it("fails if only the first operation succeeds", async () => {
+  const file = write(`layer: Layer.empty, operation: (n) => n === 0 ? Effect.succeed(1) : Effect.fail("down")`)
+  const { status, stderr } = await bench([file, "--on", "simulator", ...brief])
+  assert.strictEqual(status, 1)
+  assert.include(stderr, "a case had no successful operation")
+})
+
 describe("on processes", () => {
   it("shows a kill of the leader as a gap, which agrees with the clock of the clients", async () => {
     const file = write(`name: "<script>", ${writes} load: { rate: 200 }, faults: [{ at: 2000, kill: "leader" }]`)

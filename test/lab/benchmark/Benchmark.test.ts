@@ -1,4 +1,4 @@
-import { Effect, Layer } from "effect"
+import { Data, Effect, Layer } from "effect"
 import { ClusterNode, KeyValue, Protocol } from "synod"
 import { Benchmark } from "synod/lab"
 import { describe, expect, it } from "vitest"
@@ -31,7 +31,7 @@ describe("a benchmark on simulated nodes", () => {
     const wrong = Benchmark.make({ ...sleeper, operation: (n) => sleeper.operation(n === 300 ? -1 : n) })
     const error = await Effect.runPromise(Effect.flip(Benchmark.run(wrong)))
     expect(error).toMatchObject({ _tag: "WrongResult", operation: 300, result: -1 })
-    expect(error.message).toBe("operation 300 of the variant \"default\" has the wrong result -1")
+    expect(error.message).toBe("operation 300 of the benchmark has the wrong result -1")
   })
 
   it("counts operations that fail or hang, and never raises a rate for them", async () => {
@@ -53,6 +53,14 @@ describe("a benchmark on simulated nodes", () => {
   it("gives up with the last error and its stack if no operation succeeds", async () => {
     const broken = Benchmark.make({ ...sleeper, operation: () => Effect.fail(new Error("no table")) })
     await expect(broken.runPromise()).rejects.toThrow(/no operation has succeeded.*no table.*Benchmark\.test/s)
+  })
+
+  it("names the fields of a tagged error, and an operation that returns no Effect", async () => {
+    class Down extends Data.TaggedError("Down")<{ readonly host: string }> {}
+    const failing = Benchmark.make({ ...sleeper, operation: () => Effect.fail(new Down({ host: "db" })) })
+    await expect(failing.runPromise()).rejects.toThrow(/Down.*host: 'db'/)
+    const promising = Benchmark.make({ ...sleeper, operation: (() => Promise.resolve(1)) as never })
+    await expect(promising.runPromise()).rejects.toThrow("the result of `operation` must be an Effect")
   })
 
   it("names the generator as the limit if operations take no time", async () => {

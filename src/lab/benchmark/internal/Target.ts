@@ -85,5 +85,7 @@ export const inTurns =
 export const failed = (cause: Cause.Cause<unknown>): Outcome => {
   const error = Cause.squash(cause)
   if (!(error instanceof Error)) return { _tag: "Failed", message: typeof error === "string" ? error : inspect(error) }
-  return { _tag: "Failed", message: String(error), stack: error.stack }
+  // a tagged error without a message has its cause in its fields
+  const fields = error.message === "" ? ` ${inspect({ ...error }, { breakLength: Infinity, depth: 1 })}` : ""
+  return { _tag: "Failed", message: String(error) + fields, stack: error.stack }
 }

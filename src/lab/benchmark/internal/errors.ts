@@ -17,8 +17,8 @@ export class WrongResult extends Data.TaggedError("WrongResult")<{
 }> {
   override get message(): string {
     const result = inspect(this.result, { breakLength: Infinity, maxArrayLength: 30, maxStringLength: 200 })
-    const thrown = this.cause === undefined ? "" : `\n\`check\` has thrown: ${explain(this.cause)}`
-    return `operation ${this.operation} of the variant "${this.variant}" has the wrong result ${result}${thrown}`
+    const thrown = this.cause === undefined ? "" : `\n\`check\` gave no verdict: ${explain(this.cause)}`
+    return `operation ${this.operation} of ${subjectOf(this.variant)} has the wrong result ${result}${thrown}`
   }
 }
 
@@ -34,7 +34,7 @@ export class BenchmarkFailed extends Data.TaggedError("BenchmarkFailed")<{
   readonly cause?: unknown
 }> {
   override get message(): string {
-    return `the variant "${this.variant}" was not measured: ${this.reason}`
+    return `${subjectOf(this.variant)} was not measured: ${this.reason}`
   }
 }
 
@@ -45,5 +45,7 @@ export const asRunError = (variant: string) => (cause: unknown): RunError =>
   cause instanceof WrongResult || cause instanceof BenchmarkFailed
     ? cause
     : new BenchmarkFailed({ variant, reason: cause instanceof Error ? cause.message : inspect(cause), cause })
+
+const subjectOf = (variant: string): string => variant === "default" ? "the benchmark" : `the variant "${variant}"`
 
 const explain = (error: unknown): string => error instanceof Error ? error.stack ?? String(error) : inspect(error)

@@ -1,5 +1,6 @@
 /** Checks a definition and the options of a run. Each refusal is a `RangeError` that names the field and the remedy. */
 import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { inspect } from "node:util"
 import type { Vocabulary } from "../../../core/Protocol.js"
@@ -67,7 +68,12 @@ const layerPart = ({ caller, layer, operation }: Given) => {
   expect(Layer.isLayer(layer), "`layer`", "the Layer of a node, unless there is a `protocol`", layer)
   expect(caller === undefined || Layer.isLayer(caller), "`caller`", "a Layer", caller)
   expect(typeof operation === "function", "`operation`", "a function (n) => Effect", operation)
-  return { layerOf: () => layer, operation, event: undefined }
+  const checked: typeof operation = (n) => {
+    const effect = operation(n)
+    expect(Effect.isEffect(effect), "the result of `operation`", "an Effect, such as Effect.promise(...)", effect)
+    return effect
+  }
+  return { layerOf: () => layer, operation: checked, event: undefined }
 }
 
 const protocolPart = (given: Given, nodes: ReadonlyArray<string>) => {
