@@ -11,7 +11,7 @@ const root = fileURLToPath(new URL("..", import.meta.url))
 
 const arrows = {
   cli: ["swarm"],
-  swarm: ["lab/applications", "catalogue", "client", "server", "gateway"],
+  swarm: ["lab/applications", "lab/benchmark", "catalogue", "client", "server", "gateway"],
   gateway: ["durable"],
   server: ["cluster"],
   http: ["services", "input"],
@@ -23,6 +23,7 @@ const arrows = {
   "lab/story": ["lab/explorer", "durable"],
   "lab/testing": ["lab/story"],
   "lab/applications": ["lab/testing"],
+  "lab/benchmark": ["lab/testing"],
   catalogue: ["lab/simulation", "lab/checker"],
   "lab/simulation": ["lab/model"],
   "lab/checker": ["lab/model"],

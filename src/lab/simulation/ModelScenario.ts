@@ -316,9 +316,10 @@ class Run<P extends Vocabulary, H> {
           { kind, name }
         ) => ({
           property: name,
-          detail: `${kind === "leadsTo" ? "`to` did not become true after `from`" : "it is false at the end"}; ${
-            statesOf(members)
-          }`
+          detail: this.detailOf(
+            kind === "leadsTo" ? "`to` did not become true after `from`" : "is false at the end",
+            members
+          )
         }))
         return broken === undefined ? left : [broken, ...left]
       }
@@ -374,11 +375,16 @@ class Run<P extends Vocabulary, H> {
         const doubt = `, but it reads ${this.substitute}, which only the checker knows`
         return {
           property: property.name,
-          detail: `it is false${this.substitute === undefined ? "" : doubt}; ${statesOf(members)}`
+          detail: this.detailOf(`is false${this.substitute === undefined ? "" : doubt}`, members)
         }
       }
     }
     return undefined
+  }
+
+  /** Adds the states of the nodes to a finding. A run of `random` keeps the detail that 0.7.0 reports for it. */
+  private detailOf(finding: string, members: ReadonlyArray<Member<P>>): string {
+    return this.strategy === "random" ? finding : `${finding.replace(/^is /, "it is ")}; ${statesOf(members)}`
   }
 
   /** Returns whether a claim is unmet after this state, or why it has no answer. */
