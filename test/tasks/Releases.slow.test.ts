@@ -1,9 +1,14 @@
 /** A release that cannot read a waiting task neither misreads it, nor stops the other tasks of its shard. */
 import { Effect, Schema, Stream } from "effect"
 import { DurableActors, Task } from "synod"
+import { call, targetOf } from "synod/durable/internal/calls/calls"
+import { addTaskBody, cancelTaskBody } from "synod/durable/internal/inbox/tasks"
+import { addOf } from "synod/durable/internal/tasks/options"
 import { expect } from "vitest"
 import { operator } from "../durable-actors/cronTasks.js"
 import { deadLetters, story } from "../durable-actors/stage.js"
+import { relayOf } from "../inbox/relay.js"
+import { makeTable } from "../inbox/table.js"
 import { keysOfOneShard } from "./world.js"
 
 const { sleep } = Effect
@@ -120,3 +125,55 @@ story("a migration can be rolled back, and its tasks wait until it returns", fun
   yield* sleep(30_000)
   expect([v1.ran, v2.ran]).toEqual([[{ euros: 3 }], [{ cents: 1 }, { cents: 2 }]])
 })
+
+/** Each change has the earlier release, the later one, and a payload that only the later one reads. */
+const changes = {
+  field: () => [release(plain), release(extended), { to: "ann", amount: 5 }],
+  version: () => {
+    const v1 = release(plain)
+    const migration = { from: v1.task, payload: ({ to }) => ({ address: to }) }
+    return [v1, release({ address: Schema.String }, { version: 2, migration }), { address: "ann" }]
+  }
+}
+
+for (const [name, change] of Object.entries(changes)) {
+  story(`rows of the inbox with a later ${name} hold up no others, and wait for their release`, function*({ host }) {
+    const [v1, v2, later] = change()
+    const database = makeTable()
+    const relay = relayOf(database)
+    const a = yield* host("a", [...v1.types, relay])
+    database.add(
+      yield* addTaskBody(v2.task.definition, later, { key: keys[0] }),
+      yield* addTaskBody(v2.task.definition, later, { key: keys[1], after: 1_000 }),
+      yield* addTaskBody(v2.task.definition, later, { key: keys[2] }),
+      yield* cancelTaskBody(v2.task.definition, { key: keys[2] }),
+      yield* addTaskBody(v1.task.definition, { to: "healthy" }, { key: other })
+    )
+    yield* sleep(30_000)
+    expect(v1.ran).toEqual([{ to: "healthy" }])
+    yield* a.stop
+    const b = yield* host("b", [...v2.types, relay])
+    yield* sleep(30_000)
+    expect([v2.ran, yield* b.run(deadLetters)]).toEqual([[later, later], []])
+  })
+
+  story(`a host accepts a task with a later ${name}, and keeps it for its release`, function*({ caller, host }) {
+    const [v1, v2, later] = change()
+    const a = yield* host("a", v1.types)
+    const web = yield* caller("web", [v2.task])
+    yield* web.run(v2.add(later))
+    // a job repeats its calls in this way
+    const { definition: { type } } = v2.task
+    const add = addOf(v2.task.definition, later, {})
+    const once = Effect.flatMap(
+      DurableActors.DurableActors,
+      (node) => call(targetOf(node, type, "0"), add, "execute", { key: "once" })
+    )
+    yield* web.run(Effect.zipRight(once, once))
+    yield* sleep(30_000)
+    yield* a.stop
+    yield* host("b", v2.types)
+    yield* sleep(30_000)
+    expect([v1.ran, v2.ran]).toEqual([[], [later, later]])
+  })
+}

@@ -4,6 +4,7 @@ import { textOf } from "../errors.js"
 import { outOfTurn } from "../partition/Declines.js"
 import { secondsOf } from "../runtime/Waits.js"
 import { hasRemoved } from "../schemas/manifests.js"
+import { readWithoutPayload } from "../schemas/taskMessages.js"
 import type { Stepper } from "../step/commit.js"
 import { type Actor, type Admission, type MailboxItem, refuse, waitFor } from "./types.js"
 
@@ -66,6 +67,8 @@ export const decode = (actor: Actor, item: MailboxItem): Tagged | undefined => {
   try {
     return type.read("message", message, format) as Tagged // it is a message class
   } catch (error) {
+    const ofTask = readWithoutPayload(type, message, format)
+    if (ofTask !== undefined) return ofTask
     const detail = `${message.tag} for ${type.name} cannot be read at ${store.node}: ${textOf(error)}`
     tasks.warn(`message ${type.name} ${message.tag}`, detail)
     if (item.call === undefined && unknown.isLost(type, message)) item.giveUp(actor, detail)

@@ -15,6 +15,7 @@ import { Trace } from "../rows/layouts.js"
 import type { Manifest, Value } from "../rows/records.js"
 import { typeOf } from "../schemas/ActorType.js"
 import { editsPart, partOf } from "../schemas/manifests.js"
+import { tagsNeededFor } from "../schemas/taskMessages.js"
 import { assertName } from "../step/messages.js"
 import type { Type } from "../types.js"
 
@@ -40,7 +41,7 @@ const json = jsonOf(Body, "the body of a row")
 export interface Content {
   readonly id: string
   readonly message: Value
-  /** It has only the Schema of this message, so its name is not the `format` of the message. */
+  /** It has only the Schemas that this message needs, so its name is not the `format` of the message. */
   readonly manifest: Manifest
   readonly trace: Trace | undefined
 }
@@ -52,6 +53,7 @@ export const bodyOf = ({ declared }: Type<never>, id: string, message: Tagged): 
     const type = typeOf(declared)
     const { bytes, format, tag } = type.write("message", message._tag, message)
     const { messageVersion, parts, version } = type.manifest
+    const needed = [editsPart, ...tagsNeededFor(type, tag).map((one) => partOf("message", one))]
     const span = Spans.realSpan(Fibers.spanOf(fiber))
     const body: typeof Body.Type = {
       layout: 1,
@@ -62,7 +64,7 @@ export const bodyOf = ({ declared }: Type<never>, id: string, message: Tagged): 
       format,
       version,
       messageVersion,
-      parts: parts.filter(([name]) => name === partOf("message", tag) || name === editsPart),
+      parts: parts.filter(([name]) => needed.includes(name)),
       trace: span && Spans.toTrace(span)
     }
     return Effect.succeed(JSON.stringify(body))

@@ -20,6 +20,7 @@ import * as records from "../rows/records.js"
 import { endOfTimes, hashed, ordered, part, timeOf } from "../rows/rowKeys.js"
 import type { Expiry } from "../runtime/Reads.js"
 import type { ActorType } from "../schemas/ActorType.js"
+import { hasUnreadPayload } from "../schemas/taskMessages.js"
 import { noteRepeatedKey } from "../step/journal.js"
 import type { Identity } from "../step/Origin.js"
 import { readable } from "../stores/listings.js"
@@ -314,8 +315,9 @@ export class KeyTable {
     return Effect.gen(function*() {
       const { digest, format: name, outcome } = records.keyRow.decode(value)
       const format = yield* formats.fetch(type, { ...message, format: name ?? formatOf(outcome)! })
+      if (digest.length === 0) return { outcome, isSame: true }
       const decoded = type.read("message", message, yield* formats.fetch(type, message)) as Tagged // it is a message class
-      return { outcome, isSame: digest.length === 0 || isSameMessage(type, decoded, { digest, format }) }
+      return { outcome, isSame: isSameMessage(type, decoded, { digest, format }) }
     })
   }
 
@@ -347,7 +349,7 @@ export class KeyTable {
         stable: key.isDerived ? hash : `${hash}/${Buffer.from(digest).toString("base64url")}`
       }),
       isDerived: key.isDerived,
-      identify: (decoded) => digest = digestOf(type, decoded),
+      identify: (decoded) => digest = hasUnreadPayload(decoded) ? nothing : digestOf(type, decoded),
       rowsFor,
       release
     }

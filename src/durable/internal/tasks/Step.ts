@@ -10,6 +10,7 @@ import { classOf } from "../jobs/Places.js"
 import type { Node } from "../node.js"
 import { hasWaitingResult } from "../results/waiting.js"
 import { part } from "../rows/rowKeys.js"
+import { UnreadPayload } from "../schemas/taskMessages.js"
 import type { Draft } from "../step/Draft.js"
 import { EncodedMessage, encodeMessage } from "../step/messages.js"
 import { draftOf } from "../step/self.js"
@@ -96,7 +97,11 @@ export class Step {
   *add({ after, at, key, payload, priority, serialKey }: Of<"Add">): Program {
     const { epoch, type } = this.draft.actor
     const fields = { key, serialKey, priority, seq: ++this.seq }
-    const task = { ...fields, run: encodeMessage(epoch, type, new this.task.messages.Run({ ...fields, payload })) }
+    const { Run } = this.task.messages
+    const run = payload instanceof UnreadPayload
+      ? payload.toRun(Run._tag, fields)
+      : encodeMessage(epoch, type, new Run({ ...fields, payload }))
+    const task = { ...fields, run }
     yield* this.reconcile(task)
     if (key !== "") yield* this.makeWayFor(task)
     if (at !== null || after > 0) {

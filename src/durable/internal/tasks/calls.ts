@@ -54,6 +54,7 @@ export const add = Effect.fnUntraced(function*(task: Definition, payload: unknow
     const shard = targetOf(node, task.type, shardOfAdd(task, message, job))
     return call(shard, message, "execute", undefined, undefined, true)
   })
+  if (job?.around === undefined) return void (yield* once)
   // an activity can name the content of a call only inside `around`
-  yield* job?.around?.(once, [typeOf(task.type.declared)], false) ?? once
+  yield* job.around(once, [typeOf(task.type.declared)], false)
 })

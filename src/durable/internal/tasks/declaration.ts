@@ -17,9 +17,10 @@ import { make, map } from "../../../declare/DurableActor.js"
 import type { Collections } from "../../../declare/internal/collections.js"
 import { untyped } from "../../../edition/Schemas.js"
 import { trustedTypes, typeOf } from "../schemas/ActorType.js"
+import { AddHead, RunHead } from "../schemas/taskMessages.js"
 import type { Self as AnySelf, Type } from "../types.js"
 
-const { Boolean: Flag, Int, Number: Num, String: Text } = Schema
+const { Boolean: Flag, Int, String: Text } = Schema
 
 const keys = { key: Text, serialKey: Text }
 const numbered = { ...keys, seq: Int }
@@ -90,8 +91,8 @@ export type Self = AnySelf<Tagged, never, Tagged> & {
 const messagesOf = (name: string, payload: Schema.Schema<unknown, unknown>) => {
   const tag = <Tag extends string>(tag: Tag) => `${name}.${tag}` as Tag // the types use the short tags
   return {
-    /** `at` is a time of day and `after` a delay, in milliseconds. */
-    Add: Message(tag("Add"), { ...keys, priority: Int, at: Schema.NullOr(Num), after: Num, payload }),
+    /** The payload must be the last field here and in `Run`. A shard that cannot read it gets an `UnreadPayload`. */
+    Add: Message(tag("Add"), { ...AddHead.fields, payload }),
     Cancel: Request(tag("Cancel"), { payload: keys, success: Flag }),
     Describe: Request(tag("Describe"), { payload: keys, success: Status }),
     /** An operator deletes a stored task that has no key. */
@@ -107,7 +108,7 @@ const messagesOf = (name: string, payload: Schema.Schema<unknown, unknown>) => {
     Stopped: Message(tag("Stopped"), numbered),
     Forget: Message(tag("Forget"), { id: Text }),
     Poll: Message(tag("Poll")),
-    Run: Message(tag("Run"), { ...ranked, payload })
+    Run: Message(tag("Run"), { ...RunHead.fields, payload })
   }
 }
 
