@@ -177,3 +177,18 @@ for (const [name, change] of Object.entries(changes)) {
     expect([v1.ran, v2.ran]).toEqual([[], [later, later]])
   })
 }
+
+story("rows of an earlier release that no node has run are migrated, each on its own", function*({ host }) {
+  const v1 = release({ euros: Schema.Int })
+  const payload = ({ euros }) => {
+    if (euros === 0) throw new TypeError("bug")
+    return { cents: euros * 100 }
+  }
+  const v2 = release({ cents: Schema.Int }, { version: 2, migration: { from: v1.task, payload } })
+  const database = makeTable()
+  const a = yield* host("a", [...v2.types, relayOf(database)])
+  for (const euros of [1, 0, 2]) database.add(yield* addTaskBody(v1.task.definition, { euros }, { serialKey }))
+  yield* sleep(90_000)
+  expect(v2.ran).toEqual([{ cents: 100 }, { cents: 200 }])
+  expect((yield* a.run(deadLetters)).map(({ tag }) => tag)).toEqual(["Mail.Run"])
+})
