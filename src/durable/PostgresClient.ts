@@ -1,7 +1,9 @@
 /**
  * Effect's `PgClient` for your own statements, with the TLS settings of Synod's connections. Effect's layers ignore or refuse
- * several of those, such as `sslrootcert` and `PGSSLMODE`. With these layers, one URL serves your application and Synod. This
- * module needs the packages `@effect/sql` and `@effect/sql-pg`, so import it by its path.
+ * several of those, such as `sslrootcert` and `PGSSLMODE`. With these layers, one URL serves your application and Synod. Tasks,
+ * jobs and activities use only half of the pool, so that your requests do not wait behind them.
+ *
+ * This module needs the packages `@effect/sql` and `@effect/sql-pg`, so import it by its path.
  *
  * @since 0.8.0
  */
@@ -14,6 +16,10 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { configured } from "../network/internal/config.js"
 import { withTlsInOption } from "../postgres/driver.js"
+import { withSharedClient } from "./internal/inbox/sharedClient.js"
+
+const sharedLayer = (config: PgClients.PgClientConfig) =>
+  Layer.scopedContext(Effect.flatMap(Layer.build(PgClients.layer(config)), withSharedClient))
 
 /**
  * `PgClient.layer`, with the protection that the URL, the option `ssl` and the variables of libpq ask for. It reads the
@@ -23,7 +29,7 @@ import { withTlsInOption } from "../postgres/driver.js"
  * @category layers
  */
 export const layer = (config: PgClients.PgClientConfig): Layer.Layer<PgClients.PgClient | SqlClient, SqlError> =>
-  Layer.unwrapEffect(Effect.map(withTlsInOption(config), (checked) => PgClients.layer(checked)))
+  Layer.unwrapEffect(Effect.map(withTlsInOption(config), sharedLayer))
 
 /**
  * `layer` with options from Effect's `Config`, such as environment variables.

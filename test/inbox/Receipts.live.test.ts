@@ -1,7 +1,7 @@
 /** Background work changes a table of a real PostgreSQL server exactly once. */
 import * as PersistedQueue from "@effect/experimental/PersistedQueue"
 import { Activity, Workflow } from "@effect/workflow"
-import { Context, Effect, Layer, Schedule, Schema } from "effect"
+import { Context, Effect, Layer, Schedule, Schema, Stream } from "effect"
 import { ActorStore, DurableActor, DurableActors } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
@@ -333,6 +333,46 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
       expect(inside.slice(-10).filter((count) => count > share)).toEqual([])
     }
   )
+
+  it.each([
+    ["statements", (sql, text) => sql.unsafe(text)],
+    ["tagged statements", (sql, text) => sql`${sql.literal(text)}`.values],
+    ["transactions", (sql, text) => sql.withTransaction(Effect.zipRight(sql`SELECT 1`, sql.unsafe(text)))]
+  ])("leaves the application its part of the pool during plain %s of jobs", async (_, runOn) => {
+    const { client, counter, host } = await open()
+    let asked = 0
+    let kept
+    const job = Effect.suspend(() => (asked++, Effect.orDie(runOn(kept, "UPDATE counter SET n = n + 1"))))
+    const Worker = workerOf(job)
+    const run = host([Worker, ...all], undefined, { maxConnections: 4 })
+    kept = await run(withSql(Effect.succeed))
+    await client.query("BEGIN; LOCK counter")
+    await Promise.all(Array.from({ length: 20 }, (_, n) => run(call(Worker, `${n}`, "begin"))))
+    const blocked = async () => (await client.query("SELECT FROM pg_locks WHERE NOT granted")).rows.length
+    // two permits, and the spare one
+    await until(async () => expect([asked, await blocked()]).toEqual([20, 3]))
+    expect(await run(valueOf("'answered'"))).toBe("answered")
+    await client.query("COMMIT")
+    await until(async () => expect(await counter()).toBe(20))
+  })
+
+  it("rolls back a statement that a job has made before its transaction, and keeps the names of the client", async () => {
+    const { counter, host } = await open()
+    const seen = []
+    const job = withSql((sql) =>
+      Effect.gen(function*() {
+        const update = sql`UPDATE counter SET n = n + 1`
+        yield* Effect.ignore(sql.withTransaction(Effect.zipRight(update, Effect.fail("declined"))))
+        const select = sql`SELECT 1 AS ${sql("one")}`
+        yield* Stream.runForEach(select.stream, () => Effect.map(select, (rows) => seen.push(...rows)))
+      })
+    )
+    const Worker = workerOf(Effect.orDie(job))
+    const names = { transformQueryNames: (name) => `${name}_in`, transformResultNames: (name) => `${name}_out` }
+    await host([Worker], undefined, { maxConnections: 2, ...names })(call(Worker, "ann", "begin"))
+    await until(() => expect(seen).toEqual([{ one_in_out: 1 }]))
+    expect(await counter()).toBe(0)
+  })
 
   it("needs no second permit inside a transaction, and holds none between two tries", async () => {
     const { client, counter, host, logged } = await open()

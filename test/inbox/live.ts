@@ -1,9 +1,9 @@
 /** An application with its own table in PostgreSQL. The store of its actors is elsewhere, in memory. */
-import * as PgClient from "@effect/sql-pg/PgClient"
 import * as SqlClient from "@effect/sql/SqlClient"
 import { Effect, Layer, ManagedRuntime, Redacted } from "effect"
 import { Client } from "pg"
 import { ActorStore, DurableActors } from "synod"
+import * as PostgresClient from "synod/durable/PostgresClient"
 import * as SqlInbox from "synod/durable/SqlInbox"
 import { afterAll, beforeAll, onTestFinished, vi } from "vitest"
 import { type Server, start as startPostgres } from "../../benchmarks/suites/commit/postgres.js"
@@ -41,7 +41,7 @@ export const databases = () => {
     await client.query("CREATE TABLE counter AS SELECT 0 AS n")
     if (isMigrated) await client.query(SqlInbox.migration)
     const log = []
-    const sql = (config = {}) => PgClient.layer({ url: Redacted.make(urlOf(name)), ...config })
+    const sql = (config = {}) => PostgresClient.layer({ url: Redacted.make(urlOf(name)), ...config })
     const start = (layer) => {
       const runtime = ManagedRuntime.make(Layer.provideMerge(layer, logInto(log)))
       onTestFinished(() => runtime.dispose())

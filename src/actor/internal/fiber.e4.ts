@@ -77,6 +77,8 @@ export class Inheritance {
 
 export const spanHere = (): Tracer.AnySpan | undefined => Fiber.getCurrent()?.cache.span
 
+export const fiberHere = (): AnyFiber | undefined => Fiber.getCurrent()
+
 export const contextHere = (): Context.Context<never> | undefined => Fiber.getCurrent()?.context
 
 export const fork = <A, E>(

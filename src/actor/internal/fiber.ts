@@ -216,6 +216,8 @@ const inOneQueue = (refs: References, fiberId: FiberId.Runtime): References =>
 /** Returns the span of the running fiber. A plain handler on the dispatcher's stack has none. */
 export const spanHere = (): Tracer.AnySpan | undefined => Option.getOrUndefined(Fiber.getCurrentFiber())?.currentSpan
 
+export const fiberHere = (): AnyFiber | undefined => Option.getOrUndefined(Fiber.getCurrentFiber())
+
 /** Returns the services of the running fiber, if there is one. */
 export const contextHere = (): Context.Context<never> | undefined =>
   Option.getOrUndefined(Fiber.getCurrentFiber())?.currentContext

@@ -1,5 +1,5 @@
 /**
- * The part of the application's connection pool that the transactions of `once` may use: a semaphore with half as many permits as
+ * The part of the application's connection pool that background work may use: a semaphore with half as many permits as
  * the pool has connections. Without it, each running activity would wait in the pool's own queue, ahead of the next request.
  *
  * Permits are given in the order of arrival. Effect's semaphore would let a job that makes changes in a loop overtake all others.
@@ -15,7 +15,7 @@ import { secondsOf } from "../runtime/Waits.js"
 /** A transaction that takes longer may hang, or wait for a lock that only a later one can free. */
 const slowMillis = 2_000
 
-/** Stands for one transaction, and is completed when that gets its permit. */
+/** Stands for one transaction or statement, and is completed when that gets its permit. */
 type Ticket = Deferred.Deferred<void>
 
 /** Calls `onLate` if the effect takes longer than `millis`. The timer has the clock of the node, which an activity may lack. */
@@ -79,13 +79,11 @@ export class PoolShare {
   private warn({ settings, tasks }: Environment): void {
     const figures = `${this.waiting.size} waiting, one for ${secondsOf(settings.warnAfter)}`
     const advice = this.slow.size > 0
-      ? `A change has had its connection for more than ${
-        secondsOf(slowMillis)
-      }: see in pg_stat_activity what it waits for`
+      ? `One has had its connection for more than ${secondsOf(slowMillis)}: see in pg_stat_activity what it waits for`
       : "To finish sooner, raise maxConnections of your PgClient, or add hosts"
     tasks.warn(
       "share of the pool",
-      `changes of SqlInbox.once wait for a connection (${figures}). They use ${this.holding.size} of ${this.poolSize}, ` +
+      `statements of background work wait for a connection (${figures}). They use ${this.holding.size} of ${this.poolSize}, ` +
         `and leave the rest to your application. ${advice}`
     )
   }

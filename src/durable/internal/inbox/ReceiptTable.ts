@@ -24,8 +24,8 @@ export interface Verdict {
 }
 
 export interface ReceiptTable {
-  /** Limits the transactions of changes, if they use the pool of the application. */
-  readonly share?: PoolShare
+  /** Limits the transactions of changes, which use the pool of the application. */
+  readonly share: PoolShare
   /** Whether the running fiber is in a transaction, in which a further one is only a savepoint. */
   readonly isInTransaction: Effect.Effect<boolean>
   /** Without `isolation`, it has the default level of the database. */
@@ -122,6 +122,6 @@ const tableOn = (sql: SqlClient): ReceiptTable => {
 }
 
 /** All nodes that use one client share one table, and so one part of its pool. */
-const tables = new WeakMap<SqlClient, ReceiptTable>()
+export const receiptTables = new WeakMap<SqlClient, ReceiptTable>()
 
-export const receiptTableOf = (sql: SqlClient): ReceiptTable => cached(tables, sql, () => tableOn(sql))
+export const receiptTableOf = (sql: SqlClient): ReceiptTable => cached(receiptTables, sql, () => tableOn(sql))

@@ -1,0 +1,41 @@
+/**
+ * A `PgClient` whose statements and transactions wait for a permit of the `PoolShare` if background work runs them. For all other
+ * fibers it is Effect's own client. The running fiber decides, because an application's services keep the client that built them.
+ */
+import { PgClient } from "@effect/sql-pg/PgClient"
+import { SqlClient } from "@effect/sql/SqlClient"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import { fiberHere, withFiber } from "../../../actor/internal/fiber.js"
+import * as Fibers from "../../../edition/Fibers.js"
+import { isOpenOn } from "../../../edition/OpenTransactions.js"
+import { type Limit, limitedStatements } from "../../../edition/Statements.js"
+import { receiptTableOf, receiptTables } from "./ReceiptTable.js"
+import { runningIn } from "./work.js"
+
+const isBackgroundWork = (): boolean => {
+  const fiber = fiberHere()
+  return fiber !== undefined && runningIn(fiber) !== undefined
+}
+
+/** Returns the services of `PgClient.layer`, with the shared client in place of Effect's. */
+export const withSharedClient = Effect.fnUntraced(function*(services: Context.Context<PgClient | SqlClient>) {
+  const client = Context.get(services, PgClient)
+  const table = receiptTableOf(client)
+  const withPermit: Limit = (effect) =>
+    withFiber((fiber) => {
+      const running = runningIn(fiber)
+      const hasConnection = isOpenOn(client, Fibers.contextOf(fiber))
+      return running === undefined || hasConnection ? effect : table.share.withPermit(running.env, effect)
+    })
+  const limited = yield* limitedStatements(client, withPermit)
+  const statements = () => isBackgroundWork() ? limited : client
+  const sql = (...args: Parameters<typeof limited>) => statements()(...args)
+  const unsafe: typeof client.unsafe = (...args) => statements().unsafe(...args)
+  const withTransaction: typeof client.withTransaction = (body) => withPermit(client.withTransaction(body))
+  const shared = Object.assign(sql, client, { unsafe, withTransaction })
+  Object.assign(shared, { safe: shared })
+  // `once` takes its permit itself
+  receiptTables.set(shared, table)
+  return Context.add(Context.make(PgClient, shared), SqlClient, shared)
+})
