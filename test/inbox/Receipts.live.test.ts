@@ -10,7 +10,7 @@ import { receiptTableOf } from "synod/durable/internal/inbox/ReceiptTable"
 import * as SqlInbox from "synod/durable/SqlInbox"
 import * as Metrics from "synod/edition/Metrics"
 import { edition } from "synod/edition/Workflows"
-import { describe, expect, it } from "vitest"
+import { describe, expect, it, onTestFinished } from "vitest"
 import { binaries } from "../../benchmarks/suites/commit/postgres.js"
 import { call, deadLetters, notes, puppet, work } from "../durable-actors/stage.js"
 import { body, declare, finish, Job, signal, start, stateOf, wait } from "../workflows/office.js"
@@ -347,6 +347,7 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
     const run = host([Worker, ...all], undefined, { maxConnections: 4 })
     kept = await run(withSql(Effect.succeed))
     await client.query("BEGIN; LOCK counter")
+    onTestFinished(async () => void await client.query("ROLLBACK"))
     await Promise.all(Array.from({ length: 20 }, (_, n) => run(call(Worker, `${n}`, "begin"))))
     const blocked = async () => (await client.query("SELECT FROM pg_locks WHERE NOT granted")).rows.length
     // two permits, and the spare one
