@@ -4,13 +4,13 @@ import { once } from "node:events"
 import { chownSync, readFileSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
-import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import { Client } from "pg"
 import { migration } from "synod/durable/SqlInbox"
 import { beforeAll, describe, expect, it, onTestFinished, vi } from "vitest"
 import { freePort } from "../../benchmarks/harness/Ports.js"
 import { binaries, start as startPostgres } from "../../benchmarks/suites/commit/postgres.js"
+import { built } from "../cli/support.js"
 import { repository } from "../edition/repository.js"
 import { childFlags } from "../flags.js"
 import { loopback } from "../network/certificates.js"
@@ -86,8 +86,7 @@ const recipeOf = (title, servers) =>
   )
 
 const shell = async (line, variables = {}) => {
-  const cli = fileURLToPath(new URL("../../build/src/cli/main.js", import.meta.url))
-  const script = `synod() { "${process.execPath}" "${cli}" "$@"; }\n${line}`
+  const script = `synod() { "${process.execPath}" "${built}" "$@"; }\n${line}`
   const env = { ...variables, PATH: `${binaries()}:${process.env["PATH"]}` }
   return (await promisify(execFile)("bash", ["-eo", "pipefail", "-c", script], { env })).stdout
 }
