@@ -268,7 +268,7 @@ export const expose = <
   readonly messages?: Messages
   /** Requests that only read. Clients may ask and watch them. */
   readonly views?: Views
-  /** Whether clients may read the events. Defaults to false. */
+  /** Whether clients may read the events, also all earlier ones that the actor keeps. Defaults to false. */
   readonly events?: HasEvents
   /**
    * Lets clients see who else is at an actor, each with a value of this Schema. Nothing is stored.
@@ -276,7 +276,10 @@ export const expose = <
    * @since 0.7.0
    */
   readonly presence?: Schema.Schema<Presence, PresenceI>
-  /** Returns the next view after an event, so that a watcher gets events instead of whole views. It needs `events`. */
+  /**
+   * Returns the next view after an event, so that a watcher gets events instead of whole views. A watcher then sees every
+   * event of the actor after its first view, whatever the fields of its request.
+   */
   readonly apply?: NoInfer<
     {
       readonly [View in Of<Views> as View["_tag"]]?: (view: Success<View>, event: Event, request: View) => Success<View>

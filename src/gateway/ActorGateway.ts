@@ -11,7 +11,11 @@ import type { Scope } from "effect/Scope"
 import type { IncomingMessage, ServerResponse } from "node:http"
 import type { Duplex } from "node:stream"
 import type { Exposed } from "../declare/internal/exposed.js"
-import type { DurableActors } from "../durable/internal/node.js"
+import type { Type } from "../declare/internal/types.js"
+import type { Refused } from "../durable/internal/errors.js"
+import { DurableActors } from "../durable/internal/node.js"
+import * as rechecks from "../durable/internal/rechecks/calls.js"
+import type { OutcomeUnknown } from "../services/ReplicatedStateMachine.js"
 import { appOf } from "./internal/app.js"
 import { listenerOf } from "./internal/listener/listener.js"
 import { prefixOf } from "./internal/listener/paths.js"
@@ -120,6 +124,22 @@ export const makeListener = <const Types extends ReadonlyArray<Exposed>, U exten
     const { prefix, ...others } = { ...options }
     return Effect.flatMap(partsOf(exposed, others), (parts) => listenerOf(parts, prefixOf(prefix)))
   })
+
+/**
+ * Makes every gateway run `authorize` again for the open views, events and presence of an actor. Call it on any node, after
+ * a user's rights have changed. It does not wait for the gateways, and is safe to repeat. If a gateway misses it,
+ * `recheckAfter` still applies.
+ *
+ * In a handler it is a defect, because the step is not committed yet. Call it from a job.
+ *
+ * @since 0.8.0
+ * @category access
+ */
+export const recheck = (
+  type: Type<never> | Exposed,
+  id: string
+): Effect.Effect<void, Refused | OutcomeUnknown, DurableActors> =>
+  Effect.flatMap(DurableActors, (node) => rechecks.recheck(node, type.name, id))
 
 const partsOf = <T extends Exposed, U extends User, R1, R2>(
   exposed: ReadonlyArray<Exposed>,

@@ -54,7 +54,7 @@ it("refuses what must not or cannot be exposed", () => {
     [{ messages: [Actor.Message("Put")] }, /Put is not in/],
     [{ views: [Put] }, /must be a request/],
     [{ messages: [Get], views: [Get] }, /twice/],
-    [{ views: [Get], apply: { Get: Number } }, /needs `events/],
+    [{ views: [Get], apply: { Get: Number } }, /no events/],
     [{ messages: [Get], apply: { Get: Number } }, /one of `views`/],
     [{ events: true }, /no events/],
     [{ events: "false" }, /boolean/],

@@ -19,6 +19,12 @@ export interface Exposed<out M = Tagged, out View = Tagged, out Event = unknown>
   readonly messages: ReadonlyMap<string, ExposedMessage>
   /** @internal */
   readonly event: Json | undefined
+  /**
+   * The codec of the events that follow a view with `apply`. It opens no earlier events, as `event` does.
+   *
+   * @internal
+   */
+  readonly appliedEvent: Json | undefined
   /** @internal */
   readonly presence: Json | undefined
   /** These fields exist in the type only. */
@@ -85,8 +91,16 @@ export const exposedOf = (type: Type<never>, options: Exposure): Exposed<never, 
     if (!byTag.get(tag)?.isView || typeof f !== "function") {
       refuse(`\`apply.${tag}\` must be a function for one of \`views\``)
     }
-    if (!events) refuse("`apply` needs `events: true`")
   }
-  const event = events ? jsonOf(declared.events ?? refuse("it declares no events"), `${subject} an event`) : undefined
-  return { name, type, messages: byTag, event, presence: presence && jsonOf(presence, `${subject} its presence`) }
+  const appliedEvent = events || appliers.size > 0
+    ? jsonOf(declared.events ?? refuse("it declares no events"), `${subject} an event`)
+    : undefined
+  return {
+    name,
+    type,
+    messages: byTag,
+    event: events ? appliedEvent : undefined,
+    appliedEvent,
+    presence: presence && jsonOf(presence, `${subject} its presence`)
+  }
 }

@@ -24,6 +24,7 @@ import { WaitingSends } from "./operations/WaitingSends.js"
 import { Order } from "./order/Order.js"
 import { Presence } from "./presence/Presence.js"
 import { Quarantine } from "./quarantine/Quarantine.js"
+import { Rechecks } from "./rechecks/Rechecks.js"
 import { Reminders } from "./reminders/Reminders.js"
 import { Results } from "./results/Results.js"
 import { Transactions } from "./transactions/Transactions.js"
@@ -65,6 +66,7 @@ export const featuresOf = (host: Host, caller: Caller, figures: () => NodeFigure
     deadLetters: new DeadLetters(host, jobs, order),
     history,
     presence: new Presence(host),
+    rechecks: new Rechecks(),
     finalizers: new Finalizers(host),
     failures,
     troubleNotes,

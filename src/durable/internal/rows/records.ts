@@ -116,7 +116,11 @@ const LaterBody = Union(
     serial: Num,
     entries: List(PresenceEntry),
     known: UndefinedOr(List(Schema.Tuple(Text, Num)))
-  })
+  }),
+  /** Asks all gateways to check the access to the actor with this digest again. It gets `Done`. */
+  TaggedStruct("Recheck", { actor: Text }),
+  /** Waits while the owner has this `ring`, and no recheck `after` this serial. It gets `Rechecks`. */
+  TaggedStruct("AwaitRechecks", { gateway: Text, ring: UndefinedOr(Text), after: Num })
 )
 export type Body =
   | Exclude<typeof Body.Type, { readonly _tag: "Message" }>
@@ -186,7 +190,9 @@ const LaterOutcome = Union(
     groups: List(Struct({ name: Text, serial: Num, entries: UndefinedOr(List(PresenceEntry)) })),
     refused: List(Text),
     isSettled: Flag
-  })
+  }),
+  /** The digests of the actors that were named up to the serial `last`. They are undefined if the owner has dropped some. */
+  TaggedStruct("Rechecks", { ring: Text, last: Num, actors: UndefinedOr(List(Text)) })
 )
 export type Outcome = (typeof Outcome.Type | typeof LaterOutcome.Type | Transacted) & { readonly isKeyUnused?: boolean }
 export type Refusal = Extract<Outcome, { readonly _tag: "Refused" }>["reason"]
@@ -194,7 +200,7 @@ const isLaterOutcome = (one: Outcome): boolean =>
   one._tag === "Refused"
     ? !refusals.some((reason) => reason === one.reason)
     : one._tag === "Report" || one._tag === "Conflict" || one._tag === "Changes" || one._tag === "View" ||
-      one._tag === "Groups"
+      one._tag === "Groups" || one._tag === "Rechecks"
 const plainOutcome = layoutsOf<Outcome>(
   // as for `body`
   { 1: lazy(Outcome) as never, 2: lazy(LaterOutcome) as never, 4: lazy(Transacted) as never },

@@ -129,7 +129,7 @@ export const makeClient = (options: Options, world: World = {}): Effect.Effect<C
       Stream.unwrap(
         Effect.map(
           Effect.suspend(() => orFail(encode(type, id, view))),
-          (one) => watch(streams, one, type.event, retries)
+          (one) => watch(streams, one, type.appliedEvent, retries)
         )
       )
 

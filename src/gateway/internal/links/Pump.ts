@@ -38,6 +38,7 @@ export class Pump implements Writer {
   hasBegun = false
   private isReading = false
   private isReviewing = false
+  private isConfirming = false
   private isStopped = false
   private unacknowledged = 0
   private fibers: Set<AnyFiber> | undefined = undefined
@@ -45,6 +46,7 @@ export class Pump implements Writer {
   constructor(private readonly pumps: Pumps, private readonly follower: Follower, private readonly sink: Sink) {
     pumps.all.add(this)
     sink.link.writers.add(this)
+    follower.doubt.onRaise = this.wake
     this.review()
     this.wake()
   }
@@ -73,6 +75,7 @@ export class Pump implements Writer {
   advance(): void {
     const { follower, sink: { link, window } } = this
     if (link.isClosed) return this.stop()
+    if (follower.isInDoubt) return this.confirm()
     if (this.isReading || link.starved.includes(this)) return
     while (!this.isStopped && !link.isBehind && this.unacknowledged < window) {
       const updates = follower.poll()
@@ -94,7 +97,8 @@ export class Pump implements Writer {
     this.isReading = true
     this.run(this.follower.next(), (updates) => {
       this.isReading = false
-      if (updates.length > 0) this.offer(updates)
+      if (updates.length > 0 && this.follower.isInDoubt) this.follower.rewind(updates[0]!)
+      else if (updates.length > 0) this.offer(updates)
       this.sink.link.wakeStarved()
       this.wake()
     })
@@ -112,6 +116,16 @@ export class Pump implements Writer {
       this.unacknowledged += length
       sink.send(frame)
     }
+  }
+
+  /** Checks access after a recheck. The pump sends nothing meanwhile, and all rechecks of that time share the next check. */
+  private confirm(): void {
+    if (this.isConfirming || this.isStopped) return
+    this.isConfirming = true
+    this.run(this.follower.confirm(), () => {
+      this.isConfirming = false
+      this.wake()
+    })
   }
 
   /** Starts the next check of access shortly before it is due. */

@@ -177,9 +177,15 @@ export class Access {
     return Effect.forEach(attempts, (attempt) => this.authorize(session, attempt), { discard: true })
   }
 
-  /** Waits until `time`, and checks again. A check that takes long does not extend the credentials. */
+  /** Waits until `time`, and checks again. */
   review(session: Session, attempts: ReadonlyArray<Attempt>, time: number): Effect.Effect<void, Failure> {
-    return Effect.flatMap(Durations.sleep(Math.max(1, Math.ceil(time - this.clocks.now()))), () => {
+    const wait = Durations.sleep(Math.max(1, Math.ceil(time - this.clocks.now())))
+    return Effect.zipRight(wait, this.confirm(session, attempts))
+  }
+
+  /** Checks an open stream again. A check that takes long does not extend the credentials. */
+  confirm(session: Session, attempts: ReadonlyArray<Attempt>): Effect.Effect<void, Failure> {
+    return Effect.suspend(() => {
       const check = Effect.catchAllDefect(this.authorizeAll(session, attempts), this.failures.broken)
       const isSafe = session.expiresIn() > (attempts.length + 1) * this.limits.accessTimeout
       return isSafe ? check : Effect.flatten(Effect.raceFirst(Effect.exit(check), Effect.exit(expiryOf(session))))

@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import type { Reader } from "../feeds/readers.js"
 import type { Update } from "../feeds/types.js"
 import type { Access, Attempt } from "./Access.js"
+import type { Doubt } from "./Doubts.js"
 import type { Failure, Session } from "./types.js"
 
 /** A feed, or the seat of a client in a room. */
@@ -20,6 +21,8 @@ export class Follower<F extends Followed = Followed> {
   /** When its access must be checked again. */
   dueAt: number
   private reader: Reader<unknown>
+  /** The count of its doubt when the last successful `confirm` began. */
+  private confirmed = 0
 
   constructor(
     readonly feed: F,
@@ -28,10 +31,16 @@ export class Follower<F extends Followed = Followed> {
     private readonly hide: <A>(read: Effect.Effect<A, unknown>) => Effect.Effect<A, Failure>,
     private readonly access: Access,
     private readonly session: Session,
-    private readonly attempts: ReadonlyArray<Attempt>
+    private readonly attempts: ReadonlyArray<Attempt>,
+    readonly doubt: Doubt
   ) {
     this.dueAt = session.dueAt()
     this.reader = readerOf()
+  }
+
+  /** True from a recheck of its actor until a check that has begun after it succeeds. */
+  get isInDoubt(): boolean {
+    return this.doubt.count > this.confirmed
   }
 
   /** See `Reader.poll`. Only `next` can tell why a feed has ended. */
@@ -47,6 +56,12 @@ export class Follower<F extends Followed = Followed> {
   /** Goes back before an update that was not sent. A watcher gets a fresh view. */
   rewind(update: Update): void {
     this.reader = this.readerOf(update._tag === "Events" ? update.after : undefined)
+  }
+
+  /** Checks its access now, and fails if that has ended. */
+  confirm(): Effect.Effect<void, Failure> {
+    const { access, attempts, doubt: { count }, session } = this
+    return Effect.map(access.confirm(session, attempts), () => void (this.confirmed = count))
   }
 
   /** Waits until `dueAt`, and fails if access has ended. */

@@ -21,6 +21,7 @@ import { Rooms } from "../presence/Rooms.js"
 import { isVersion } from "../rpc/frames.js"
 import type { Payload } from "../rpc/group.js"
 import { Access, type Attempt, type Rules } from "./Access.js"
+import { type Doubt, Doubts } from "./Doubts.js"
 import { Failures, refusal } from "./failures.js"
 import { Follower } from "./Follower.js"
 import { byName, decode, type Fields, notExposed } from "./input.js"
@@ -48,7 +49,11 @@ const mayBeCopy = ({ upload }: Session, { order }: Payload<"Call">): boolean =>
 
 type ListedCall = Payload<"Call"> & { readonly nextKey?: string | undefined }
 
-const sourceOf = ({ event, type }: Exposed, id: string): Source => ({ type, id, encodeEvent: event?.encode })
+const sourceOf = ({ appliedEvent, type }: Exposed, id: string): Source => ({
+  type,
+  id,
+  encodeEvent: appliedEvent?.encode
+})
 
 const declared = ({ failure }: ExposedMessage, value: unknown): Effect.Effect<never, Failure> =>
   Effect.failSync(() => ({ _tag: "Declared", json: failure.encode(value) }))
@@ -65,6 +70,7 @@ export class Gateway {
   readonly connections = new Set<{ sweep(now: number): void }>()
   readonly access: Access
   readonly rooms: Rooms
+  readonly doubts: Doubts
 
   constructor(
     private readonly node: Node,
@@ -79,6 +85,7 @@ export class Gateway {
     this.holdings = new Holdings(limits.maxTransitBytes)
     this.pumps = new Pumps(this.now)
     this.rooms = new Rooms(node)
+    this.doubts = new Doubts(node)
     this.access = new Access(rules, limits, node.env.tasks, this.failures, this.counts)
   }
 
@@ -137,7 +144,10 @@ export class Gateway {
       return Effect.flatMap(decode(codecs, json, this.limits.maxMessageBytes), (message) => {
         const isIncremental = request.isIncremental === true && codecs.apply !== undefined
         const attempts: Array<Attempt> = [{ type, id, action: "watch", message }]
-        if (isIncremental) attempts.push({ type, id, action: "events", message: undefined })
+        // without exposed events, those after the view are a part of the watch
+        if (isIncremental && exposed.event !== undefined) {
+          attempts.push({ type, id, action: "events", message: undefined })
+        }
         const key = JSON.stringify(tag) + codecs.message.encode(message)
         const watched = { request: message, key, encode: codecs.success.encode, isIncremental }
         const readerOf = (feed: Feed) => isIncremental ? incrementalReader(feed, watched) : viewReader(feed, watched)
@@ -154,11 +164,10 @@ export class Gateway {
         return Effect.fail(refusal("Invalid", detail))
       }
       const attempts = [{ type, id, action: "presence", message: undefined }] as const
-      return this.access.authorizeAll(session, attempts).pipe(
-        Effect.zipRight(
-          this.rooms.join(sourceOf(exposed, id), { user: session.user.id, connection }, exposed.presence)
-        ),
-        Effect.map((seat) => {
+      const source = sourceOf(exposed, id)
+      return this.admit(session, attempts, source).pipe(
+        Effect.zip(this.rooms.join(source, { user: session.user.id, connection }, exposed.presence)),
+        Effect.map(([doubt, seat]) => {
           seat.offer(version, json)
           // a seat is never rewound, because it is only polled, and fails only with what a client may see
           return new Follower(
@@ -167,7 +176,8 @@ export class Gateway {
             (read) => read as Effect.Effect<never, Failure>,
             this.access,
             session,
-            attempts
+            attempts,
+            doubt
           )
         })
       )
@@ -327,10 +337,21 @@ export class Gateway {
           this.failures.broken(defect, JSON.stringify([source.type.name, source.id, codecs?.tag ?? "events"]))
         )
       )
-    return this.access.authorizeAll(session, attempts).pipe(
-      Effect.zipRight(hide(this.feeds.open(source))),
-      Effect.map((feed) => new Follower(feed, (after) => readerOf(feed, after), hide, this.access, session, attempts))
+    return this.admit(session, attempts, source).pipe(
+      Effect.zip(hide(this.feeds.open(source))),
+      Effect.map(([doubt, feed]) =>
+        new Follower(feed, (after) => readerOf(feed, after), hide, this.access, session, attempts, doubt)
+      )
     )
+  }
+
+  /** Authorizes a stream, and counts the rechecks of its actor from before that on. */
+  private admit(
+    session: Session,
+    attempts: ReadonlyArray<Attempt>,
+    source: Source
+  ): Effect.Effect<Doubt, Failure, Scope> {
+    return Effect.zipLeft(this.doubts.track(source), this.access.authorizeAll(session, attempts))
   }
 
   /** Besides the errors of the runtime, a feed has only the declared failures of a view. */
@@ -362,6 +383,7 @@ export const makeServer = (
     })
     yield* Effect.addFinalizer(() => Effect.sync(() => report({})))
     yield* Effect.addFinalizer(() => Effect.sync(() => gateway.rooms.close()))
+    yield* Effect.addFinalizer(() => Effect.sync(() => gateway.doubts.stop()))
     const sweep = Effect.map(Durations.sleep(sweepMillis), () => gateway.sweep())
     for (const task of [tick, sweep]) yield* Effect.forkScoped(Effect.interruptible(Effect.forever(task)))
     return gateway
