@@ -13,12 +13,12 @@ import type { Duplex } from "node:stream"
 import type { Exposed } from "../declare/internal/exposed.js"
 import type { Type } from "../declare/internal/types.js"
 import type { Refused } from "../durable/internal/errors.js"
-import { DurableActors } from "../durable/internal/node.js"
-import * as rechecks from "../durable/internal/rechecks/calls.js"
+import type { DurableActors } from "../durable/internal/node.js"
 import type { OutcomeUnknown } from "../services/ReplicatedStateMachine.js"
 import { appOf } from "./internal/app.js"
 import { listenerOf } from "./internal/listener/listener.js"
 import { prefixOf } from "./internal/listener/paths.js"
+import * as internal from "./internal/recheck.js"
 import { surviveResets } from "./internal/resets.js"
 import { makeRoutes } from "./internal/routes/routes.js"
 import { makeSockets } from "./internal/rpc/sockets.js"
@@ -138,8 +138,7 @@ export const makeListener = <const Types extends ReadonlyArray<Exposed>, U exten
 export const recheck = (
   type: Type<never> | Exposed,
   id: string
-): Effect.Effect<void, Refused | OutcomeUnknown, DurableActors> =>
-  Effect.flatMap(DurableActors, (node) => rechecks.recheck(node, type.name, id))
+): Effect.Effect<void, Refused | OutcomeUnknown, DurableActors> => internal.recheck(type, id)
 
 const partsOf = <T extends Exposed, U extends User, R1, R2>(
   exposed: ReadonlyArray<Exposed>,

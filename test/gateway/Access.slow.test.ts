@@ -1,0 +1,97 @@
+/** Access follows membership: erased events stay hidden, and a recheck ends the streams of a removed user. */
+import { Effect, Schema } from "effect"
+import { ActorGateway, DurableActor } from "synod"
+import { expect } from "vitest"
+import { call, outcomeOf, puppet, story } from "../durable-actors/stage.js"
+import { Add, begin, collect, Sum, TillLive, transports } from "./pages.js"
+import { visitor } from "./rooms.js"
+
+const options = { messages: [Add], views: [Sum], apply: { Sum: (total, by) => total + by } }
+const Closed = DurableActor.expose(TillLive, options)
+const Open = DurableActor.expose(TillLive, { ...options, events: true, presence: Schema.Struct({ at: Schema.String }) })
+
+const recheck = ActorGateway.recheck(Open, "x")
+const brief = (values) => values.map((one) => one.reason ?? one.event ?? one)
+
+/** `authorize` reads the members at once, and answers after `rights.millis`. */
+const club = function*(stage, more = {}) {
+  const rights = { members: ["ann", "bob"], millis: 0, checks: 0 }
+  const authorize = ({ user }) => {
+    rights.checks++
+    return Effect.delay(Effect.succeed(rights.members.includes(user.id)), rights.millis)
+  }
+  const site = yield* begin(stage, { exposed: Open, authorize, ...more })
+  const watch = function*(token) {
+    return yield* collect((yield* site.page({ token, url: "g1" })).watch(Open, "x", new Sum()))
+  }
+  return { ...site, rights, watch }
+}
+
+for (const transport of transports.slice(0, 2)) {
+  story(`a view with apply opens no earlier event (${transport})`, function*(stage) {
+    const authorize = ({ action }) => action === "watch"
+    const { direct, net, page } = yield* begin(stage, { exposed: Closed, authorize, transport })
+    for (const by of [4711, -4711]) yield* direct(new Add({ by }))
+    const frames = []
+    net.onFrame = (frame) => frames.push(frame)
+    const client = yield* page()
+    const views = yield* collect(client.watch(Closed, "x", new Sum()))
+    const events = yield* collect(client.events(Open, "x", { after: 0 }))
+    yield* direct(new Add({ by: 2 }))
+    yield* Effect.sleep(1_000)
+    expect([views, brief(events)]).toEqual([[0, 2], ["NotExposed"]])
+    expect(frames.join()).not.toContain("4711")
+  })
+
+  story(`a recheck ends the views and events of only the removed user (${transport})`, function*(stage) {
+    const { direct, host, page, rights, watch } = yield* club(stage, { transport })
+    const [ann, bob] = [yield* watch("ann"), yield* watch("bob")]
+    const events = yield* collect((yield* page({ token: "bob", url: "g2" })).events(Open, "x", { after: 0 }))
+    rights.members = ["ann"]
+    rights.millis = 500
+    yield* host.run(recheck)
+    yield* Effect.delay(direct(new Add({ by: 1 })), 100)
+    yield* Effect.sleep(1_900)
+    expect([ann, bob, events].map(brief)).toEqual([[0, 1], [0, "Forbidden"], ["Forbidden"]])
+  })
+}
+
+story("a recheck ends the presence of a removed user", function*(stage) {
+  const { g1, page, rights } = yield* club(stage)
+  const ann = yield* visitor(yield* page({ token: "ann", url: "g1" }), "a", Open)
+  const bob = yield* visitor(yield* page({ token: "bob", url: "g2" }), "b", Open)
+  yield* Effect.sleep(6_000)
+  expect(ann.sees()).toEqual(["ann a", "bob b"])
+  rights.members = ["ann"]
+  yield* g1.node.run(recheck)
+  yield* Effect.sleep(2_000)
+  expect([ann.sees(), bob.roll().error?.reason]).toEqual([["ann a"], "Forbidden"])
+})
+
+story("a recheck that overtakes the first authorization still counts", function*(stage) {
+  const { host, rights, watch } = yield* club(stage)
+  rights.millis = 700
+  const bob = yield* watch("bob")
+  rights.members = []
+  yield* host.run(recheck)
+  yield* Effect.sleep(2_000)
+  expect([brief(bob), rights.checks]).toEqual([["Forbidden"], 3])
+})
+
+story("a recheck reaches the gateways through a new owner", function*(stage) {
+  const { host, rights, watch } = yield* club(stage)
+  const bob = yield* watch("bob")
+  yield* host.stop
+  const next = yield* stage.host("b", [TillLive])
+  rights.members = []
+  yield* next.run(recheck)
+  yield* Effect.sleep(2_000)
+  expect(brief(bob)).toEqual([0, "Forbidden"])
+})
+
+story("a handler cannot recheck", function*(stage) {
+  const type = puppet("Remover", { remove: () => recheck })
+  const host = yield* stage.host("a", [type])
+  expect(yield* host.run(outcomeOf(call(type, "x", "remove")))).toBe("StepFailed")
+  expect(stage.logged(/Remover/)).not.toEqual([])
+}, { crashes: true })
