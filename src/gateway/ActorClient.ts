@@ -27,6 +27,8 @@ export type {
 } from "./internal/client/types.js"
 /** @since 0.7.0 */
 export type { Presence, PresenceEntry, PresenceStore } from "./internal/client/types.js"
+/** @since 0.8.0 */
+export type { PresenceSnapshot, ViewSnapshot } from "./internal/client/types.js"
 
 /**
  * Creates a client that lives as long as the Scope. It connects when it is first used.

@@ -36,6 +36,9 @@ const maxWaits = 3
 /** A stream that has lasted so long starts a new row of failures. */
 const steadyMillis = 10_000
 
+/** The same for a stream that ends with its token. Its entry waits for the next stream only for a few seconds. */
+const shortTokenMillis = 1_000
+
 const unavailable = (detail: string): Setback => ({ _tag: "GatewayRefused", reason: "NotExposed", detail })
 const noSocket = unavailable("presence needs a WebSocket, and this client can use only HTTP")
 const oldGateway = unavailable("presence needs a gateway of Synod 0.7.0 or later")
@@ -91,9 +94,16 @@ export class Attendance {
     return undefined
   }
 
-  /** Forgets the value and the list. Call it when `run` has been interrupted. */
+  /** Forgets the value, and returns whether there was one. The present stream keeps its entry. */
+  unset(): boolean {
+    const hadValue = this.#json !== undefined
+    this.#json = undefined
+    return hadValue
+  }
+
+  /** Forgets the list, and keeps the value for the next `run`. Call it when `run` has been interrupted. */
   reset(): void {
-    this.#json = this.#error = undefined
+    this.#error = undefined
     this.#failures = this.#waits = 0
     this.#clear()
     this.roll.set(nobody)
@@ -157,7 +167,7 @@ export class Attendance {
         (update) => Effect.sync(() => this.#read(update, session.user))
       )
 
-      if (elapsed() >= steadyMillis) this.#failures = 0
+      if (elapsed() >= (isUnauthenticated(setback) ? shortTokenMillis : steadyMillis)) this.#failures = 0
       // a lasting refusal must not cost the other requests their socket again and again
       if (this.#waits < maxWaits || !isOtherRelease(setback)) dialer.learn(session, setback)
       return yield* Effect.fail(setback)

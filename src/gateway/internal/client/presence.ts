@@ -1,12 +1,13 @@
 /** The two faces of an `Attendance`: one for Effect, and a store. */
 import * as Effect from "effect/Effect"
+import { constVoid } from "effect/Function"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { GatewayRefused } from "../../../declare/internal/errors.js"
 import { sliding } from "../../../edition/Streams.js"
 import { type Attendance, nobody, type Roll } from "./Attendance.js"
 import { Cell } from "./Cell.js"
-import type { Presence, PresenceStore } from "./types.js"
+import type { Presence, PresenceSnapshot, PresenceStore } from "./types.js"
 
 /** The stream ends with the Scope or with the client. */
 export const presenceOf = (attendance: Attendance): Effect.Effect<Presence<unknown>, never, Scope> =>
@@ -36,44 +37,102 @@ export const presenceOf = (attendance: Attendance): Effect.Effect<Presence<unkno
     }
   })
 
-type Shown = ReturnType<PresenceStore<unknown>["getSnapshot"]>
+/** A store whose entry several components share. */
+export interface SharedPresence<A> extends PresenceStore<A> {
+  /** Like `set`, until the function that it returns is called. The entry then has the latest other value, or ends. */
+  readonly hold: (value: A) => () => void
+}
 
-const held = new WeakMap<Attendance, object>()
+/** What a store needs from its client. */
+interface Owner {
+  /** Runs an Effect until the function that it returns is called. */
+  readonly start: (task: Effect.Effect<void>, onError: (error: Error) => void) => () => void
+  /** Keeps a store, and so its value, from the garbage collector. */
+  readonly keep: (store: object) => void
+}
 
-/** `start` runs an Effect until the function that it returns is called. */
-export const presenceStoreOf = (
-  attendance: Attendance,
-  start: (task: Effect.Effect<void>, onError: (error: Error) => void) => () => void
-): PresenceStore<unknown> => {
-  /** Why the last `set` was refused. */
+/** The cache of stores is weak, and a running attendance alone must keep its store in it. */
+const stores = new WeakMap<Attendance, object>()
+
+export const presenceStoreOf = (attendance: Attendance, { keep, start }: Owner): SharedPresence<unknown> => {
+  /** The value of `set` and those of `hold`, the latest last. */
+  const values = new Map<object, unknown>()
+  /** Why the latest value was refused. */
   let refusal: GatewayRefused | undefined
+  /** Why the attendance has ended. */
+  let failure: Error | undefined
+  let stop: (() => void) | undefined
+  /** A `set` after the last listener has left, as from a late timer, must not list the client again. */
+  let hasOpened = false
+  /** Removes the listener that stands in from the first `set` until the first real one. */
+  let removeStandIn = constVoid
+
   const show = (): void => {
     const roll = attendance.roll.getSnapshot()
-    cell.set(refusal === undefined ? roll : { ...roll, error: refusal })
+    if (failure !== undefined) cell.set({ entries: nobody.entries, error: failure })
+    else cell.set(refusal === undefined ? roll : { ...roll, error: refusal })
   }
-  const cell: Cell<Shown> = new Cell<Shown>(nobody, () => {
+  const attend = (): void => {
+    stop?.()
+    stop = start(attendance.run, (error) => {
+      failure = error
+      show()
+    })
+  }
+  const cell: Cell<PresenceSnapshot<unknown>> = new Cell<PresenceSnapshot<unknown>>(nobody, () => {
     const remove = attendance.roll.subscribe(show)
-    const end = start(attendance.run, (error) => cell.set({ entries: [], error }))
+    hasOpened = true
+    attend()
     return () => {
-      end()
+      stop?.()
       remove()
-      refusal = undefined
+      stop = refusal = failure = undefined
       attendance.reset()
       show()
     }
   })
-  const store: PresenceStore<unknown> = {
+
+  const offer = (value: unknown): void => {
+    const before = refusal
+    refusal = attendance.set(value)
+    if (refusal !== before) show()
+  }
+  const put = (holder: object, value: unknown): void => {
+    values.delete(holder)
+    values.set(holder, value)
+    offer(value)
+  }
+  const settle = (): void => {
+    if (values.size > 0) return offer([...values.values()].at(-1))
+    refusal = undefined
+    // a gateway ends an entry only with its stream
+    if (attendance.unset() && stop !== undefined && failure === undefined) attend()
+    show()
+  }
+
+  const store: SharedPresence<unknown> = {
     getSnapshot: cell.getSnapshot,
     subscribe: (listener) => {
-      // the cache of stores is weak, and a listener alone must keep this one in it
-      held.set(attendance, store)
-      return cell.subscribe(listener)
+      const remove = cell.subscribe(listener)
+      removeStandIn()
+      removeStandIn = constVoid
+      return remove
     },
     set: (value) => {
-      const before = refusal
-      refusal = attendance.set(value)
-      if (refusal !== before) show()
+      keep(store)
+      put(store, value)
+      if (!hasOpened) removeStandIn = cell.subscribe(constVoid)
+    },
+    hold: (value) => {
+      const holder = {}
+      put(holder, value)
+      return () => {
+        values.delete(holder)
+        // a component that holds its next value at once stays listed
+        queueMicrotask(settle)
+      }
     }
   }
+  stores.set(attendance, store)
   return store
 }

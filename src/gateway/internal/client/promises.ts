@@ -12,16 +12,21 @@ import type { Tagged } from "../../../declare/internal/messages.js"
 import { Cell, throwLater } from "./Cell.js"
 import type { Client } from "./client.js"
 import { presenceStoreOf } from "./presence.js"
+import { closed, errorOf } from "./setbacks.js"
 import type { Snapshot } from "./streams.js"
 import type { PromiseClient, Store } from "./types.js"
 import { encode } from "./values.js"
 
 const empty: Snapshot = {}
 
+/** A client remembers the last `set` of this many actors, even if the page has dropped their stores. */
+const maxKept = 1_000
+
 export const promisesOf = (make: Effect.Effect<Client, never, Scope.Scope>): PromiseClient => {
   const scope = Effect.runSync(Scope.make())
   const client = valueOf(Effect.runSyncExit(Scope.extend(make, scope)))
   const subscriptions = new Set<() => void>()
+  const openStores = new Set<(error: unknown) => void>()
 
   /** No listener runs after the end. */
   const listen = <A, E>(stream: Stream.Stream<A, E>, onValue: (value: A) => unknown, onError: (error: E) => void) => {
@@ -40,10 +45,30 @@ export const promisesOf = (make: Effect.Effect<Client, never, Scope.Scope>): Pro
     return end
   }
 
+  /** Like `listen`, but the closing of the client is an error. */
+  const feed = <A>(stream: Stream.Stream<A, unknown>, onValue: (value: A) => void, onError: (error: Error) => void) => {
+    const report = (error: unknown): void => {
+      if (openStores.delete(report)) onError(error as Error) // a store passes on whatever has ended its stream
+    }
+    openStores.add(report)
+    const end = listen(stream, onValue, report)
+    return () => {
+      openStores.delete(report)
+      end()
+    }
+  }
+
+  const kept = new Set<object>()
+  const keep = (store: object): void => {
+    kept.delete(store)
+    kept.add(store)
+    if (kept.size > maxKept) kept.delete(kept.values().next().value!)
+  }
+
   const storeOf = (type: Exposed, id: string, request: Tagged) =>
     new Cell(empty, ({ getSnapshot, set }) => {
       const show = (next: Snapshot) => set("view" in next ? next : { ...getSnapshot(), ...next })
-      const end = listen(client.snapshots(type, id, request), show, (error) => show({ error }))
+      const end = feed(client.snapshots(type, id, request), show, (error) => show({ error }))
       return () => {
         end()
         set(empty)
@@ -76,15 +101,17 @@ export const promisesOf = (make: Effect.Effect<Client, never, Scope.Scope>): Pro
         type,
         JSON.stringify(["presence", id]),
         () =>
-          presenceStoreOf(
-            client.attendance(type, id),
-            (task, onError) => listen(Stream.fromEffect(task), constVoid, onError)
-          )
+          presenceStoreOf(client.attendance(type, id), {
+            start: (task, onError) => feed(Stream.fromEffect(task), constVoid, onError),
+            keep
+          })
       ),
     status: client.statusCell,
     close: () => {
       for (const end of subscriptions) end()
-      return run(Scope.close(scope, Exit.void))
+      const closing = run(Scope.close(scope, Exit.void))
+      for (const report of Array.from(openStores)) report(errorOf(closed, String))
+      return closing
     }
   }
 }

@@ -163,16 +163,38 @@ export interface Store<out A> {
 }
 
 /**
+ * What the store of a view has.
+ *
+ * @since 0.8.0
+ * @category models
+ */
+export interface ViewSnapshot<Q> {
+  readonly view?: Success<Q>
+  readonly error?: Failure<Q> | WatchError | Error
+}
+
+/**
+ * What the store of presence has.
+ *
+ * @since 0.8.0
+ * @category models
+ */
+export interface PresenceSnapshot<A> {
+  readonly entries: ReadonlyArray<PresenceEntry<A>>
+  readonly error?: Refused | GatewayRefused | Error
+}
+
+/**
  * The presence at an actor. The store watches while it has listeners, and tries again after an `error`.
  *
  * @since 0.7.0
  * @category models
  */
-export interface PresenceStore<A>
-  extends
-    Store<{ readonly entries: ReadonlyArray<PresenceEntry<A>>; readonly error?: Refused | GatewayRefused | Error }>
-{
-  /** Creates or changes the client's entry, which lasts until the last listener leaves. A wrong value becomes the `error`. */
+export interface PresenceStore<A> extends Store<PresenceSnapshot<A>> {
+  /**
+   * Creates or changes the client's entry, also before the first listener. The entry ends when the last listener leaves,
+   * and returns with the next one. A wrong value becomes the `error`.
+   */
   readonly set: (value: A) => void
 }
 
@@ -207,7 +229,7 @@ export interface PromiseClient {
     type: Exposed<Tagged, View>,
     id: string,
     view: Q
-  ) => Store<{ readonly view?: Success<Q>; readonly error?: Failure<Q> | WatchError | Error }>
+  ) => Store<ViewSnapshot<Q>>
   /**
    * Shows who is at an actor. Equal arguments give the same store.
    *
@@ -215,6 +237,6 @@ export interface PromiseClient {
    */
   readonly presence: <A>(type: Exposed & { readonly _Presence: A }, id: string) => PresenceStore<A>
   readonly status: Store<Status>
-  /** Ends the subscriptions and the connections. Calls that still wait fail. */
+  /** Ends the subscriptions and the connections. Calls that still wait fail, and stores report an error. */
   readonly close: () => Promise<void>
 }
