@@ -14,3 +14,14 @@ it("the client runs in a browser, in at most 20 kB gzipped beyond Effect", async
   })
   expect(gzipSync(outputFiles[0].contents).length).toBeLessThan(22_000)
 })
+
+it("a page loads React only with the hooks, which need no other package", async () => {
+  const packagesOf = async (entry) => {
+    const options = { bundle: true, platform: "browser", packages: "external", metafile: true, write: false }
+    const { metafile } = await build({ entryPoints: [entry], format: "esm", ...options })
+    return Object.values(metafile.outputs)[0].imports.map(({ path }) => path)
+  }
+  expect(await packagesOf("src/gateway/ActorClient.ts")).not.toContain("react")
+  expect(await packagesOf("src/declare.ts")).not.toContain("react")
+  expect(await packagesOf("src/react.ts")).toEqual(["react"])
+})

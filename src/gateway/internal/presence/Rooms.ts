@@ -6,6 +6,7 @@ import type { Json } from "../../../declare/internal/json.js"
 import { type Target, targetOf } from "../../../durable/internal/calls/calls.js"
 import type { Node } from "../../../durable/internal/node.js"
 import { keyOf } from "../../../durable/internal/presence/Crowd.js"
+import * as Durations from "../../../time/Durations.js"
 import type { Source } from "../feeds/types.js"
 import type { Failure } from "../server/types.js"
 import type { Sender } from "./Others.js"
@@ -35,11 +36,7 @@ export class Rooms {
       room.seats.add(seat)
       return Effect.succeed({ room, seat })
     })
-    const held = Effect.acquireRelease(enter, ({ room, seat }) =>
-      Effect.sync(() => {
-        room.seats.delete(seat)
-        room.wake()
-      }))
+    const held = Effect.acquireRelease(enter, ({ room, seat }) => Effect.sync(() => this.leave(room, seat)))
     return Effect.map(held, ({ seat }) => seat)
   }
 
@@ -53,6 +50,15 @@ export class Rooms {
   close(): void {
     this.isOpen = false
     for (const room of this.all.values()) room.end(stopped)
+  }
+
+  private leave(room: Room, seat: Seat): void {
+    const remove = (): void => {
+      room.seats.delete(seat)
+      room.wake()
+    }
+    if (seat.graceMillis === 0) remove()
+    else this.node.env.tasks.run(Durations.sleep(seat.graceMillis), remove)
   }
 
   private open(target: Target): Room {

@@ -9,6 +9,7 @@ import { parseJson } from "../../../http/json.js"
 import type { Reader } from "../feeds/readers.js"
 import type { Own, Update } from "../feeds/types.js"
 import { maxValueBytes } from "../rpc/group.js"
+import { expired } from "../server/Access.js"
 import { refusal } from "../server/failures.js"
 import type { Followed } from "../server/Follower.js"
 import type { Failure } from "../server/types.js"
@@ -17,6 +18,12 @@ import { type Listing, nothing } from "./Listing.js"
 /** A client sends 20 updates a second. One that sends five times as many, beyond a burst of 2,000, is flooding. */
 const updateMillis = 10
 const burstMillis = 2_000 * updateMillis
+
+/** The time in which a client whose token has expired can fetch another and connect, before the others see it leave. */
+const renewalMillis = 5_000
+
+/** A token that `authenticate` refuses may be stale, or revoked. So its entry waits only briefly. */
+const refusedMillis = 1_000
 
 const tooLarge = refusal("TooLarge", `a value of presence has at most ${maxValueBytes} bytes`)
 
@@ -34,6 +41,8 @@ export class Seat implements Followed, Reader<Failure> {
   /** Whether the entry has a place. Otherwise it asks for one again from `retryAt` on. */
   isListed = false
   retryAt = 0
+  /** How long the entry outlasts the stream. The client's next stream replaces it earlier. */
+  graceMillis = 0
   private version = -1
   /** The latest value, which has not been checked yet. */
   private offered: string | undefined = undefined
@@ -91,6 +100,12 @@ export class Seat implements Followed, Reader<Failure> {
     this.problem ??= problem
     this.entry = this.offered = undefined
     this.signal()
+  }
+
+  /** The stream has ended. Its client gets nothing more, even if the entry stays. */
+  onEnd(failure: Failure | undefined): void {
+    if (failure?._tag !== "GatewayRefused" || failure.reason !== "Unauthenticated" || !this.isListed) return
+    this.graceMillis = failure === expired ? renewalMillis : refusedMillis
   }
 
   listen(listener: () => void): void {

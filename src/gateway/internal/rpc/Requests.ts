@@ -60,6 +60,7 @@ class Request implements Sink {
   }
 
   onEnd(failure: Failure | undefined): void {
+    this.seat?.onEnd(failure)
     this.requests.end(this, failure && frames.refusal(this.id, "Events", failure))
   }
 }
