@@ -178,7 +178,7 @@ const optional = [...Object.keys(manifest.peerDependenciesMeta), ...Object.keys(
 
 /** The modules that are made for an optional package. */
 const integrations =
-  /(^|\/)(Postgres\w+|Actor(Entity|Gateway|Client|Workflows|Queues|RateLimits)|Cluster\w+|SqlInbox|react|testing|Vitest)$/
+  /(^|\/)(Postgres\w+|Actor(Entity|Gateway|Client|Workflows|Queues|RateLimits)|Cluster\w+|SqlInbox|[Rr]eact|testing|Vitest)$/
 
 /** Bundles the modules where no optional package is installed. Throws if a module needs one. */
 const bundleWithoutOptional = (specifiers) => {
