@@ -70,9 +70,9 @@ const renewing = function*(stage, { isAnnounced = true, transport = "socket" }) 
   const authenticate = ({ token }) => {
     const [id, end] = token.split(" ")
     if (end === undefined) return { id }
-    return isAnnounced ? { id, expiresAt: Number(end) } : now() < Number(end) && { id }
+    return isAnnounced ? { id, expiresAt: Number(end) } : now() < Number(end) ? { id } : undefined
   }
-  const { net, page, visit } = yield* lobby(stage, { authenticate, recheckAfter: 2_000, transport })
+  const { net, page, visit } = yield* lobby(stage, { authenticate, limits: { recheckAfter: 2_000 }, transport })
   const tokens = { count: 0, delay: 300 }
   const token = () => Effect.map(Effect.sleep(tokens.delay), () => (tokens.count++, `ann ${now() + 6_000}`))
   const client = yield* page({ token })
@@ -100,6 +100,20 @@ for (
     expect(bob.sees()).toEqual([])
   })
 }
+
+story("a user whose token is revoked leaves a second after the check", function*(stage) {
+  let isRevoked = false
+  const authenticate = ({ token }) => isRevoked && token === "ann" ? undefined : { id: token }
+  const { visit } = yield* lobby(stage, { authenticate, limits: { recheckAfter: 500 } })
+  const bob = yield* visit("bob", "g2")
+  const ann = yield* visit("ann", "g1", "door")
+  yield* visitor(ann.client, "desk")
+  yield* Effect.sleep(1_000)
+  expect(bob.sees()).toEqual(["ann desk", "ann door"])
+  isRevoked = true
+  yield* Effect.sleep(1_800)
+  expect(bob.sees()).toEqual([])
+})
 
 story("a user who gets no new token sees nothing more, and leaves after 5 seconds", function*(stage) {
   const { ann, bob, tokens } = yield* renewing(stage, {})

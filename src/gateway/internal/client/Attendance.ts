@@ -94,10 +94,12 @@ export class Attendance {
     return undefined
   }
 
-  /** Forgets the value, and returns whether there was one. The present stream keeps its entry. */
+  /** Forgets the value, and returns whether there was one. The others see the entry until the present stream ends. */
   unset(): boolean {
     const hadValue = this.#json !== undefined
     this.#json = undefined
+    for (const [key, { isOwn }] of this.#entries) if (isOwn) this.#entries.delete(key)
+    this.#relist()
     return hadValue
   }
 
@@ -199,7 +201,11 @@ export class Attendance {
       for (const key of this.#unconfirmed) entries.delete(key)
       this.#unconfirmed.clear()
     }
-    const list = [...entries.values()]
+    this.#relist()
+  }
+
+  #relist(): void {
+    const list = [...this.#entries.values()]
     if (list.length !== this.#list.length || list.some((entry, i) => entry !== this.#list[i])) this.#list = list
     this.#show(this.#error)
   }

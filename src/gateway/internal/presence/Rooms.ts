@@ -27,12 +27,17 @@ export class Rooms {
   }
 
   /** Holds a seat for a Scope. The room sees it with its first `offer`. */
-  join({ id, type }: Source, identity: Identity, codec: Json): Effect.Effect<Seat, Failure, Scope> {
+  join(
+    { id, type }: Source,
+    identity: Identity,
+    codec: Json,
+    lifetime: () => number
+  ): Effect.Effect<Seat, Failure, Scope> {
     const enter = Effect.suspend(() => {
       if (!this.isOpen || this.node.caller.problem !== undefined) return Effect.fail(stopped)
       const target = targetOf(this.node, type, id)
       const room = this.all.get(target.key) ?? this.open(target)
-      const seat = new Seat(keyOf(identity), identity, codec, room)
+      const seat = new Seat(keyOf(identity), identity, codec, room, lifetime)
       room.seats.add(seat)
       return Effect.succeed({ room, seat })
     })

@@ -9,7 +9,6 @@ import { parseJson } from "../../../http/json.js"
 import type { Reader } from "../feeds/readers.js"
 import type { Own, Update } from "../feeds/types.js"
 import { maxValueBytes } from "../rpc/group.js"
-import { expired } from "../server/Access.js"
 import { refusal } from "../server/failures.js"
 import type { Followed } from "../server/Follower.js"
 import type { Failure } from "../server/types.js"
@@ -57,7 +56,9 @@ export class Seat implements Followed, Reader<Failure> {
     readonly key: string,
     private readonly identity: Identity,
     private readonly codec: Json,
-    private readonly room: { readonly now: () => number; wake(): void }
+    private readonly room: { readonly now: () => number; wake(): void },
+    /** Milliseconds until the user's `expiresAt`. */
+    private readonly lifetime: () => number
   ) {}
 
   /** Only the latest value of each turn of the room is decoded. Returns false if the client floods. */
@@ -105,7 +106,7 @@ export class Seat implements Followed, Reader<Failure> {
   /** The stream has ended. Its client gets nothing more, even if the entry stays. */
   onEnd(failure: Failure | undefined): void {
     if (failure?._tag !== "GatewayRefused" || failure.reason !== "Unauthenticated" || !this.isListed) return
-    this.graceMillis = failure === expired ? renewalMillis : refusedMillis
+    this.graceMillis = this.lifetime() < refusedMillis ? renewalMillis : refusedMillis
   }
 
   listen(listener: () => void): void {

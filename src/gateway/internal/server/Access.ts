@@ -35,7 +35,7 @@ const denials = {
   authorize: refusal("Forbidden", "the user may not do this")
 }
 
-export const expired = refusal("Unauthenticated", "the credentials have expired")
+const expired = refusal("Unauthenticated", "the credentials have expired")
 
 /** A client tries again after this, so a slow database of users signs nobody out. */
 const late: Failure = { _tag: "Refused", reason: "Unreachable", detail: "access could not be checked in time" }

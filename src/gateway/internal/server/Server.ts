@@ -165,8 +165,9 @@ export class Gateway {
       }
       const attempts = [{ type, id, action: "presence", message: undefined }] as const
       const source = sourceOf(exposed, id)
+      const lifetime = () => this.access.lifetimeOf(session.user)
       return this.admit(session, attempts, source).pipe(
-        Effect.zip(this.rooms.join(source, { user: session.user.id, connection }, exposed.presence)),
+        Effect.zip(this.rooms.join(source, { user: session.user.id, connection }, exposed.presence, lifetime)),
         Effect.map(([doubt, seat]) => {
           seat.offer(version, json)
           // a seat is never rewound, because it is only polled, and fails only with what a client may see
