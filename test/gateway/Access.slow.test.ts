@@ -1,8 +1,11 @@
 /** Access follows membership: erased events stay hidden, and a recheck ends the streams of a removed user. */
 import { Effect, Schema } from "effect"
 import { ActorGateway, DurableActor } from "synod"
+import { DurableActorTest } from "synod/testing"
 import { expect } from "vitest"
+import { check, gives, go, is, put, Toy, toy, work } from "../applications/toys.js"
 import { call, outcomeOf, puppet, story } from "../durable-actors/stage.js"
+import { it } from "../simulated.js"
 import { Add, begin, collect, Sum, TillLive, transports } from "./pages.js"
 import { visitor } from "./rooms.js"
 
@@ -95,3 +98,17 @@ story("a handler cannot recheck", function*(stage) {
   expect(yield* host.run(outcomeOf(call(type, "x", "remove")))).toBe("StepFailed")
   expect(stage.logged(/Remover/)).not.toEqual([])
 }, { crashes: true })
+
+const removal = {
+  Go: (self) => self.run(work()),
+  Work: () => Effect.as(ActorGateway.recheck(Toy, "a"), put("removed"))
+}
+
+it.effect("a job rechecks under DurableActorTest", () =>
+  DurableActorTest.run(toy(removal), "a", {}, (room) =>
+    Effect.gen(function*() {
+      yield* room.tell(go)
+      expect(yield* room.state).toBe("removed")
+    })))
+
+it("a job rechecks in a model check", () => gives(check(removal, { atEnd: is("a", "removed") }), "holds"))

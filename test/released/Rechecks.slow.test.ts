@@ -11,7 +11,10 @@ import { unpackDurable } from "./support.js"
 
 const folder = fileURLToPath(new URL("../../build/released/rechecks", import.meta.url))
 mkdirSync(folder, { recursive: true })
-const released = await import(/* @vite-ignore */ unpackDurable("2c06835", folder))
+const versions = {
+  "0.6.0": await import(/* @vite-ignore */ unpackDurable("2c06835", folder)),
+  "0.7.0": await import(/* @vite-ignore */ unpackDurable("95b108a", folder))
+}
 
 const programOf = ({ Actor, DurableActor, DurableActors }) => {
   class Read extends Actor.Request("Read", { success: Schema.Int }) {}
@@ -20,26 +23,28 @@ const programOf = ({ Actor, DurableActor, DurableActors }) => {
   return { Read, live, layer: DurableActors.layer([live]) }
 }
 
-story("an owner of 0.6.0 leaves a recheck to recheckAfter, and its successor passes it on", function*(stage) {
-  const [{ Read, layer, live }, old] = [programOf(present), programOf(released)]
-  const exposed = present.DurableActor.expose(live, { views: [Read] })
-  const members = new Set(["ann", "bob"])
-  const options = { exposed, live, authorize: ({ user }) => members.has(user.id) }
-  const { g1, host, page } = yield* begin({ ...stage, host: (name) => stage.start(name, old.layer) }, options)
-  const ann = yield* collect((yield* page({ token: "ann" })).watch(exposed, "x", new Read()))
-  const bob = yield* collect((yield* page({ token: "bob" })).watch(exposed, "x", new Read()))
-  const remove = function*(user, millis) {
-    members.delete(user)
-    yield* g1.node.run(ActorGateway.recheck(exposed, "x"))
-    yield* Effect.sleep(millis)
-  }
-  yield* remove("bob", 62_000)
-  expect([ann, bob]).toMatchObject([[0], [0, { reason: "Forbidden" }]])
-  expect(stage.logged(/cannot be read/)).toHaveLength(1)
+for (const [version, released] of Object.entries(versions)) {
+  story(`an owner of ${version} leaves a recheck to recheckAfter, and its successor passes it on`, function*(stage) {
+    const [{ Read, layer, live }, old] = [programOf(present), programOf(released)]
+    const exposed = present.DurableActor.expose(live, { views: [Read] })
+    const members = new Set(["ann", "bob"])
+    const options = { exposed, live, authorize: ({ user }) => members.has(user.id) }
+    const { g1, host, page } = yield* begin({ ...stage, host: (name) => stage.start(name, old.layer) }, options)
+    const ann = yield* collect((yield* page({ token: "ann" })).watch(exposed, "x", new Read()))
+    const bob = yield* collect((yield* page({ token: "bob" })).watch(exposed, "x", new Read()))
+    const remove = function*(user, millis) {
+      members.delete(user)
+      yield* g1.node.run(ActorGateway.recheck(exposed, "x"))
+      yield* Effect.sleep(millis)
+    }
+    yield* remove("bob", 62_000)
+    expect([ann, bob]).toMatchObject([[0], [0, { reason: "Forbidden" }]])
+    expect(stage.logged(/cannot be read/)).toHaveLength(1)
 
-  yield* host.stop
-  yield* stage.start("b", layer)
-  yield* Effect.sleep(5_000)
-  yield* remove("ann", 2_000)
-  expect(ann).toMatchObject([0, { reason: "Forbidden" }])
-})
+    yield* host.stop
+    yield* stage.start("b", layer)
+    yield* Effect.sleep(5_000)
+    yield* remove("ann", 2_000)
+    expect(ann).toMatchObject([0, { reason: "Forbidden" }])
+  })
+}
