@@ -75,6 +75,9 @@ story("a recheck that overtakes the first authorization still counts", function*
   const { host, rights, watch } = yield* club(stage)
   rights.millis = 700
   const bob = yield* watch("bob")
+  // the watch has two checks, and the second has read the members too
+  yield* Effect.sleep(700)
+  expect(rights.checks).toBe(2)
   rights.members = []
   yield* host.run(recheck)
   yield* Effect.sleep(2_000)

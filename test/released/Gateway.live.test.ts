@@ -117,16 +117,16 @@ const listened = (store) => (store.subscribe(() => {}), store)
 const apply = { Length: (length, more) => length + more }
 
 it.each([
-  { own: "0.7.0", pageHasEvents: true, other: "present", gatewayHasEvents: true },
-  { own: "0.7.0", pageHasEvents: true, other: "present", gatewayHasEvents: false },
-  { own: "present", pageHasEvents: false, other: "0.7.0", gatewayHasEvents: true }
-])("a $own page applies the events of a $other gateway (events: $pageHasEvents, $gatewayHasEvents)", async (row) => {
-  const { cut, url } = await serve(versions[row.other], { apply, events: row.gatewayHasEvents })
+  ["0.7.0", true, "present", true],
+  ["0.7.0", true, "present", false],
+  ["present", false, "0.7.0", true]
+])("apply works at a %s page (events: %s) of a %s gateway (events: %s)", async (own, events, other, servesEvents) => {
+  const { cut, url } = await serve(versions[other], { apply, events: servesEvents })
   for (const [id, way] of Object.entries({ socket: {}, fetch: { fetch } })) {
     const applied = []
     const noting = { Length: (length, more) => (applied.push(more), length + more) }
-    const { Length, Pads, Write } = declare(versions[row.own], { apply: noting, events: row.pageHasEvents })
-    const client = open(row.own, url, way)
+    const { Length, Pads, Write } = declare(versions[own], { apply: noting, events })
+    const client = open(own, url, way)
     const write = (text) => client.ask(Pads, id, new Write({ text }))
     await write("a")
     const store = listened(client.watch(Pads, id, new Length()))
@@ -134,7 +134,7 @@ it.each([
     await write("bb")
     await soon(store.getSnapshot).toEqual({ view: 3 })
     expect(applied).toEqual([2])
-    if (row.gatewayHasEvents) cut()
+    if (servesEvents) cut()
     else {
       const refusal = new Promise((end) => client.events(Pads, id, { after: 0, onEvent: end, onError: end }))
       expect(await refusal).toMatchObject({ reason: "NotExposed" })
