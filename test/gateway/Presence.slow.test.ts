@@ -23,6 +23,8 @@ story("each tab has an entry, and a reload leaves no ghost", function*(stage) {
   // the page is gone without a word, and its browser closes the socket
   net.isDown = "g1"
   net.wires[1].cut()
+  // the new page loads for longer than the news of the old one takes between the gateways
+  yield* Effect.sleep(20)
   yield* visit("ann", "g2", "reloaded")
   expect(bob.lists.slice(-2)).toEqual([["ann two"], ["ann reloaded", "ann two"]])
 })

@@ -75,13 +75,13 @@ it("useView watches once for equal requests, and never shows the view of the for
 it("usePresence lists a page once, through changes of its value and its room, until it unmounts", async () => {
   const { actions, client, lookAt, render } = await begin()
   const lists = { a: lookAt("a"), b: lookAt("b") }
-  for (const [id, at] of [["a", "door"], ["a", "door"], ["a", "desk"], ["b", "desk"]]) {
+  for (const [id, at] of [["a", "bench"], ["a", "bench"], ["a", "desk"], ["b", "desk"]]) {
     render(createElement(List, { at, client, id }))
     await until(() => lists[id].at(-1) === `ann ${at}`)
   }
   render()
   await until(() => lists.a.at(-1) === "" && lists.b.at(-1) === "")
-  expect(lists).toEqual({ a: ["ann door", "ann desk", ""], b: ["ann desk", ""] })
+  expect(lists).toEqual({ a: ["ann bench", "ann desk", ""], b: ["ann desk", ""] })
   expect(actions.filter((action) => action === "ann presence")).toHaveLength(2)
 })
 
@@ -89,8 +89,8 @@ it("a component without a value only watches, also after one with a value has un
   const { bob, client, lookAt, render } = await begin()
   const [lists, renders] = [lookAt("a"), []]
   const watcher = createElement(List, { client, id: "a", renders })
-  render(watcher, createElement(List, { at: "door", client, id: "a" }))
-  await until(() => lists.at(-1) === "ann door")
+  render(watcher, createElement(List, { at: "bench", client, id: "a" }))
+  await until(() => lists.at(-1) === "ann bench")
   render(watcher, null)
   await until(() => lists.at(-1) === "")
   bob.presence(Rooms, "a").set({ at: "desk" })
@@ -102,7 +102,7 @@ it("a wrong value is an error of the list, until the next right one", async () =
   const renders = []
   render(createElement(List, { at: 1, client, id: "a", renders }))
   await until(() => renders.at(-1).error?.reason === "Invalid")
-  render(createElement(List, { at: "door", client, id: "a", renders }))
+  render(createElement(List, { at: "bench", client, id: "a", renders }))
   await until(() => renders.at(-1).entries.length === 1)
   expect(renders.at(-1).error).toBeUndefined()
 })
@@ -113,7 +113,7 @@ it("the stores of a closed client report it, whether they were open or not", asy
   const show = (id) =>
     render(
       createElement(View, { client, id, renders: views }),
-      createElement(List, { at: "door", client, id, renders: lists })
+      createElement(List, { at: "bench", client, id, renders: lists })
     )
   const haveFailed = () => [views, lists].every((all) => all.at(-1).error?.message.includes("the client is closed"))
   show("a")
@@ -129,7 +129,7 @@ it("a server renders empty snapshots, and opens no connection", async () => {
   const token = vi.fn(() => new Promise(() => {}))
   const [client, renders] = [ActorClient.connect({ url: "http://127.0.0.1/actors", token, WebSocket }), []]
   renderToString(createElement(View, { client, id: "a", renders }))
-  renderToString(createElement(List, { at: "door", client, id: "a", renders }))
+  renderToString(createElement(List, { at: "bench", client, id: "a", renders }))
   expect([renders, client.status.getSnapshot()]).toEqual([[{ id: "a" }, { entries: [] }], "Idle"])
   await client.close()
   expect(token).not.toHaveBeenCalled()

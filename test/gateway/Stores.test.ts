@@ -27,9 +27,9 @@ story("a client is listed from its first set, and a later one does not reopen it
   const { bob, store, streams } = yield* begin(stage)
   yield* settle
   expect(streams()).toBe(0)
-  store.set({ at: "door" })
+  store.set({ at: "bench" })
   yield* settle
-  expect(bob.sees()).toEqual(["ann door"])
+  expect(bob.sees()).toEqual(["ann bench"])
 
   store.subscribe(() => {})()
   yield* settle
@@ -41,25 +41,25 @@ story("a client is listed from its first set, and a later one does not reopen it
 story("a store opens again with its last value", function*(stage) {
   const { bob, store } = yield* begin(stage)
   const leave = store.subscribe(() => {})
-  store.set({ at: "door" })
+  store.set({ at: "bench" })
   yield* settle
   leave()
   yield* settle
   store.subscribe(() => {})
   yield* settle
-  expect(bob.lists).toEqual([["ann door"], [], ["ann door"]])
+  expect(bob.lists).toEqual([["ann bench"], [], ["ann bench"]])
 })
 
 story("an entry has the latest value that is held, and ends with the last one", function*(stage) {
   const { bob, store, streams } = yield* begin(stage)
   store.subscribe(() => {})
-  const releases = [store.hold({ at: "door" }), store.hold({ at: "desk" })]
+  const releases = [store.hold({ at: "bench" }), store.hold({ at: "desk" })]
   yield* settle
   for (const release of releases.toReversed()) {
     release()
     yield* settle
   }
-  expect(bob.lists).toEqual([["ann desk"], ["ann door"], []])
+  expect(bob.lists).toEqual([["ann desk"], ["ann bench"], []])
   expect([brief(store.getSnapshot().entries), streams()]).toEqual([[], 1])
 })
 
@@ -80,7 +80,7 @@ const renewing = function*(stage, { isAnnounced = true, transport = "socket" }) 
   if (transport !== "socket") yield* Effect.ignore(client.ask(Rooms, "x", new Add({ by: 1 })))
   net.transport = "socket"
   const bob = yield* visit("bob", "g2")
-  return { ann: yield* visitor(client, "door"), bob, tokens }
+  return { ann: yield* visitor(client, "bench"), bob, tokens }
 }
 
 for (
@@ -94,7 +94,7 @@ for (
     const { ann, bob, tokens } = yield* renewing(stage, options)
     yield* Effect.sleep(90_000)
     expect(tokens.count).toBeGreaterThan(10)
-    expect(bob.lists.map(String).filter((list, i, all) => list !== all[i - 1])).toEqual(["ann door"])
+    expect(bob.lists.map(String).filter((list, i, all) => list !== all[i - 1])).toEqual(["ann bench"])
     yield* ann.leave
     yield* Effect.sleep(5_500)
     expect(bob.sees()).toEqual([])
@@ -106,10 +106,10 @@ story("a user whose token is revoked leaves a second after the check", function*
   const authenticate = ({ token }) => isRevoked && token === "ann" ? undefined : { id: token }
   const { visit } = yield* lobby(stage, { authenticate, limits: { recheckAfter: 500 } })
   const bob = yield* visit("bob", "g2")
-  const ann = yield* visit("ann", "g1", "door")
+  const ann = yield* visit("ann", "g1", "bench")
   yield* visitor(ann.client, "desk")
   yield* Effect.sleep(1_000)
-  expect(bob.sees()).toEqual(["ann desk", "ann door"])
+  expect(bob.sees()).toEqual(["ann bench", "ann desk"])
   isRevoked = true
   yield* Effect.sleep(1_800)
   expect(bob.sees()).toEqual([])
@@ -122,7 +122,7 @@ story("a user who gets no new token sees nothing more, and leaves after 5 second
   yield* Effect.sleep(6_000)
   bob.set("desk")
   yield* Effect.sleep(3_000)
-  expect([ann.sees(), bob.sees()]).toEqual([["ann door"], ["ann door", "bob desk"]])
+  expect([ann.sees(), bob.sees()]).toEqual([["ann bench"], ["ann bench", "bob desk"]])
   yield* Effect.sleep(2_000)
   expect(bob.sees()).toEqual(["bob desk"])
 })

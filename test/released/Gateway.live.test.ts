@@ -175,9 +175,9 @@ it("a present store of presence leaves a 0.7.0 gateway, keeps watching, and retu
   const [ann, bob] = [open("present", url).presence(Pads, "x"), open("0.7.0", url).presence(old.Pads, "x")]
   const valuesOf = (store) => store.getSnapshot().entries.map(({ value }) => value).toSorted()
   const bothSee = (...values) => soon(() => [ann, bob].map(valuesOf)).toEqual([values, values])
-  listened(bob).set("door")
+  listened(bob).set("gate")
   const [leave, release] = [ann.subscribe(() => {}), ann.hold("desk")]
-  await bothSee("desk", "door")
+  await bothSee("desk", "gate")
   release()
   bob.set("hall")
   await bothSee("hall")
