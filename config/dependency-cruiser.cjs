@@ -108,6 +108,7 @@ const features = {
     keys: onCore(),
     fences: onCore(),
     presence: onCore(),
+    rechecks: onCore(),
     quarantine: onCore(),
     "kept-states": onCore(),
     collections: onCore("kept-states"),
@@ -310,7 +311,7 @@ const fiberOwners =
 /** `it.check` runs a check of actors, which builds on the rest of `lab/testing`. */
 const vitest = "^src/lab/testing/Vitest\\.ts$"
 
-const gatewayClient = "^src/gateway/(ActorClient|React|internal/(client/|rpc/group|routes/wire))"
+const gatewayClient = "^src/gateway/(ActorClient|internal/(client/|rpc/group|routes/wire))"
 
 /** The check of Effect's version runs actors, and precedes the opening of a folder or a port. */
 const versionCheck = ["^src/actor/internal/untestedEffect\\.ts$"]
@@ -442,6 +443,13 @@ module.exports = {
       severity: "error",
       from: { path: gatewayClient },
       to: { pathNot: [gatewayClient, "^src/(core|declare|edition|time)/", "/(effect|@effect/platform)/"] }
+    },
+    {
+      name: "gateway-hooks",
+      comment: "The hooks run in browsers too. They add only React to the client.",
+      severity: "error",
+      from: { path: "^src/gateway/React\\.ts$" },
+      to: { pathNot: [gatewayClient, "^src/declare/", "/react/"] }
     },
     {
       name: "fiber-internals",

@@ -341,11 +341,10 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
   ])("leaves the application its part of the pool during plain %s of jobs", async (_, runOn) => {
     const { client, counter, host } = await open()
     let asked = 0
-    let kept
     const job = Effect.suspend(() => (asked++, Effect.orDie(runOn(kept, "UPDATE counter SET n = n + 1"))))
     const Worker = workerOf(job)
     const run = host([Worker, ...all], undefined, { maxConnections: 4 })
-    kept = await run(withSql(Effect.succeed))
+    const kept = await run(withSql(Effect.succeed))
     await client.query("BEGIN; LOCK counter")
     onTestFinished(async () => void await client.query("ROLLBACK"))
     await Promise.all(Array.from({ length: 20 }, (_, n) => run(call(Worker, `${n}`, "begin"))))
@@ -365,7 +364,10 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
         const update = sql`UPDATE counter SET n = n + 1`
         yield* Effect.ignore(sql.withTransaction(Effect.zipRight(update, Effect.fail("declined"))))
         const select = sql`SELECT 1 AS ${sql("one")}`
-        yield* Stream.runForEach(select.stream, () => Effect.map(select, (rows) => seen.push(...rows)))
+        yield* Stream.runForEach(
+          select.stream,
+          () => Effect.map(select, (rows) => rows.forEach((row) => seen.push(row)))
+        )
       })
     )
     const Worker = workerOf(Effect.orDie(job))

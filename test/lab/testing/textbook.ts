@@ -4,7 +4,7 @@ import assert from "node:assert"
 import { Actor, ActorRef, ActorSystem, Receptionist } from "synod"
 import * as Nodes from "synod/lab/testing/Nodes"
 
-export type Form = "correct" | "buggy"
+type Form = "correct" | "buggy"
 export type Program = Effect.Effect<void, unknown, Scope.Scope>
 
 const locally = Effect.provide(ActorSystem.layerLocal())
