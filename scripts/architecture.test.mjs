@@ -98,6 +98,7 @@ for (const room of ["client", "contract"]) {
   file(`src/${room}/UsesNodePlatform.ts`, "@effect/platform-node/NodeHttpClient", "browser")
 }
 file("src/gateway/ActorClient.ts", "../durable/Room.js", "gateway-client")
+file("src/gateway/React.ts", "../durable/Room.js", "gateway-hooks")
 file("src/services/ActorEntity.ts", "../durable/Room.js", "direction-services")
 file("src/lab/testing/Vitest.ts", "../applications/Room.js")
 file("src/declare/UsesSchema.ts", "effect/Schema")
