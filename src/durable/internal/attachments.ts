@@ -25,6 +25,7 @@ import type { Node } from "./node.js"
 import type { FailureFilter } from "./operations/causes.js"
 import type { Source } from "./operations/Tally.js"
 import type { Listed, PoolOptions } from "./partition/Environment.js"
+import type { Mode } from "./runtime/Mode.js"
 import { typeOf } from "./schemas/ActorType.js"
 import type { ActorStoreError } from "./stores/types.js"
 import type { Code, Type } from "./types.js"
@@ -46,6 +47,7 @@ export interface Ground {
   /** True in a model check, which must not store the time, because each value of it would be another state. */
   readonly isCheck: boolean
   readonly checker?: Checker
+  readonly mode: Mode
   /** Removes the surroundings of a test from the services of a layer. On Effect 4 its clock would replace that of the node. */
   readonly ownOf?: (context: Context.Context<never>) => Context.Context<never>
 }

@@ -71,6 +71,12 @@ const withAttached = ({ actors, services }: Application) =>
     const attached = attachedServices(actors, {
       node: Effect.map(DurableActors, (node) => node) as Effect.Effect<Node>, // each task has one
       isCheck: true,
+      mode: {
+        patience: () => 0,
+        forOperators: () => undefined,
+        settled: withOutside((outside) => outside.settled),
+        requireRest: (reason) => withOutside((outside) => outside.requireRest(reason))
+      },
       checker: {
         settled: withOutside((outside) => outside.settled),
         requireRest: (reason) => withOutside((outside) => outside.requireRest(reason))

@@ -12,6 +12,7 @@ import { call, type CallOptions, type Mode, targetOf } from "../../../../durable
 import { Journal, type StepRecord } from "../../../../durable/internal/journal/Journal.js"
 import { DurableActors, make, type Node } from "../../../../durable/internal/node.js"
 import type { Listed } from "../../../../durable/internal/partition/Environment.js"
+import { production } from "../../../../durable/internal/runtime/Mode.js"
 import { nameOf } from "../../../../durable/internal/runtime/Waits.js"
 import { typeOf } from "../../../../durable/internal/schemas/ActorType.js"
 import { type Options as NodeOptions, type Settings, settingsOf } from "../../../../durable/internal/settings.js"
@@ -60,7 +61,7 @@ export const run = <A, E>(
     const around = yield* Effect.context<never>()
     const ownOf = (context: Context.Context<never>) => Requests.without(context, around)
     const attach = (node: Node) =>
-      attached = attachedServices(others, { node: Effect.succeed(node), isCheck: false, ownOf })
+      attached = attachedServices(others, { node: Effect.succeed(node), isCheck: false, mode: production, ownOf })
     yield* bench.start(types, settings, attach)
     const body = Effect.suspend(() => test(handleOf(bench, behavior, id))).pipe(
       Effect.provide(Layer.orDie(workflows)),
