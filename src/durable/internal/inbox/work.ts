@@ -141,7 +141,7 @@ export const runningIn = (fiber: AnyFiber): Running | undefined => {
   if (item !== undefined) return ofItem(item)
   const scene = sceneOf(fiber)
   if (scene !== undefined) {
-    return scene.within !== undefined || scene.run.phase === "ending"
+    return scene.within !== undefined || scene.run.isEnding
       ? ofActivity(scene)
       : undefined
   }

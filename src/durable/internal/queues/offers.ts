@@ -47,7 +47,7 @@ const sendFromBody = (node: Node, options: OfferOptions): Effect.Effect<boolean>
     return Effect.gen(function*() {
       // a wait that outlasts an interruption still needs its item
       if (
-        (yield* isInterruptible) && within === undefined && run.phase === "body" && !run.setup.engine.ground.isCheck
+        (yield* isInterruptible) && within === undefined && run.isRunning && !run.setup.engine.ground.isCheck
       ) {
         run.items.set(key, Effect.orDie(persistently(withdraw, { report: place.report })))
       }

@@ -52,7 +52,7 @@ const located = <A>(f: (scene: Scene | undefined, instance: Instance) => Effect.
   inScene((scene, instance) => {
     if (scene === undefined || scene.run.setup.isDry === true) return f(scene, instance)
     const { run, within } = scene
-    const isOutside = run.isOver || (within?.origin.isEnded === true && !within.origin.isCutOff)
+    const isOutside = run.phase._tag === "Over" || (within?.origin.isEnded === true && !within.origin.isCutOff)
     return isOutside
       ? Effect.provideService(f(undefined, instance), CurrentOrigin, keyless(run.setup.origin))
       : f(scene, instance)
@@ -88,7 +88,7 @@ export const ask = <Q extends Tagged & AnyRequest>(
   Effect.flatMap(engine.ground.node, (node) =>
     located((scene) => {
       const client = new Client(node, actorId)
-      if (scene?.run.phase === "abandoned") return Effect.interrupt
+      if (scene?.run.isAbandoned === true) return Effect.interrupt
       if (scene?.run.setup.isDry) return scene.run.setup.link.line.ask(request)
       if (scene !== undefined) {
         const { origin, place } = scene.run.setup

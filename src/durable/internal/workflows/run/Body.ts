@@ -29,7 +29,7 @@ import {
 import { briefOf } from "../../errors.js"
 import { CurrentOrigin, type Origin } from "../../step/Origin.js"
 import type { Registration } from "../Engine.js"
-import { type endings, entryOf, keys } from "../execution/data.js"
+import { entryOf, keys } from "../execution/data.js"
 import { executionIdOf, maxKeyLength } from "../execution/ids.js"
 import {
   type AnyExit,
@@ -43,22 +43,16 @@ import {
 } from "../exits.js"
 import { originOfBody } from "./calls.js"
 import { Compensations } from "./Compensations.js"
-import { CurrentScene, type Run, scopeOf, type Stop } from "./Run.js"
+import type { Stop } from "./phases.js"
+import { CurrentScene, type Run, scopeOf } from "./Run.js"
 import { guardScopeOf } from "./scopes.js"
 import { Time } from "./Time.js"
-
-export interface Outcome {
-  readonly status: (typeof endings)[number]
-  readonly exit: string
-}
 
 const isInterruption = (exit: AnyExit): boolean => exit._tag === "Failure" && Cause.isInterruptedOnly(exit.cause)
 
 export class Body {
   /** Set when the body has ended. */
   exit: AnyExit | undefined = undefined
-  /** Set when its compensations and finalizers have ended too. */
-  outcome: Outcome | undefined = undefined
   readonly time: Time
   readonly compensations: Compensations
   private readonly fibers: Array<AnyFiber> = []
@@ -128,7 +122,7 @@ export class Body {
     const { onOperation: watchRetries } = retries.watch
     const onFailure = (fiber: AnyFiber, cause: Cause.Cause<unknown>): void => {
       retries.onFailure(fiber, cause)
-      const isUnwinding = this.run.phase === "ending" && fiber === this.run.mainFiber && Cause.isInterrupted(cause)
+      const isUnwinding = this.run.isEnding && fiber === this.run.mainFiber && Cause.isInterrupted(cause)
       if (isUnwinding && Cause.isDie(cause)) this.finalizerFailure = cause
     }
     let guarded: Context.Context<never> | undefined
@@ -170,7 +164,7 @@ export class Body {
     const { run } = this
     if (exit._tag === "Success" && !hasFinalizers(run.scope!) && !hasChildren(Fibers.current()!)) return Effect.void // the body's fiber runs this
     if (run.setup.link.isAhead) return Effect.flatMap(run.awaitDurable(), () => this.beforeUnwinding(exit))
-    if (exit._tag === "Success" || run.phase !== "body") return Effect.void
+    if (exit._tag === "Success" || !run.isRunning) return Effect.void
     const stop = this.stopFor(exit)
     if (stop === undefined) return Effect.void
     if (stop._tag === "Suspend") this.markSuspended(exit.cause)
@@ -248,11 +242,11 @@ export class Body {
   close(isInterrupted: boolean): Effect.Effect<void> {
     const { run, run: { setup: { instance } } } = this
     const main = this.fibers[0]!
-    run.phase = "closing"
+    run.enter({ _tag: "Closing" })
     return this.fork(Effect.gen(this, function*() {
       const [exit, text] = yield* this.decide(isInterrupted)
-      if (run.phase !== "closing") return
-      run.phase = "ending"
+      if (run.isAbandoned) return
+      run.enter({ _tag: "Ending" })
       run.turns.beginEnding()
       run.reports.onEnding()
       const isCutOff = this.exit === undefined
@@ -277,7 +271,7 @@ export class Body {
         Exit.failCause(exit._tag === "Success" ? closed.cause : Cause.sequential(exit.cause, closed.cause))
       )
       const status = isSuccess(last) ? "succeeded" : isClean && isInterruption(exit) ? "interrupted" : "failed"
-      this.outcome = { status, exit: last }
+      if (!run.isAbandoned) run.enter({ _tag: "Ended", outcome: { status, exit: last } })
       run.wake()
     }))
   }
@@ -295,10 +289,11 @@ export class Body {
   /** From now on no compensation runs, nothing is recorded, and no further call leaves. */
   private cutOff(): void {
     const { run, run: { setup: { instance } } } = this
-    if (run.phase === "abandoned") return
-    run.phase = "abandoned"
+    if (run.isAbandoned) return
+    const hasEnded = run.phase._tag === "Ended"
+    run.enter({ _tag: "Abandoned" })
     this.origin.isCutOff = true
-    if (this.outcome !== undefined) return
+    if (hasEnded) return
     for (const running of run.running.values()) {
       running.origin.isCutOff = true
       abandon(running.instance)
@@ -317,14 +312,10 @@ export class Body {
   /** Ends all fibers of the run. */
   readonly abandon: Effect.Effect<void> = Effect.suspend(() => {
     const { fibers, run, run: { setup: { instance } } } = this
-    const wasEnding = run.phase === "ending"
+    const { phase } = run
     this.cutOff()
     // a detached fiber may be waiting for a write that will not come
-    if (this.outcome !== undefined) {
-      return run.setup.link.isAhead
-        ? Effect.sync(() => run.interruptWaits())
-        : Effect.void
-    }
+    if (phase._tag === "Ended") return run.setup.link.isAhead ? Effect.sync(() => run.interruptWaits()) : Effect.void
     const ends = Effect.suspend(() => {
       for (const fiber of fibers) Fibers.interrupt(fiber)
       run.interruptWaits()
@@ -332,6 +323,6 @@ export class Body {
       return Effect.forEach(fibers, Fibers.exitOf, { discard: true })
     })
     // a scope that is being closed must learn of it before its next finalizer begins
-    return wasEnding ? Effect.zipRight(release(instance), ends) : Effect.zipRight(ends, release(instance))
+    return phase._tag === "Ending" ? Effect.zipRight(release(instance), ends) : Effect.zipRight(ends, release(instance))
   })
 }

@@ -45,7 +45,7 @@ export class Compensations {
     this.last = { turns: turns.taken, step, count: index + 1 }
     return (exit) =>
       Effect.suspend(() => {
-        if (run.phase !== "ending") return finalizer(exit)
+        if (!run.isEnding) return finalizer(exit)
         const after = step === undefined ? -1 : this.positionOf(step)
         const earlier = history.compensated.find((one) => one.after === after && one.index === index)
         // equal calls are numbered across all compensations, so these are made again, and take no second effect

@@ -31,7 +31,8 @@ export interface Begun {
 
 /** What the reports need of their run. */
 export interface Reported {
-  readonly phase: "body" | "closing" | "ending" | "abandoned"
+  readonly isEnding: boolean
+  readonly isAbandoned: boolean
   readonly questions: Questions
   readonly retries: { readonly streaks: ReadonlyArray<Streak> }
   readonly setup: {
@@ -90,7 +91,7 @@ export class Reports {
   }
 
   private log(text: string): void {
-    if (this.run.phase !== "abandoned") this.env?.tasks.log(text)
+    if (!this.run.isAbandoned) this.env?.tasks.log(text)
   }
 
   /** An outage fails the same activity in all executions, so they share one limit. */
@@ -208,11 +209,9 @@ export class Reports {
   }
 
   readonly diagnose = (): Diagnosis | undefined => {
-    const { failing, key, run: { phase }, waits } = this
+    const { failing, key, run: { isEnding }, waits } = this
     const [oldest] = [...waits].filter(([, wait]) => wait.isIntended?.() !== true)
-    const place = `${key === undefined ? "" : `key ${JSON.stringify(key)}: `}${
-      phase === "ending" ? "in a compensation, " : ""
-    }`
+    const place = `${key === undefined ? "" : `key ${JSON.stringify(key)}: `}${isEnding ? "in a compensation, " : ""}`
     if (failing !== undefined) return { reason: place + reasonOf(failing), since: failing.since, isSlow: false }
     if (oldest !== undefined) {
       return { reason: `${place}${activityOf(oldest[0].name)} has not ended`, since: oldest[0].since, isSlow: true }

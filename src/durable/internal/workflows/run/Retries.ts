@@ -9,7 +9,7 @@ import * as Fibers from "../../../../edition/Fibers.js"
 import { iterationOf } from "../../../../edition/Workflows.js"
 import { briefOf } from "../../errors.js"
 import { RetryWatch } from "../RetryWatch.js"
-import type { Begun, Reported, Reports, Streak } from "./Reports.js"
+import type { Begun, Reports, Streak } from "./Reports.js"
 
 interface Loop extends Streak {
   /** The metadata of its latest attempt. */
@@ -27,7 +27,7 @@ export class Retries {
   private isEnded = false
 
   constructor(
-    private readonly run: Pick<Reported, "phase"> & { readonly reports: Reports; wake(): void },
+    private readonly run: { readonly isRunning: boolean; readonly reports: Reports; wake(): void },
     private readonly activityOf: (fiber: AnyFiber) => Begun | undefined
   ) {}
 
@@ -52,7 +52,7 @@ export class Retries {
     const attempt = { iteration, failure: undefined, isCounted: false, hasSlept: false, wake: undefined }
     loops.set(fiber, { name, count, error: briefOf(error), since, ...attempt })
     run.wake()
-    if (!this.isEnded || run.phase !== "body") return
+    if (!this.isEnded || !run.isRunning) return
     activity.isGivenUp = true
     reports.onGivenUp(name, count)
     throw new Error(`an interruption has ended the retries of the activity ${JSON.stringify(name)}`, { cause: error })
@@ -70,7 +70,7 @@ export class Retries {
     if (loop === undefined || loop.hasSlept || iterationOf(Fibers.contextOf(fiber)) === loop.iteration) return sleep
     loop.hasSlept = true
     this.countFailure(loop)
-    if (this.isEnded && this.run.phase === "body") return Effect.void
+    if (this.isEnded && this.run.isRunning) return Effect.void
     // a race could not interrupt its loser in an uninterruptible region
     return Effect.acquireUseRelease(
       Effect.fork(Effect.interruptible(sleep)),

@@ -1,8 +1,7 @@
 /**
- * One execution of a workflow's body, from its beginning. The fibers of the body ask their questions here, and wait in place.
- * `drive` decides when each gets its answer, and when the run ends.
+ * A run: one pass through a workflow's body, from its beginning. The fibers of the body ask their questions here, and wait in
+ * place. The `Driver` decides when each gets its answer, and when the run ends.
  */
-import type * as Cause from "effect/Cause"
 import type * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -14,6 +13,7 @@ import * as Requests from "../../../../edition/Requests.js"
 import type { TaskCounts } from "../../../../edition/Surroundings.js"
 import { cancellable } from "../../../../edition/Waits.js"
 import type { Instance } from "../../../../edition/Workflows.js"
+import type { Mode } from "../../runtime/Mode.js"
 import type { Origin } from "../../step/Origin.js"
 import { type Detail, details } from "../defects.js"
 import type { Engine } from "../Engine.js"
@@ -21,6 +21,7 @@ import { type Entry, entryOf, isItem, keys, type Turn, workflowIn } from "../exe
 import { FutileRetries } from "./FutileRetries.js"
 import type { History, Result } from "./History.js"
 import type { Link } from "./Link.js"
+import { type Course, invariant, type Phase, type Stop, successors } from "./phases.js"
 import type { Place } from "./Place.js"
 import { type Question, Questions } from "./Questions.js"
 import { Races } from "./Races.js"
@@ -60,15 +61,6 @@ export const sceneOf = (fiber: AnyFiber): Scene | undefined =>
 export const scopeOf = (fiber: AnyFiber): Scope.Scope | undefined =>
   Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), Scope.Scope))
 
-/** A reason to end the run without a result. Running activities finish first, so that they need not run again. */
-export type Stop =
-  /** With `isInterruptible` it hides no step that needs a compensation, so an interruption goes before it. */
-  | { readonly _tag: "Block"; readonly cause: string; readonly isInterruptible?: boolean }
-  /** `failure` is an exit, or empty after `Workflow.suspend`. */
-  | { readonly _tag: "Suspend"; readonly failure: string; readonly isDefect?: boolean }
-  | { readonly _tag: "Crash"; readonly cause: Cause.Cause<unknown> }
-  | { readonly _tag: "Again" }
-
 export interface Setup {
   readonly engine: Engine
   readonly link: Link
@@ -89,10 +81,8 @@ export interface Setup {
 }
 
 export class Run {
-  /** In `closing` the outcome is being stored. In `ending` the compensations and finalizers run. */
-  phase: "body" | "closing" | "ending" | "abandoned" = "body"
-  /** True if the driver has ended. A fiber that outlives the run then is a caller like any other. */
-  isOver = false
+  /** Only `enter` changes it. */
+  phase: Phase = { _tag: "Running" }
   stop: Stop | undefined = undefined
   /** The tasks of the body's fibers. */
   readonly tasks: TaskCounts = { pending: 0, begun: 0 }
@@ -117,6 +107,7 @@ export class Run {
   readonly named = new Set<string>()
   /** False while the actor takes the execution for idle. No activity may begin then, or an interruption could miss it. */
   isActive = true
+  readonly mode: Mode
   readonly history: History
   readonly turns: Turns
   readonly questions: Questions
@@ -130,15 +121,17 @@ export class Run {
   readonly firstLength: number
   /** True if something has happened since the driver has last looked. */
   isDirty = true
+  private hasWarned = false
   private onWake: (() => void) | undefined = undefined
   private readonly parked = new Map<(effect: Effect.Effect<never>) => void, AnyFiber | undefined>()
   private readonly beganAt: number
 
   constructor(readonly setup: Setup) {
     const { link, now, place } = setup
+    this.mode = setup.engine.ground.mode
     this.history = link.history
     this.reports = new Reports(this)
-    this.detail = setup.engine.ground.isCheck ? details.withoutStack : details.full
+    this.detail = this.mode.forOperators(details.full) ?? details.withoutStack
     this.starts = new Starts(link)
     this.turns = new Turns(link.history, this.starts.isReached)
     this.questions = new Questions(link.history, this.turns)
@@ -146,6 +139,47 @@ export class Run {
     this.beganAt = now()
     link.onEntry = (entry) => this.onEntry(entry)
     place.onLeaving(this.wake)
+  }
+
+  enter(next: Phase): void {
+    invariant(successors[this.phase._tag].includes(next._tag), `${next._tag} follows ${this.phase._tag}`)
+    this.phase = next
+  }
+
+  get isRunning(): boolean {
+    return this.phase._tag === "Running"
+  }
+
+  /** True from the first compensation or finalizer until the run is abandoned. */
+  get isEnding(): boolean {
+    return this.phase._tag === "Ending" || this.phase._tag === "Ended"
+  }
+
+  get isAbandoned(): boolean {
+    return this.phase._tag === "Abandoned" || this.phase._tag === "Over"
+  }
+
+  get course(): Course {
+    const { ending, interruption } = this.history
+    if (!this.isRunning) return "open"
+    if (ending !== undefined) return ending.isInterrupted ? "interrupted" : "failed"
+    return interruption === undefined ? "open" : "interrupted"
+  }
+
+  /** True if an activity runs code of its own, and neither sleeps nor waits for the engine. */
+  get isWorking(): boolean {
+    for (const { isSleep, nested } of this.running.values()) if (nested === 0 && !isSleep) return true
+    return false
+  }
+
+  /** True if a forked fiber of an activity waits for the engine. The activity itself may be working meanwhile. */
+  get hasConcurrentWait(): boolean {
+    return [...this.running.values()].some(({ concurrent }) => concurrent > 0)
+  }
+
+  /** True if a lost run has begun activities that this one has not taken up. */
+  get hasLostWork(): boolean {
+    return this.setup.earlier.wasLost && this.starts.hasUntouched
   }
 
   readonly wake = (): void => {
@@ -177,7 +211,7 @@ export class Run {
   private park<A>(register: (answer: (value: A) => void) => (() => void) | void): Effect.Effect<A> {
     // a question that outlived its fiber would suspend a run that still works, and nothing would wake it
     return cancellable<A>((resume) => {
-      if (this.phase === "abandoned") {
+      if (this.isAbandoned) {
         resume(Effect.interrupt)
         return Effect.void
       }
@@ -241,7 +275,7 @@ export class Run {
     if (engine.addsFinalizers.has(workflowIn(actorId))) return false
     const isAlone = turn?.isMain === true && questions.isEmpty && running.size === 1 &&
       this.busyCount + tasks.pending === 0
-    return isAlone && this.isCalm && this.phase === "body" && place.hasSlot && history.interruption === undefined &&
+    return isAlone && this.isCalm && this.isRunning && place.hasSlot && history.interruption === undefined &&
       history.starts.has(key) && turns.taken === history.turns.length && link.isCurrent &&
       scopeOf(Fibers.current()!) === this.scope // a fiber runs this
   }
@@ -278,7 +312,7 @@ export class Run {
   turnOf({ within }: Pick<Scene, "within">, instance: Instance): Turn | null {
     if (within !== undefined) return null
     const races = this.races.pathOf(instance)
-    const isFinal = this.phase === "ending"
+    const isFinal = this.isEnding
     return {
       asked: this.turns.taken,
       isMain: !isFinal && Fibers.current() === this.mainFiber,
@@ -294,7 +328,7 @@ export class Run {
    */
   readonly isAllowed = ({ isInActivity, key }: Question, { hasArrived, position }: Result): boolean => {
     const { interruption } = this.history
-    if (!hasArrived || this.phase === "ending" || interruption === undefined) return true
+    if (!hasArrived || this.isEnding || interruption === undefined) return true
     // the interruption has waited for that worker, as for an activity
     if (isItem(key) && !isInActivity) return true
     return position < interruption.position && (!isInActivity || interruption.awaitsActivities)
@@ -303,7 +337,7 @@ export class Run {
   /** Whether new work is wanted at all. After an interruption that is only so for an activity that had begun. */
   isWanted(question: Omit<Question, "answer">): boolean {
     const { history } = this
-    if (this.phase !== "body") return this.phase === "ending"
+    if (!this.isRunning) return this.isEnding
     if (history.ending !== undefined) return false
     if (isItem(question.key) && history.results.has(question.key)) return true
     return history.interruption === undefined || question.isInActivity || this.starts.mustFinish(question)
@@ -311,23 +345,23 @@ export class Run {
 
   /** The number of further entries that the history takes, beside those of the work under way. Compensations get as much again. */
   get room(): number {
-    const { history: { own }, phase, running, setup: { engine: { settings }, link } } = this
-    return (phase === "ending" ? 2 : 1) * settings.maxHistoryEntries - own.entries -
+    const { history: { own }, isEnding, running, setup: { engine: { settings }, link } } = this
+    return (isEnding ? 2 : 1) * settings.maxHistoryEntries - own.entries -
       Math.max(0, link.queued - link.urgent) -
       running.size
   }
 
   /** The same for its bytes. */
   get roomInBytes(): number {
-    const { history: { own, reservedBytes }, phase, setup: { engine: { settings } } } = this
-    return (phase === "ending" ? 2 : 1) * settings.maxHistoryBytes - own.bytes - reservedBytes
+    const { history: { own, reservedBytes }, isEnding, setup: { engine: { settings } } } = this
+    return (isEnding ? 2 : 1) * settings.maxHistoryBytes - own.bytes - reservedBytes
   }
 
   /** Returns why the history has no room for new work. */
   get shortage(): string | undefined {
-    const { history: { ending, interruption, own, reservedBytes }, phase, setup: { engine: { settings } } } = this
+    const { history: { ending, interruption, own, reservedBytes }, isEnding, setup: { engine: { settings } } } = this
     const command = (interruption ?? ending) === undefined ? "interrupt" : "terminate"
-    const factor = phase === "ending" ? 2 : 1
+    const factor = isEnding ? 2 : 1
     const limit = this.room <= 0
       ? `${factor * settings.maxHistoryEntries} entries (maxHistoryEntries)`
       : this.roomInBytes <= 0
@@ -336,9 +370,19 @@ export class Run {
     return limit && `its history has ${limit}. Raise that option, or ${command} it. An endless loop belongs in an actor`
   }
 
+  /** Warns once in each run if the history is 80 % full. */
+  warnIfNearlyFull(): void {
+    const { history: { own }, setup: { actorId, engine: { settings }, origin } } = this
+    const fill = Math.max(own.entries / settings.maxHistoryEntries, own.bytes / settings.maxHistoryBytes)
+    if (fill < 0.8 || this.hasWarned) return
+    this.hasWarned = true
+    const text = `the history of the execution ${actorId} is ${Math.floor(100 * fill)} % full`
+    origin.epoch.env.tasks.warn("long history", `${text} (maxHistoryEntries, maxHistoryBytes)`)
+  }
+
   /** Closes the start of an activity that this run will not finish. The end of the run does not count, because the next one does. */
   cut(key: string, occurrence: string | undefined): void {
-    if (this.phase === "abandoned" || this.unrecorded.has(key)) return
+    if (this.isAbandoned || this.unrecorded.has(key)) return
     this.starts.cut({ key, occurrence })
     this.wake()
   }
@@ -360,7 +404,7 @@ export class Run {
   private answerAtOnce(question: Omit<Question, "answer">): Result | undefined | null {
     const { history, questions, setup: { place }, turns } = this
     const { key, kind } = question
-    if (question.turn?.isMain !== true || !questions.isEmpty || !place.hasSlot || this.phase !== "body") return null
+    if (question.turn?.isMain !== true || !questions.isEmpty || !place.hasSlot || !this.isRunning) return null
     const result = kind === "write" ? undefined : history.results.get(key)
     if (result !== undefined) {
       if (turns.hasPassed(key)) return result

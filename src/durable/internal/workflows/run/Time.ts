@@ -68,7 +68,7 @@ export class Time {
 
   /** The time of day stands still during a moment. Compensations may begin long after the last turn, so they get their own. */
   get moment(): number {
-    return this.run.turns.taken + (this.run.phase === "ending" ? 0.5 : 0)
+    return this.run.turns.taken + (this.run.isEnding ? 0.5 : 0)
   }
 
   /** Runs a body with this Clock. */
@@ -81,7 +81,7 @@ export class Time {
   }
 
   private records(scene: Scene | undefined): scene is Scene {
-    return scene?.run === this.run && scene.within === undefined && this.run.phase !== "abandoned"
+    return scene?.run === this.run && scene.within === undefined && !this.run.isAbandoned
   }
 
   /**
@@ -156,7 +156,7 @@ export class Time {
   private onDue(sleep: Sleep): void {
     if (!this.pending.has(sleep)) return
     this.due.add(sleep)
-    if (this.run.isOver) this.endDue()
+    if (this.run.phase._tag === "Over") this.endDue()
     this.run.wake()
   }
 
@@ -197,9 +197,9 @@ export class Time {
   // ---- New entries
 
   private record(sleep: Sleep, kind: "sleep" | "timer", fields: Partial<Entry>): void {
-    const { history, phase, questions, setup: { link }, turns } = this.run
+    const { history, isEnding, questions, setup: { link }, turns } = this.run
     const name = `${plainPrefix}${history.length + link.queued}`
-    const turn = { ...sleep.turn, asked: turns.taken, ...phase === "ending" && { isFinal: true } }
+    const turn = { ...sleep.turn, asked: turns.taken, ...isEnding && { isFinal: true } }
     if (kind === "timer") questions.claim(keys.deferred(name))
     link.add(entryOf(kind, { ...fields, name, turn, millis: sleep.millis }))
     this.release(sleep, name)

@@ -27,7 +27,8 @@ import { originOfActivity } from "./calls.js"
 import type { Result } from "./History.js"
 import { instanceWithin, isolated } from "./isolation.js"
 import { decoded, nested, resultOf, warnOfReuse } from "./operations.js"
-import { CurrentScene, type Run, type Running, type Scene, type Stop } from "./Run.js"
+import type { Stop } from "./phases.js"
+import { CurrentScene, type Run, type Running, type Scene } from "./Run.js"
 
 /** Begins the name of the activity of Effect 3's `DurableRateLimiter`. It can begin again without an effect, and keeps its turn. */
 const rateLimiterPrefix = "DurableRateLimiter/"
@@ -79,7 +80,7 @@ const perform = (
     const { name } = activity
     const [key, beganAt] = [keys.activity(name, attempt), now()]
     // another branch may have got leave for the same name
-    if (run.isUnderWay(key) || run.history.results.has(key) || run.phase === "abandoned") return Effect.succeed("taken")
+    if (run.isUnderWay(key) || run.history.results.has(key) || run.isAbandoned) return Effect.succeed("taken")
     const instance = instanceWithin(run.setup.instance)
     const origin = originOfActivity(run, { name, attempt, turn }, (stop) => nested(scene, run.halt(stop)))
     const isNap = isSleep(key) && (within === undefined || within.name.startsWith(rateLimiterPrefix))
@@ -136,7 +137,7 @@ const perform = (
           isGivenUp() ? record(ownExit!) : Cause.isInterruptedOnly(cause)
             ? Effect.failCause(cause)
             // an interruption waits for the activity, which would otherwise be repeated without an end
-            : run.phase === "body" && run.history.interruption !== undefined
+            : run.isRunning && run.history.interruption !== undefined
             ? record(Exit.failCause(cause))
             : Effect.succeed({ _tag: "Crash", cause }),
         onSuccess: (result): Effect.Effect<Stop | undefined> => {

@@ -11,7 +11,8 @@ import { Origin, type RunningJob } from "../../step/Origin.js"
 import { compensations, entryOf, keys, type Turn, workflowIn } from "../execution/data.js"
 import { isSuccess } from "../exits.js"
 import { persistently } from "../retries.js"
-import type { Run, Stop } from "./Run.js"
+import type { Stop } from "./phases.js"
+import type { Run } from "./Run.js"
 
 /** A run retires the keys of at most this many activities early. The others expire after the execution has been deleted. */
 const maxOrigins = 1_000
@@ -110,7 +111,7 @@ export const originOfActivity = (run: Run, caller: Caller, halt: (stop: Stop) =>
 /** All compensations run again after a crash, so their calls can be counted together. */
 export const originOfBody = (run: Run): Origin =>
   originOf(run, { name: compensations, attempt: 1, turn: null }, (stop) => run.halt(stop), () => {
-    if (run.phase === "ending") return
+    if (run.isEnding) return
     throw new Error(
       "the body of a workflow cannot call an actor, because each replay would call again and might get another answer. " +
         "Make the call in an Activity"

@@ -114,7 +114,7 @@ export const isResult = ({ setup: { instance: { workflow } } }: Run, exit: AnyEx
 export const complete = (scene: Scene, name: string, value: string): Effect.Effect<void> => {
   const { run, run: { history, questions, races, setup: { instance, link }, turns } } = scene
   const key = keys.deferred(name)
-  if (run.phase === "abandoned") return Effect.interrupt
+  if (run.isAbandoned) return Effect.interrupt
   const race = races.end(key)
   const turn = race?.turn ?? null
   const stored = history.results.get(key)
@@ -210,7 +210,7 @@ export const patch = (scene: Scene, instance: Instance, name: string): Effect.Ef
   const [key, turn] = [keys.patch(name), run.turnOf(scene, instance)]
   const answer = () => patches.get(name)!
   if (patches.has(name)) return Effect.map(run.mark(key, turn, undefined), answer)
-  const hasCompensated = run.phase === "ending" && (pins.get(compensations)?.position ?? Infinity) < run.firstLength
+  const hasCompensated = run.isEnding && (pins.get(compensations)?.position ?? Infinity) < run.firstLength
   const mayHavePassed = turns.isReplaying || (scene.within?.isRepeated ?? hasCompensated) ||
     (turns.taken === turns.recorded && (earlier.hasWaited || ending !== undefined))
   if (!mayHavePassed) return Effect.map(run.mark(key, turn, entryOf("patch", { name, number: 1, turn })), answer)

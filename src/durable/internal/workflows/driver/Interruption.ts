@@ -1,0 +1,75 @@
+/**
+ * How a run waits once its execution is interrupted. Work that has begun must finish, because nothing else would register its
+ * compensation. `Run.isWanted` and `Run.isAllowed` keep the body from any other work.
+ */
+import * as Effect from "effect/Effect"
+import { forInterruption } from "./decisions.js"
+import { moveOn } from "./leaving.js"
+import type { Move, Moves } from "./Moves.js"
+
+/** An interrupted run asks this often whether its items are still with their workers. */
+const withdrawalMillis = 2_000
+
+export class Interruption {
+  /** True if it has overruled a stop. The fiber that has asked for that stop waits until the body is closed. */
+  hasOverruled = false
+  private deadline: number | undefined = undefined
+  private nextWithdrawal = -Infinity
+
+  constructor(private readonly moves: Moves) {}
+
+  /** The rest of the time that retries and concurrent branches get. The first reading begins it. */
+  private millisLeft(): number {
+    const now = this.moves.run.setup.now()
+    this.deadline ??= now + this.moves.run.setup.engine.settings.replayTimeout
+    return this.deadline - now
+  }
+
+  /** Drops the run's stop, so that the activities which must finish can begin. */
+  overruleStop(): Move {
+    this.moves.run.stop = undefined
+    this.hasOverruled = true
+    return Effect.void
+  }
+
+  /** Waits for working activities. A retry that succeeds soon is still compensated, and later ones are ended. */
+  awaitActivities(): Move {
+    const { moves, moves: { run: { retries } } } = this
+    if (retries.isEmpty) return moves.pause()
+    const left = this.millisLeft()
+    if (left > 0) return moves.pause(left)
+    retries.end()
+    return moves.pause()
+  }
+
+  /** Closes the body when none of its work can still succeed. */
+  close(): Move {
+    const { moves, moves: { body, run, run: { setup: { place } } } } = this
+    const hasItems = run.history.ending === undefined && run.items.size > 0
+    const left = run.hasConcurrentWait && !hasItems ? run.mode.patience(this.millisLeft()) : 0
+    switch (forInterruption({ hasItems, isLeaving: place.isLeaving, mayWork: left > 0 })) {
+      case "move":
+        return moveOn(moves)
+      case "await items":
+        return this.awaitItems()
+      case "await branch":
+        return moves.pause(left)
+      case "close":
+        return body.close(true)
+    }
+  }
+
+  /** Withdraws the items that no worker has taken. A worker sends its result before it tells the queue. */
+  private awaitItems(): Move {
+    const { moves, moves: { run, run: { setup: { link, now, place } } } } = this
+    const left = this.nextWithdrawal - now()
+    if (left > 0) {
+      place.releaseSlot()
+      return moves.pause(left)
+    }
+    return Effect.flatMap(run.withdrawItems, () => {
+      this.nextWithdrawal = now() + withdrawalMillis
+      return link.catchUp
+    })
+  }
+}
