@@ -148,6 +148,27 @@ story("an interruption ends an execution that a signal has blocked", function*({
 })
 
 story(
+  "a compensation that awaits a promise ends, after an interruption has overruled a block",
+  function*({ host, log }) {
+    let release
+    const slow = Effect.async((resume) => void (release = () => resume(Effect.void)))
+    const a = yield* host(
+      "a",
+      body(function*() {
+        yield* Workflow.addFinalizer(() => Effect.map(slow, () => void log.push("undone")))
+        return String(yield* DurableDeferred.await(DurableDeferred.make("amount", { success: Schema.Int })))
+      })
+    )
+    yield* a.run(Effect.zipRight(start(), signal("amount", "much")))
+    expect(yield* statusAfter(a, 500)).toBe("blocked")
+    yield* a.run(interrupt())
+    expect(yield* statusAfter(a, 5_000)).toBe("running")
+    release()
+    expect([yield* statusAfter(a, 500), log]).toEqual(["interrupted", ["undone"]])
+  }
+)
+
+story(
   "the timeout of a hanging activity still fires after an interruption",
   function*({ host, log, step, undoable }) {
     const a = yield* host(
