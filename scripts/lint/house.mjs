@@ -92,11 +92,44 @@ const sameInBothEditions = {
   }
 }
 
+/** The names by which code could learn that it runs in a check or on a TestClock. */
+const modeNames = new Set([
+  "isCheck",
+  "isOnTestClock",
+  "isTestClock",
+  "asTestClock",
+  "onTestClock",
+  "inModel",
+  "inReplay"
+])
+
+/** A feature of durable actors calls `Mode`, so that each difference between a test and production has one place. */
+const noAskingForMode = {
+  create: (context) => {
+    const report = (node) =>
+      context.report({
+        node,
+        message: "Do not ask whether this runs in a check or a test. Call a member of runtime/Mode.ts, or add one."
+      })
+    return {
+      Identifier(node) {
+        if (modeNames.has(node.name)) report(node)
+      },
+      BinaryExpression(node) {
+        const { left, operator, right } = node
+        const isCompared = [left, right].some((side) => nameOf(side) === "controls" || nameOf(side) === "production")
+        if (isCompared || (operator === "in" && left.value === "hosting")) report(node)
+      }
+    }
+  }
+}
+
 export default {
   meta: { name: "house" },
   rules: {
     "no-spread-push": noSpreadPush,
     "async-takes-resume": asyncTakesResume,
+    "no-asking-for-mode": noAskingForMode,
     "no-wall-clock": noWallClock,
     "same-in-both-editions": sameInBothEditions
   }

@@ -24,7 +24,7 @@ import { DurableActors, make, type Node } from "./internal/node.js"
 import { guardRepair } from "./internal/operations/guards.js"
 import { operatorOf } from "./internal/operations/operator.js"
 import { assertListed, type Environment } from "./internal/partition/Environment.js"
-import { production } from "./internal/runtime/Mode.js"
+import type { Mode } from "./internal/runtime/Mode.js"
 import { type ActorType, typeOf } from "./internal/schemas/ActorType.js"
 import { type Options, settingsOf } from "./internal/settings.js"
 import { assertKnown } from "./internal/stores/options.js"
@@ -69,8 +69,7 @@ const layerOf = <List extends ReadonlyArray<Type<never> | AnyBehavior>>(
     // a release that is only being checked must run no actor
     if (isHost && use === "deploy check") return Layer.build(layerOf(list, options, false))
     let services = Context.empty()
-    const attach = (node: Node) =>
-      services = attachedServices(list, { node: Effect.succeed(node), isCheck: false, mode: production })
+    const attach = (node: Node, mode: Mode) => services = attachedServices(list, { node: Effect.succeed(node), mode })
     const inbox = isHost ? inboxOf({ types }) : undefined
     const checked = inbox === undefined ? Effect.void : Effect.flatMap(ActorStore, inbox.checkStart)
     return Effect.map(

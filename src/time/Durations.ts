@@ -51,13 +51,21 @@ export const sleep = (duration: Duration.DurationInput): Effect.Effect<void> =>
 export const isTestClock = (clock: Clock.Clock): boolean =>
   "isManual" in clock || Clocks.asTestClock(clock) !== undefined
 
+/**
+ * Returns `own`, which sleeps on `clock`. If that is a TestClock, `own` then counts as one too.
+ *
+ * @internal
+ */
+export const derivedFrom = (clock: Clock.Clock, own: Clock.Clock): Clock.Clock =>
+  isTestClock(clock) ? Object.assign(own, { isManual: true }) : own
+
 const clockOf = (clock: Clock.Clock, millis: () => number): Clock.Clock => {
   const own = Clocks.make(
     millis,
     () => Clocks.monotonic(clock),
     (duration) => sleepOn(clock, Duration.toMillis(duration))
   )
-  return isTestClock(clock) ? Object.assign(own, { isManual: true }) : own
+  return derivedFrom(clock, own)
 }
 
 /**

@@ -30,23 +30,10 @@ import { typeOf } from "./schemas/ActorType.js"
 import type { ActorStoreError } from "./stores/types.js"
 import type { Code, Type } from "./types.js"
 
-/** An automatic key with this text is the same in each job of its actor. A model check names any other key after its task. */
-export const lastingMark = "(lasting key of a check)"
-
-/** What a model check does for the services that a type brings along. */
-export interface Checker {
-  /** Continues when no other fiber of the task is ready, and no promise has a reaction left. */
-  readonly settled: Effect.Effect<void>
-  /** Ends the run as unexplored, for this reason, if the task sleeps or waits for anything but events. */
-  readonly requireRest: (reason: string) => Effect.Effect<void>
-}
-
 export interface Ground {
   /** A model check has another node for each task. */
   readonly node: Effect.Effect<Node>
-  /** True in a model check, which must not store the time, because each value of it would be another state. */
-  readonly isCheck: boolean
-  readonly checker?: Checker
+  /** A check uses the same services in its model and in a replay, so this is the mode of its model in both. */
   readonly mode: Mode
   /** Removes the surroundings of a test from the services of a layer. On Effect 4 its clock would replace that of the node. */
   readonly ownOf?: (context: Context.Context<never>) => Context.Context<never>

@@ -22,6 +22,7 @@ import { refusePromise } from "../../core/internal/promises.js"
 import { Message } from "../../declare/Actor.js"
 import { make } from "../../declare/DurableActor.js"
 import type { Job } from "./jobs/Job.js"
+import { jobTableOf } from "./jobs/phases.js"
 import { DurableActors } from "./node.js"
 import { type Fields, lastMatch, nextMatch } from "./reminders/cron.js"
 import { cronId, dueTagOf } from "./reminders/cronTasks.js"
@@ -135,21 +136,18 @@ const parse = (title: string, expression: string, timeZone: string | undefined) 
   }
 }
 
-/** The node of a model check hosts nothing, so it has no table of jobs. */
-const isCheck = Effect.map(DurableActors, (node) => !("hosting" in node))
-
 /** Returns the time for which the reminder fires. It asks the host for the time of day, because the Clock may have jumped. */
 const scheduledTime = Effect.fnUntraced(function*(fields: Fields, last: State) {
-  const { dueAt, epoch: { env: { time } } } = yield* CurrentOrigin
-  // the time of a check stands still, so its runs get the times of the schedule in turn
-  if (yield* isCheck) return nextMatch(fields, last ?? time.now())
-  return lastMatch(fields, dueAt ?? time.now(), time.now())
+  const { dueAt, epoch: { env: { tasks, time } } } = yield* CurrentOrigin
+  const now = time.now()
+  const due = tasks.mode.ofHost(dueAt ?? now)
+  // without a host the time stands still, so the runs get the times of the schedule in turn
+  return due === undefined ? nextMatch(fields, last ?? now) : lastMatch(fields, due, now)
 })
 
 const unfinishedRun = Effect.gen(function*() {
-  if (yield* isCheck) return undefined
   const { actorKey } = yield* CurrentOrigin
-  return (yield* DurableActors).hosting.named.jobs.runner.named(actorKey, names.run)
+  return jobTableOf(yield* DurableActors)?.named(actorKey, names.run)
 })
 
 /** Whether a run has failed, and makes no attempt now, neither here nor at its former host. */

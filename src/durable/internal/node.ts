@@ -38,6 +38,7 @@ import type { Environment } from "./partition/Environment.js"
 import { callIdOf } from "./partition/Epoch.js"
 import { addressOf } from "./rows/rowKeys.js"
 import { Capacity } from "./runtime/Capacity.js"
+import { inReplay, type Mode, onTestClock, production } from "./runtime/Mode.js"
 import { Reads } from "./runtime/Reads.js"
 import { Scheduler } from "./runtime/Scheduler.js"
 import { Shutdown } from "./runtime/Shutdown.js"
@@ -278,11 +279,9 @@ class Parts implements Node, Listener {
     // nobody else watches the heartbeats of a store that one node has for itself
     const isUnwatched = isBeat && store.isExclusive === true && membership.isAlone && !capacity.isTight &&
       !time.isInDoubt && hosting.partitions.size === store.partitions
-    // the time of day of a TestClock cannot jump
-    const longest = !tasks.isOnTestClock
-      ? Math.min(maxRestMillis, waits.isEmpty ? Infinity : Math.max(beatMillis, settings.warnAfter / 8))
-      : waits.nextReport - now
-    return Math.min(due, isUnwatched ? longest : this.beatAt + beatMillis - now)
+    if (!isUnwatched) return Math.min(due, this.beatAt + beatMillis - now)
+    const routine = Math.min(maxRestMillis, waits.isEmpty ? Infinity : Math.max(beatMillis, settings.warnAfter / 8))
+    return Math.min(due, tasks.mode.interval(routine, waits.nextReport - now))
   }
 
   private beat(now: number): void {
@@ -472,25 +471,26 @@ export const make = (
   types: Environment["types"],
   options: Settings,
   isHost: boolean,
-  servicesOf: (node: Node) => Context.Context<never> = Context.empty
+  servicesOf: (node: Node, mode: Mode) => Context.Context<never> = Context.empty
 ): Effect.Effect<Node, NetworkJoinError, ActorStore | Scope.Scope> =>
   Effect.gen(function*() {
     const given = yield* ActorStore
     const clock = yield* Effect.clock
     // handlers get the node as a service, and it needs their context first
     const node: Node = nodeOf(() => parts)
-    const services = Context.add(servicesOf(node), DurableActors, node)
     let journal: Environment["journal"]
     let controls: Environment["controls"]
+    let mode = Durations.isTestClock(clock) ? onTestClock : production
     const references = yield* Effect.mapInputContext(
       Effect.getFiberRefs,
       (context: Context.Context<never>) => {
         journal = Option.getOrUndefined(Context.getOption(context, Journal))
         controls = Option.getOrUndefined(Context.getOption(context, Controls))
-        return Context.merge(context, services)
+        if (controls !== undefined) mode = inReplay
+        return Context.merge(context, Context.add(servicesOf(node, mode), DurableActors, node))
       }
     )
-    const tasks = new Tasks(Requests.strip(references), clock)
+    const tasks = new Tasks(Requests.strip(references), clock, mode)
     // the time of day keeps two starts apart also if the program fixes the seed of Random
     const incarnation = ((yield* Random.nextIntBetween(0, 2 ** 30)) * 2 ** 22 + Math.floor(tasks.wallClock())) % 2 ** 52
     const timelines = new Timelines(given, tasks, isHost)
@@ -539,7 +539,7 @@ export const make = (
       ticker: new Ticker(tasks, settings.lostAfter / lostAfterRounds / ticksPerBeat, () => parts.tick()),
       waits: new Waits(tasks, settings.warnAfter),
       formats,
-      initials: new Initials(tasks, controls === undefined),
+      initials: new Initials(tasks),
       carriers: new Carriers({ formats, store, tasks }),
       unknown: new UnknownMessages({ formats, releases, settings, tasks, types }),
       counters: zeroCounters(),

@@ -102,7 +102,7 @@ export class Hosting<Features extends Record<string, Feature> = Record<string, F
 
   private giveUp(epoch: Epoch, millis: number): void {
     const { driver, tasks } = this.env
-    const isNeeded = millis <= maxDrainPollMillis && driver.hasSuccessor && !tasks.isOnTestClock &&
+    const isNeeded = millis <= tasks.mode.pace(maxDrainPollMillis) && driver.hasSuccessor &&
       this.features.some((feature) => feature.needsEpoch?.(epoch))
     if (isNeeded) epoch.run(Durations.sleep(millis), () => this.giveUp(epoch, 2 * millis))
     else driver.request({ _tag: "Drained", partition: epoch.partition, epoch: epoch.epoch })

@@ -24,9 +24,9 @@ import { type Actor, type Admission, type MailboxItem, refuse } from "./types.js
  */
 const standstill = { millis: 100, attempts: 10 }
 
-/** Refuses the retry of a stored message while the retries of its actor rest. A model check decides itself when it comes again. */
-export const refusalOfRetry = ({ epoch: { env: { controls, tasks } }, memory }: Actor): Admission | undefined =>
-  controls === undefined && tasks.now() < memory.retriesRestUntil
+/** Refuses the retry of a stored message while the retries of its actor rest. */
+export const refusalOfRetry = ({ epoch: { env: { tasks } }, memory }: Actor): Admission | undefined =>
+  tasks.mode.patience(memory.retriesRestUntil - tasks.now()) > 0
     ? refuse(
       "Overloaded",
       "an attempt at this actor was slow and has crashed, so its retries leave time for other messages"

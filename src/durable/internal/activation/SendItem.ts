@@ -56,10 +56,9 @@ export class SendItem extends Item implements Arrival {
 
   /** Returns why it cannot run now, if that is its own backoff or that of an earlier send between the same actors. */
   delayedBy(): string | undefined {
-    const { delivery, epoch, epoch: { env: { controls, tasks } } } = this
-    const waiting = backoffs.of(epoch)
-    // a model check decides itself when a send comes again
-    if (!waiting.isEmpty && controls === undefined) {
+    const { delivery, epoch, epoch: { env: { tasks } } } = this
+    const waiting = tasks.mode.shortcut(backoffs.of(epoch))
+    if (waiting?.isEmpty === false) {
       if (!epoch.isNext(delivery)) return waiting.holds(this.pair) ? outOfTurn : undefined
       this.backoff ??= waiting.take(this.identity().name)
     }

@@ -31,10 +31,7 @@ export const endOnRefusal = (
       }
       // `Layer.merge` and `ManagedRuntime` build in a fiber that ends, and nothing leads from it to the program. Like an
       // error of a socket that has no listener, the refusal then becomes an uncaught exception.
-      if (node.env.tasks.isOnTestClock) return
-      setImmediate(() => {
-        throw error
-      })
+      node.env.tasks.mode.crash(error)
     }
     const refused = Effect.tap(Effect.map(node.refusal.error, explain), () => Durations.sleep(graceMillis))
     yield* Effect.forkScoped(Effect.interruptible(Effect.map(refused, end)))

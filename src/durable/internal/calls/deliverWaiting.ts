@@ -16,9 +16,9 @@ import { inboxOf, relayId, relayType } from "./Inbox.js"
 
 /** A node knows the types of the hosts. It reads the store only while it knows no owner of the partition, or not its release. */
 const mayHaveInbox = (env: Environment, partition: number, timeout: number) => {
-  const { controls, driver, formats, releases } = env
-  // a model has no database
-  if (controls !== undefined) return Effect.succeed(false)
+  const { formats, releases, tasks } = env
+  const driver = tasks.mode.outside(env.driver)
+  if (driver === undefined) return Effect.succeed(false)
   const { owner } = driver.state.routes[partition]!
   const types = owner === "" ? undefined : releases.typesOf(releaseOf(owner))
   if (types !== undefined) return Effect.succeed(types.includes(relayType))

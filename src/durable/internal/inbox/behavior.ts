@@ -42,9 +42,9 @@ export const relayOn = <R>(
     Effect.forkScoped(Effect.interruptible(untraced(Requests.outside(loop))))
   const wake = Effect.fnUntraced(function*(listed: ReadonlyArray<Taken>) {
     const ground = yield* CurrentGround
-    const node = yield* ground.node
-    // a test that passes days would poll millions of times, so it calls `flush` instead
-    if (ground.isCheck || node.env.tasks.isOnTestClock) return
+    const node = ground.mode.outside(yield* ground.node)
+    // without polls, `flush` delivers the rows
+    if (node === undefined || ground.mode.interval(intervalMillis) === Infinity) return
     const isOwner = yield* Deferred.make<void>()
     yield* fork(poll(node, yield* table, intervalMillis, isOwner, listed))
     yield* fork(Effect.zipRight(Deferred.await(isOwner), beside(node.env)))

@@ -8,7 +8,6 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
 import type { Range } from "../../../declare/internal/collections.js"
-import * as Durations from "../../../time/Durations.js"
 import { QueryRefused, textOf } from "../errors.js"
 import type { Environment } from "../partition/Environment.js"
 import { actorRow, buildRow } from "../rows/records.js"
@@ -54,8 +53,11 @@ interface Source {
   rest: Interval | undefined
 }
 
-/** A query waits about two seconds for a build, so that a new or small index needs no retry. */
-const pausesMillis = [10, 20, 50, 100, 200, 400, 400, 400, 400]
+/** A query waits this long for a build, so that a new or small index needs no retry. */
+const buildMillis = 1_980
+/** This ends the wait where the time stands still. */
+const maxPolls = 1_000
+const pausesMillis = [10, 20, 50, 100, 200, 400]
 /** The entries that one read asks for, in all partitions together. */
 const entriesPerRead = 2_048
 const checksumLength = 8
@@ -114,14 +116,16 @@ class Query {
     return this.refuse("Building", `is complete in ${rows.length - open.length} of ${rows.length} partitions. ${cause}`)
   }
 
-  private awaitBuilds(attempt: number): Work<string> {
+  private awaitBuilds(attempt: number, deadline: number): Work<string> {
     const { store, tasks } = this.env
     const read = Effect.flatMap(store.coordinate([], []), () => store.get(this.buildKeys))
     const builds = Effect.flatMap(read, (values) => this.buildsIn(values))
-    // a build needs no time of a TestClock
-    if (attempt >= (tasks.isOnTestClock ? 1_000 : pausesMillis.length)) return builds
-    const pause = tasks.isOnTestClock ? tasks.nextTurn : Durations.sleep(pausesMillis[attempt]!)
-    return Effect.catchTag(builds, "QueryRefused", () => Effect.flatMap(pause, () => this.awaitBuilds(attempt + 1)))
+    return Effect.catchTag(builds, "QueryRefused", (refusal) => {
+      const until = attempt === 0 ? tasks.now() + buildMillis : deadline
+      if (attempt >= maxPolls || tasks.now() >= until) return Effect.fail(refusal)
+      const pause = tasks.mode.pause(pausesMillis[attempt] ?? pausesMillis.at(-1)!)
+      return Effect.flatMap(pause, () => this.awaitBuilds(attempt + 1, until))
+    })
   }
 
   begin(cursor: string | undefined): Work<void> {
@@ -138,7 +142,7 @@ class Query {
       rest = behind(interval, key)
     }
     this.sources = this.buildKeys.map(({ partition }) => ({ partition, keys: [], rest }))
-    return Effect.map(this.awaitBuilds(0), (builds) => void (this.builds = builds))
+    return Effect.map(this.awaitBuilds(0, Infinity), (builds) => void (this.builds = builds))
   }
 
   /** The checksum shows that it is of this index, and undamaged. */

@@ -82,8 +82,7 @@ export class Elements implements Outlet, Producer {
   private pace(): void {
     const { epoch, epoch: { env: { tasks } } } = this.job
     const now = this.emittedAt
-    // a test need not move its clock
-    if (tasks.isOnTestClock) return
+    if (tasks.mode.pace(beatMillis) === 0) return
     if (now >= this.quietUntil && !this.hasTimer) {
       this.quietUntil = now + beatMillis
       return

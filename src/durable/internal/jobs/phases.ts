@@ -15,9 +15,9 @@ export type Phase =
   /** It is `unknown` where there is no table of jobs. */
   | { readonly _tag: "absent" | "unknown"; readonly job?: undefined }
 
-/** The node of a model check hosts nothing, so it has no table of jobs. */
+/** Returns undefined where handlers run without a host. */
 export const jobTableOf = (node: Node): JobRunner | undefined =>
-  "hosting" in node ? node.hosting.named.jobs.runner : undefined
+  node.env.tasks.mode.ofHost(node)?.hosting.named.jobs.runner
 
 export const phaseOf = (node: Node, actor: { readonly epoch: Epoch; readonly key: string }, name: string): Phase => {
   const table = jobTableOf(node)

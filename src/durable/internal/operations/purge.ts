@@ -2,7 +2,6 @@
 import * as Effect from "effect/Effect"
 import type { Description } from "../../../contract/actors/data.js"
 import { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js"
-import * as Durations from "../../../time/Durations.js"
 import type { Node } from "../node.js"
 import { pauseKeyOf } from "../partition/Pauses.js"
 import { pauseRow } from "../rows/records.js"
@@ -29,7 +28,7 @@ export const purge = (node: Node, { id, type }: Address, by: string) =>
     for (const deadline = tasks.now() + settings.timeout; tasks.now() < deadline;) {
       const [value] = yield* Effect.zipRight(store.coordinate([], []), read)
       if (value === undefined || !pauseRow.decode(value).isPurging) return hasExisted
-      yield* tasks.isOnTestClock ? tasks.nextTurn : Durations.sleep(pollMillis)
+      yield* tasks.mode.pause(pollMillis)
     }
     return yield* new OutcomeUnknown({ reason: "Deadline" })
   })

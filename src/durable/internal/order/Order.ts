@@ -122,8 +122,9 @@ export class Order implements Feature {
    * A partition repeats its waiting sends all at once, oldest first. Those that are held back must not enter the mailbox, or they
    * would fill it each time, and leave no room for the sends of other actors, or for the retried dead letter that they wait for.
    */
-  receive({ epoch }: Partition, item: Arrival): boolean {
-    if (!(item instanceof SendItem) || epoch.env.controls !== undefined) return false
+  receive({ epoch }: Partition, arrival: Arrival): boolean {
+    const item = epoch.env.tasks.mode.shortcut(arrival)
+    if (!(item instanceof SendItem)) return false
     const detail = (this.notes.of(epoch).size > 0 ? this.holdAtArrival(epoch, item) : undefined) ?? item.delayedBy()
     if (detail === undefined) return false
     // the actor has crashed on this send, and must stay listed as stuck between its attempts, so it declines the send itself

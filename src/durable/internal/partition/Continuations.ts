@@ -5,7 +5,7 @@
 
 import { Ring } from "../../../actor/internal/Ring.js"
 import type { Gate } from "../../../edition/Surroundings.js"
-import type { Runnable } from "../runtime/Scheduler.js"
+import { type Runnable, sliceMillis } from "../runtime/Scheduler.js"
 import type { Environment } from "./Environment.js"
 
 export class Continuations implements Gate, Runnable {
@@ -13,9 +13,9 @@ export class Continuations implements Gate, Runnable {
 
   constructor(private readonly env: Environment, readonly group: string) {}
 
-  /** A TestClock measures no work, and a test expects fibers to have continued when it has moved the clock. */
+  /** Without slices, each fiber continues at once. */
   get gate(): Gate | undefined {
-    return this.env.tasks.isOnTestClock ? undefined : this
+    return this.env.tasks.mode.pace(sliceMillis) === 0 ? undefined : this
   }
 
   isOpen(): boolean {

@@ -40,6 +40,8 @@ export interface ControlsService {
   /** Returns how often a reminder, a send or a transaction counts as having failed before. The check leaves out equal attempts. */
   earlierFailures(): number
 
+  /** Replaces the wait of a read for the earlier commits of its partition. */
+  beforeRead(): Effect.Effect<void>
   /** Returns a wait between the handler of a step and its commit, if there is to be one. */
   beforeCommit(): Effect.Effect<void> | undefined
   /** A step with a write or an answer is about to be queued for the store. */

@@ -44,17 +44,16 @@ export const behaviorOf = (settings: Settings) => {
     Effect.gen(function*() {
       const ground = yield* CurrentGround
       const node = yield* ground.node
-      const ahead = ground.isCheck ? undefined : readAheadOf(node, self)
+      const host = ground.mode.ofHost(node)
+      const ahead = host && readAheadOf(host, self)
       const step = new Step(self, state.counter === 0 ? started(self, state) : state, settings, ahead)
       const found = yield* self.collections.ready.size
       yield* step.givenUp.noticeEarlierHosts()
       const value = yield* handle(step)
 
       if (step.state.event !== state.event) notifyNeighbours(node.env, self.id)
-      if (!ground.isCheck) {
-        const name = self.id.startsWith(queuePrefix) ? self.id.slice(queuePrefix.length) : self.id
-        node.hosting.named.waitingItems.record(draftOf(self), { name, found, added: step.added, removed: step.removed })
-      }
+      const name = self.id.startsWith(queuePrefix) ? self.id.slice(queuePrefix.length) : self.id
+      host?.hosting.named.waitingItems.record(draftOf(self), { name, found, added: step.added, removed: step.removed })
       return { value, next: step.state }
     })
   const behavior = Queue.on((self) => {

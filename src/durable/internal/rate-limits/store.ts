@@ -9,10 +9,13 @@ import { servicesOf } from "../../../edition/RateLimits.js"
 import type { RateLimitStore } from "../../../edition/stores.js"
 import type { Attachment, Ground } from "../attachments.js"
 import { call, targetOf } from "../calls/calls.js"
+import type { Node } from "../node.js"
 import { CurrentOrigin } from "../step/Origin.js"
 import { keyless } from "../workflows/run/calls.js"
 import { sceneOf } from "../workflows/run/Run.js"
 import { CoolDown, FixedWindow, Now, RateLimit, TokenBucket } from "./RateLimit.js"
+
+const nowAt = ({ mode }: Ground, { env }: Node): number => mode.readTime(() => env.time.now()) ?? 0
 
 const storeOn = (ground: Ground): RateLimitStore => {
   /** An activity that begins again gets its first answer, and so keeps its turn. `age` is the time since that answer. */
@@ -27,9 +30,9 @@ const storeOn = (ground: Ground): RateLimitStore => {
         // the attempts of a job share their automatic keys, so its retries would pass the limit
         const isOfJob = scene === undefined && origin?.job !== undefined
         const answer = isOfJob ? Effect.provideService(once, CurrentOrigin, keyless(origin)) : once
-        const isRepeated = scene?.within?.isRepeated === true && !ground.isCheck
+        const isRepeated = scene?.within?.isRepeated === true
         return Effect.map(answer, ({ at, millis, tokens }) => {
-          const age = isRepeated && at !== undefined ? Math.max(0, node.env.time.now() - at) : 0
+          const age = isRepeated && at !== undefined ? Math.max(0, nowAt(ground, node) - at) : 0
           return { tokens, millis, age }
         })
       }))
@@ -58,6 +61,6 @@ export const attachment: Attachment = {
     Context.add(
       servicesOf(storeOn(ground)),
       Now,
-      Effect.map(ground.node, ({ env }) => ground.isCheck ? 0 : env.time.now())
+      Effect.map(ground.node, (node) => nowAt(ground, node))
     )
 }

@@ -25,12 +25,13 @@ const olderOwner =
   "ActorGateway.recheck has no effect while a host is older than Synod 0.8.0. Open streams are checked " +
   "after recheckAfter"
 
-export const recheck = Effect.fnUntraced(function*({ caller, env }: Node, type: string, id: string) {
+export const recheck = Effect.fnUntraced(function*(node: Node, type: string, id: string) {
+  const { env } = node
   if (typeof id !== "string") throw new TypeError(`the id of ${type} must be a string, got ${typeof id}`)
   const origin = Option.getOrUndefined(yield* Effect.serviceOption(CurrentOrigin))
   if (origin?.isOfStep === true && !origin.isEnded) throw new Error(inStep)
-  // a model check has no gateways
-  if (env.controls !== undefined) return
+  const caller = env.tasks.mode.outside(node.caller)
+  if (caller === undefined) return
   const body = records.body.encode({ _tag: "Recheck", actor: digestOf(type, id) })
   yield* Effect.catchAll(caller.call({ partition, body, timeout: env.settings.timeout }), (error) => {
     // a job would repeat the call in vain until the upgrade has ended, and might become a dead letter

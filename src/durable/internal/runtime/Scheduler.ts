@@ -8,7 +8,7 @@
 import { Ring } from "../../../actor/internal/Ring.js"
 import type { Tasks } from "./Tasks.js"
 
-const sliceMillis = 5
+export const sliceMillis = 5
 const quantumMillis = 1
 /** What a turn costs at least. It ends a slice also on a clock that stands still. */
 const minTurnMillis = 0.004

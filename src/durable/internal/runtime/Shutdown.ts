@@ -235,8 +235,7 @@ export class Shutdown {
   }
 
   private resumeLater(): void {
-    // a test need not move its clock for the node to go on
-    if (this.tasks.isOnTestClock) return this.tasks.soon(() => this.resume())
+    if (this.tasks.mode.pace(gapMillis) === 0) return this.tasks.soon(() => this.resume())
     this.timer = this.after(gapMillis, () => {
       // the finalizers of interrupted work may still keep its layer open
       this.isHolding &&= this.interrupted.size > 0

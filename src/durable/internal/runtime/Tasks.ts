@@ -13,6 +13,7 @@ import * as Durations from "../../../time/Durations.js"
 import * as Standstill from "../../../time/Standstill.js"
 import { textOf } from "../errors.js"
 import { unescaped } from "../rows/rowKeys.js"
+import { type Mode, nextTurn } from "./Mode.js"
 
 /** A warning is repeated after this time at the earliest. */
 const quietMillis = 10_000
@@ -32,7 +33,7 @@ export class Tasks {
   private readonly fibers = new Set<AnyFiber>()
   private readonly warned = new Map<string, number>()
 
-  constructor(references: References, private readonly clock: Clock.Clock) {
+  constructor(references: References, private readonly clock: Clock.Clock, readonly mode: Mode) {
     this.now = Durations.stopwatch(clock)
     this.fork = forkerOf(references)
   }
@@ -43,14 +44,9 @@ export class Tasks {
     return Clocks.timeOfDay(this.clock)
   }
 
-  /** Whether only a test moves the time. */
-  get isOnTestClock(): boolean {
-    return Durations.isTestClock(this.clock)
-  }
-
   /** Returns the time until housekeeping that any tick does. A test that passes days would otherwise stop for each round of it. */
   leisurely(millis: number): number {
-    return this.isOnTestClock ? Math.max(millis, 600_000) : millis
+    return this.mode.interval(millis, Math.max(millis, 600_000))
   }
 
   /** Starts a fiber. `onExit` may be called before this returns. It is not called after the node has stopped. */
@@ -79,7 +75,7 @@ export class Tasks {
   }
 
   /** Continues in a later turn of the event loop. */
-  readonly nextTurn: Effect.Effect<void> = Effect.async((resume) => void setImmediate(() => resume(Effect.void)))
+  readonly nextTurn = nextTurn
 
   /** Runs code of the runtime. After a defect the memory of `owner` cannot be trusted, so it is aborted. */
   guard(f: () => void, owner?: { readonly abort?: () => void }): void {

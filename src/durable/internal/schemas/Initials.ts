@@ -28,8 +28,7 @@ interface Observed {
 export class Initials {
   private readonly observed = new Map<ActorType, Observed>()
 
-  /** A model check answers each draw of the application's code, so there `initial` must not run more often than usual. */
-  constructor(private readonly tasks: Tasks, private readonly mayRun: boolean) {}
+  constructor(private readonly tasks: Tasks) {}
 
   /** True if `initial` may return another state for this actor next time. `bytes` is what it has returned. */
   isVarying(type: ActorType, id: string, bytes: Uint8Array): boolean {
@@ -38,9 +37,9 @@ export class Initials {
       const isVarying = varying.test(String(type.declared.initial))
       this.observed.set(type, seen = { isVarying, checkedAt: -Infinity, id, bytes })
     }
-    if (seen.isVarying || !this.mayRun) return seen.isVarying
-    const now = this.tasks.now()
-    if (now - seen.checkedAt < recheckMillis) return false
+    if (seen.isVarying) return true
+    const now = this.tasks.mode.readTime(this.tasks.now)
+    if (now === undefined || now - seen.checkedAt < recheckMillis) return false
     const runs = seen.checkedAt === -Infinity ? firstRuns : 1
     seen.checkedAt = now
     if (runs > 1) seen.isVarying = readsClockOrChance(() => readable(() => type.declared.initial(id)))

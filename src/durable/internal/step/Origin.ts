@@ -225,7 +225,7 @@ export class Origin {
     const { epoch, isEnded, step } = this
     this.outsideRead ??= what
     const isBehind = step !== undefined && !isEnded && epoch.committed < step.ticket
-    return isBehind && epoch.env.controls === undefined ? epoch.commit({}) : Effect.void
+    return isBehind ? epoch.env.controls?.beforeRead() ?? epoch.commit({}) : Effect.void
   }
 
   /** Whether a call would wait for the step that makes it. */

@@ -4,7 +4,6 @@ import * as Callers from "../../../edition/Callers.js"
 import { laneOf } from "../../../protocols/durable-actors/Lanes.js"
 import { lastSend } from "../../../protocols/durable-actors/Owner.js"
 import { sessionOf } from "../../../protocols/durable-actors/Types.js"
-import * as Durations from "../../../time/Durations.js"
 import { Refused } from "../errors.js"
 import type { Epoch } from "../partition/Epoch.js"
 
@@ -26,7 +25,7 @@ const hasMoved = () => new Refused({ reason: "Unreachable", detail: "the calling
 
 const confirmedAt = new WeakMap<Epoch, number>()
 
-/** On a TestClock, a call behind a send must not need time to pass. Its latch opens at the next delivery. */
+/** The latch of each epoch that opens at its next delivery. */
 const deliveries = new WeakMap<Epoch, Effect.Latch>()
 
 /** Call it when a send of this epoch has been handled. */
@@ -36,12 +35,11 @@ export const noteDelivery = (epoch: Epoch): void => {
   latch?.unsafeOpen()
 }
 
-const pause = (epoch: Epoch, millis: number): Effect.Effect<void> => {
-  if (!epoch.env.tasks.isOnTestClock) return Durations.sleep(millis)
-  if (!deliveries.has(epoch)) deliveries.set(epoch, Effect.unsafeMakeLatch())
-  const delivery = deliveries.get(epoch)!.await
-  return Effect.raceFirst(Effect.interruptible(Durations.sleep(millis)), Effect.interruptible(delivery))
-}
+const pause = (epoch: Epoch, millis: number): Effect.Effect<void> =>
+  epoch.env.tasks.mode.pause(millis, () => {
+    if (!deliveries.has(epoch)) deliveries.set(epoch, Effect.unsafeMakeLatch())
+    return deliveries.get(epoch)!.await
+  })
 
 /** Waits until the steps so far are durable, and the store has confirmed the epoch. */
 const commit = (epoch: Epoch): Effect.Effect<void, Refused> =>

@@ -210,9 +210,9 @@ export class Step {
     const isAwaited = waiting > 0
     const slower = Math.min(Math.max(minPollMillis, this.pollMillis * (isPoll ? 2 : 1)), maxPollMillis)
     const millis = isAwaited ? minPollMillis : (yield* held.size) > 0 ? slower : 0
-    // the replay of a violation must send each result, as the model has
-    if (isAwaited || epoch.env.controls !== undefined) calmShardsOf(epoch).delete(key)
-    else calmShardsOf(epoch).add(key)
+    const calm = epoch.env.tasks.mode.shortcut(calmShardsOf(epoch))
+    if (isAwaited) calm?.delete(key)
+    else calm?.add(key)
     if (millis === this.pollMillis) return
     this.pollMillis = millis
     if (millis === 0) this.self.cancel("poll")

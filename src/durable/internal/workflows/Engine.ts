@@ -4,8 +4,10 @@ import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { type AnyWorkflow, type Engine as WorkflowEngine, type Methods, nameOf } from "../../../edition/Workflows.js"
 import type { Ground } from "../attachments.js"
-import type { RunningWork, Shutdown } from "../runtime/Shutdown.js"
+import type { Environment } from "../partition/Environment.js"
+import type { RunningWork } from "../runtime/Shutdown.js"
 import { cached } from "../schemas/manifests.js"
+import { metricsOf } from "./metrics.js"
 import type { Settings } from "./settings.js"
 
 /**
@@ -83,8 +85,9 @@ export class Engine {
   register(registration: Registration): Effect.Effect<void, never, Scope.Scope> {
     const [name, version] = [nameOf(registration.workflow), versionOf(registration.workflow)]
     const versions = cached(this.registrations, name, () => new Map())
-    const withShutdown = (f: (shutdown: Shutdown) => Effect.Effect<void>) =>
-      this.ground.isCheck ? Effect.void : Effect.flatMap(this.ground.node, ({ env }) => f(env.shutdown))
+    const { mode, node } = this.ground
+    const atHost = (f: (env: Environment) => Effect.Effect<void>) =>
+      mode.ofHost(Effect.flatMap(node, ({ env }) => f(env))) ?? Effect.void
     const add = Effect.sync(() => {
       if (versions.has(version)) {
         throw new RangeError(
@@ -97,19 +100,20 @@ export class Engine {
     const remove = Effect.suspend(() => {
       versions.delete(version)
       this.closings++
-      return withShutdown((shutdown) => shutdown.close(registration.runs))
+      return atHost(({ shutdown }) => shutdown.close(registration.runs))
     })
-    return Effect.acquireRelease(
-      Effect.zipRight(add, withShutdown((shutdown) => Effect.sync(() => shutdown.resume()))),
-      () => remove
-    )
+    const resume = atHost((env) => {
+      metricsOf(env, name) // its counters begin at 0
+      return Effect.sync(() => env.shutdown.resume())
+    })
+    return Effect.acquireRelease(Effect.zipRight(add, resume), () => remove)
   }
 
   /** Returns how long a missing body still blocks nothing. `now` is the time since the node's start. A layer takes `closingMillis` to close. */
   graceAt(now: number, closingMillis: number): number {
     const { closings, lastChange } = this
     if (closings !== lastChange.closings) this.lastChange = { closings, at: now + closingMillis }
-    return this.ground.isCheck ? 0 : this.lastChange.at + graceMillis - now
+    return this.ground.mode.patience(this.lastChange.at + graceMillis - now)
   }
 
   find(name: string, version: number): Registration | undefined {

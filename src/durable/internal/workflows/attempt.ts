@@ -3,7 +3,6 @@ import * as Effect from "effect/Effect"
 import * as Spans from "../../../edition/Spans.js"
 import { edition } from "../../../edition/Workflows.js"
 import * as Durations from "../../../time/Durations.js"
-import { lastingMark } from "../attachments.js"
 import { Parked } from "../jobs/attempts.js"
 import { CurrentOrigin, type Origin } from "../step/Origin.js"
 import type { JobContext } from "../types.js"
@@ -47,12 +46,12 @@ const runOnce = Effect.fnUntraced(
     mustStay: boolean
   ) {
     const { id: actorId } = context
-    const { ground: { isCheck, node } } = engine
+    const { ground: { mode, node } } = engine
     const { env } = origin.epoch
-    const line = lineOf(new Client(yield* node, actorId), origin.epoch, { report: place.report }, isCheck)
+    const line = lineOf(new Client(yield* node, actorId), origin.epoch, { report: place.report })
     const first = line.firstRun(job.job)
     const begun = first ??
-      (yield* line.ask(new Begin({ job: job.job, incarnation: isCheck ? lastingMark : context.key })))
+      (yield* line.ask(new Begin({ job: job.job, incarnation: mode.lastingKey(context.key) })))
     if (begun === null) return { _tag: "Done" } satisfies Verdict
     place.report(undefined)
     place.onKey(begun.key)
@@ -64,7 +63,7 @@ const runOnce = Effect.fnUntraced(
     const link = new Link(line, begun.run)
     yield* link.load(begun.page)
     const instance = instanceOf(registration.workflow, executionIdIn(actorId))
-    const now = isCheck ? () => 0 : env.tasks.now
+    const now = () => mode.readTime(env.tasks.now) ?? 0
     const run = new Run({
       engine,
       link,
@@ -91,8 +90,10 @@ export const attempt = Effect.fnUntraced(function*(job: Job, context: JobContext
   const [engine, origin] = [yield* CurrentEngine, yield* CurrentOrigin]
   const { epoch, epoch: { env: { settings: { handoverTimeout, lostAfter }, tasks } } } = origin
   const name = workflowIn(context.id)
+  const { mode } = engine.ground
+  const place = mode.ofHost(placeOf(origin)) ?? nowhere
   // reports then speak of its run, and not of the job behind it
-  if (job.heldFor !== null && !engine.ground.isCheck) placeOf(origin).onKey(undefined)
+  if (job.heldFor !== null) place.onKey(undefined)
   if (job.heldFor !== null && job.job === attentionNumber) {
     return yield* new Parked({ message: job.heldFor, until: Durations.sleep(Infinity), obstacle: job.heldFor })
   }
@@ -105,15 +106,13 @@ export const attempt = Effect.fnUntraced(function*(job: Job, context: JobContext
   if (grace > 0) {
     return yield* parked("its workflow is not registered", Effect.raceFirst(change, Durations.sleep(grace)))
   }
-  const place = engine.ground.isCheck ? nowhere : placeOf(origin)
   const runFrom = (mustStay: boolean): Effect.Effect<Exclude<Verdict, Stay>> =>
     Effect.flatMap(
       runOnce(engine, origin, place, job, context, job.edition === edition ? found : undefined, mustStay),
       (verdict) => verdict._tag === "Stay" ? runFrom(true) : Effect.succeed(verdict)
     )
   const once = runFrom(false)
-  // a model check closes no layer, and would take the list of runs for a state outside of the actors
-  const remove = engine.ground.isCheck ? undefined : found?.runs.add(place)
+  const remove = mode.ofHost(found)?.runs.add(place)
   const verdict = yield* Effect.provideService(
     remove === undefined ? once : Effect.ensuring(once, Effect.sync(remove)),
     CurrentOrigin,
@@ -131,8 +130,8 @@ export const attempt = Effect.fnUntraced(function*(job: Job, context: JobContext
       return yield* parked("another run has taken over", Durations.sleep(lostAfter))
     case "Block":
       tasks.warn(`blocked ${name}`, `the execution ${context.id} is blocked, because ${verdict.cause}`)
-      // the code of a check never changes, and each further attempt would be a new state
-      return yield* engine.ground.isCheck ? Durations.sleep(Infinity) : blocked(verdict.cause, change)
+      // only a host can get other code
+      return yield* mode.ofHost(blocked(verdict.cause, change)) ?? Durations.sleep(Infinity)
     case "Crash":
       return yield* Effect.failCause(verdict.cause)
   }

@@ -1,7 +1,6 @@
 /** Puts the engine together: the type of the executions with its handlers, its pool, and the services that it brings along. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import { hasProperty } from "effect/Predicate"
 import { Answered } from "../../../actor/internal/Envelope.js"
 import { reply } from "../../../declare/Actor.js"
 import { WorkflowEngine } from "../../../edition/Workflows.js"
@@ -20,42 +19,29 @@ import * as repairs from "./execution/repairs.js"
 import { type Self, Step } from "./execution/Step.js"
 import { workflowEngineOf } from "./methods.js"
 import { notifyNeighbours } from "./neighbours.js"
-import { failedExecutions, noteOnset } from "./operations/failures.js"
+import { failedExecutions } from "./operations/failures.js"
 import { operatorOf } from "./operations/operator.js"
 import { checkOptions } from "./options.js"
 import * as permits from "./permits/handlers.js"
-import { maxValueBytesOf, type Settings } from "./settings.js"
-import { countTransition, reportIgnoredStart, warnOfOtherPayload } from "./transitions.js"
+import type { Settings } from "./settings.js"
+import { reportIgnoredStart, reportStep } from "./transitions.js"
 
 type Handler<M, A> = (step: Step, message: M) => A | Effect.Effect<A>
 
 const isPending = <A>(result: A | Effect.Effect<A>): result is Effect.Effect<A> =>
   !(result instanceof Answered) && Effect.isEffect(result)
 
-/** The first step at a node finds its engine, so that later ones need no fiber. A model check has another node for each task. */
+/** The first step at a node finds its engine, so that later ones need no fiber. */
 const engines = new WeakMap<Environment, Engine>()
 
 const handlersOf = (self: Self) => {
   const handler = <M, A, B>(handle: Handler<M, A>, resultOf: (value: A, next: State) => B) => {
-    const take = (state: State, message: M, { ground: { isCheck }, settings }: Engine, env: Environment) => {
-      const now = isCheck ? 0 : env.time.now()
-      const unique = () => `${now}/${env.unique()}`
-      const isTraced = env.settings.tracing && !isCheck
-      const step = new Step(self, state, {
-        settings,
-        now,
-        isCheck,
-        isTraced,
-        maxValueBytes: maxValueBytesOf(env),
-        unique
-      })
+    const take = (state: State, message: M, { ground: { mode }, settings }: Engine, env: Environment) => {
+      const now = mode.readTime(() => env.time.now()) ?? 0
+      const step = new Step(self, state, { env, mode, settings, now })
       const finish = (value: A): B => {
         if (step.state.event !== state.event) notifyNeighbours(env, self.id)
-        if (!isCheck) {
-          noteOnset(env, state, step)
-          countTransition(env, state, step.state)
-          if (hasProperty(value, "hasOtherPayload")) warnOfOtherPayload(env, self.id, state)
-        }
+        mode.forOperators(reportStep)?.(step, state, value)
         return resultOf(value, step.state)
       }
       const answer = handle(step, message)
@@ -67,7 +53,7 @@ const handlersOf = (self: Self) => {
       if (known !== undefined) return take(state, message, known, env)
       return Effect.flatMap(CurrentEngine, (engine) =>
         Effect.flatMap(engine.ground.node, (node) => {
-          if (!engine.ground.isCheck) engines.set(node.env, engine)
+          engine.ground.mode.shortcut(engines)?.set(node.env, engine)
           const result = take(state, message, engine, node.env)
           return isPending(result) ? result : Effect.succeed(result)
         }))
@@ -120,9 +106,7 @@ export const behaviorOf = (settings: Settings) => {
     operatorOf,
     tallied: failedExecutions,
     servicesOn: (ground) => {
-      // any time can pass between two steps of a check, so each execution could be deleted before its caller has seen its end
-      const own = ground.isCheck ? { ...settings, retention: Infinity, earlySignalLifetime: Infinity } : settings
-      const engine = new Engine(own, ground)
+      const engine = new Engine(settings, ground)
       return Context.add(Context.make(CurrentEngine, engine), WorkflowEngine, workflowEngineOf(engine))
     },
     presentation

@@ -90,11 +90,10 @@ interface JobLine extends Line {
 
 const unanswered = () => Effect.succeed(undefined)
 
-/** A model check orders the calls of a run, so there it always calls. */
-export const lineOf = (client: Client, epoch: Epoch, patience: Patience, isCheck: boolean): JobLine => {
+export const lineOf = (client: Client, epoch: Epoch, patience: Patience): JobLine => {
   const { node, target: { id, key, type } } = client
   const { env } = epoch
-  const isLocal = () => !isCheck && env.controls === undefined && epoch.status === "serving"
+  const isLocal = () => env.tasks.mode.shortcut(epoch)?.status === "serving"
   const localState = () => isLocal() && !epoch.pauses.has(key) ? stateHere(client.target) : undefined
   const call = <Q extends Tagged & AnyRequest>(request: Q) => client.ask(portable(request), patience)
   const offer = <Q extends Tagged & AnyRequest, A>(request: Q, otherwise: () => Effect.Effect<A>) =>

@@ -32,7 +32,6 @@ import { actorIdOf, hasEnded, keys, queuePrefix } from "./execution/data.js"
 import { Execution, Interrupt, Look, Resume, type Summary } from "./execution/declaration.js"
 import { decodeResult, exitOf } from "./exits.js"
 import { resultOfItem } from "./items.js"
-import { metricsOf } from "./metrics.js"
 import { awaitEndHere } from "./neighbours.js"
 import { checked, idOf, refusedSignal, signalOf, startOf } from "./requests.js"
 import { activity } from "./run/activities.js"
@@ -95,9 +94,9 @@ export const ask = <Q extends Tagged & AnyRequest>(
         const call = client.ask(request, { report: place.report })
         return scene.run.busy(Effect.provideService(call, CurrentOrigin, keyless(origin)))
       }
-      const { now } = node.env.tasks
-      const deadline = engine.ground.isCheck ? Infinity : now() + engine.settings.timeout
-      return inStep(client.ask(request, { isOver: () => deadline < Infinity && now() >= deadline }))
+      const now = () => engine.ground.mode.readTime(node.env.tasks.now) ?? 0
+      const deadline = now() + engine.settings.timeout
+      return inStep(client.ask(request, { isOver: () => now() >= deadline }))
     }))
 
 const resultOf = (workflow: AnyWorkflow, { exit, status }: Summary): Effect.Effect<Result | undefined> => {
@@ -112,8 +111,8 @@ const resultOf = (workflow: AnyWorkflow, { exit, status }: Summary): Effect.Effe
 /** Waits until an execution has ended, or with `orRests` until it cannot go on by itself. It outlasts any outage. */
 const follow = Effect.fnUntraced(function*(engine: Engine, actorId: string, first: Summary, orRests: boolean) {
   const client = new Client(yield* engine.ground.node, actorId)
-  const isRunning = first.status === "running" && !engine.ground.isCheck
-  const outcome = isRunning ? yield* awaitEndHere(client.target, first.event) : undefined
+  const target = first.status === "running" ? engine.ground.mode.shortcut(client.target) : undefined
+  const outcome = target && (yield* awaitEndHere(target, first.event))
   let summary = { ...first, ...outcome }
   let event = first.event
   const isOver = ({ status }: Summary) => hasEnded(status) || (orRests && status !== "running" && status !== "absent")
@@ -137,7 +136,7 @@ const inTransactionOr = <A>(
   { actorId, message }: ReturnType<typeof startOf>,
   direct: Effect.Effect<A>
 ): Effect.Effect<A | void> => {
-  const joined = ground.isCheck ? undefined : inboxOf(env)?.join(env, Execution, actorId, message)
+  const joined = ground.mode.outside(inboxOf(env))?.join(env, Execution, actorId, message)
   return joined === undefined ? direct : Effect.flatMap(joined, (isJoined) => isJoined ? Effect.void : direct)
 }
 
@@ -172,7 +171,7 @@ const deferredDone = (engine: Engine): Methods["deferredDone"] => (options) =>
   Effect.flatMap(Effect.zip(engine.ground.node, CompletedDeferred), ([{ env }, deferred]) =>
     located((scene) => {
       const { deferredName: name, exit } = options
-      const detail = name.startsWith(queuePrefix) && !engine.ground.isCheck ? details.full : details.none
+      const detail = name.startsWith(queuePrefix) ? engine.ground.mode.forOperators(details.full) : undefined
       const { actorId, message } = signalOf(options, deferred, maxValueBytesOf(env), detail)
       const own = scene?.run.setup.actorId === actorId ? scene : undefined
       if (own !== undefined && !operations.isResult(own.run, exit)) return Effect.void
@@ -187,21 +186,10 @@ const deferredDone = (engine: Engine): Methods["deferredDone"] => (options) =>
 export const workflowEngineOf = (engine: Engine): WorkflowEngine => {
   const self: WorkflowEngine = engineOf({
     register: (workflow, body) =>
-      Effect.flatMap(Requests.outside(Effect.context<never>()), (context) => {
+      Effect.flatMap(Requests.outside(Effect.context<never>()), (all) => {
         checked("the name of the workflow", nameOf(workflow), maxWorkflowLength)
-        const startCounters: Effect.Effect<void> = engine.ground.isCheck
-          ? Effect.void
-          : Effect.map(engine.ground.node, ({ env }) => void metricsOf(env, nameOf(workflow)))
-        return Effect.zipRight(
-          startCounters,
-          engine.register({
-            workflow,
-            body,
-            context: engine.ground.ownOf?.(context) ?? context,
-            engine: self,
-            runs: new RunningWork()
-          })
-        )
+        const context = engine.ground.ownOf?.(all) ?? all
+        return engine.register({ workflow, body, context, engine: self, runs: new RunningWork() })
       }),
     execute: execute(engine),
     poll: (workflow, executionId) =>

@@ -66,8 +66,8 @@ export const tellNeighbours = <A>(
 /** Returns the outcome of an execution, if a run at this node ends it soon, and as its next event. Otherwise the caller must poll. */
 export const awaitEndHere = (target: Target, lastEvent: number): Effect.Effect<Outcome | undefined> =>
   Callers.callback((resume) => {
-    const { id, node: { env: { controls, tasks }, hosting }, partition } = target
-    const epoch = controls === undefined && !tasks.isOnTestClock ? hosting.partitions.get(partition)?.epoch : undefined
+    const { id, node: { env: { tasks }, hosting }, partition } = target
+    const epoch = hosting.partitions.get(partition)?.epoch
     if (epoch?.status !== "serving" || stateHere(target)?.event !== lastEvent) return resume(Effect.succeed(undefined))
     const answer: Listener = (outcome) => {
       stop()
@@ -83,12 +83,13 @@ export const awaitEndHere = (target: Target, lastEvent: number): Effect.Effect<O
   })
 
 /**
- * Waits for events on a TestClock. An open poll keeps its node ticking ten times in each second, so a wait of 30 days would take
- * hours of real time. `change` ends when the actor has published since this call, or has left the node. Returns undefined if the
- * caller must poll.
+ * Waits for events in a mode without routine polls, because an open poll keeps its node ticking. `change` ends when the actor
+ * has published since this call, or has left the node. Returns undefined if the caller must poll.
  */
 export const listenHere = ({ id, node, node: { env: { tasks } }, partition }: Target) => {
-  const epoch = tasks.isOnTestClock ? node.hosting.partitions.get(partition)?.epoch : undefined
+  const epoch = tasks.mode.interval(maxWaitMillis) === Infinity
+    ? node.hosting.partitions.get(partition)?.epoch
+    : undefined
   if (epoch?.isOpen !== true) return undefined
   const latch = Effect.unsafeMakeLatch()
   const open = (): void => latch.unsafeOpen()

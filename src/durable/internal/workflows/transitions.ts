@@ -1,4 +1,5 @@
 /** Reports the starts and ends of executions. The steps of their actors see them all, also those of children and operators. */
+import { hasProperty } from "effect/Predicate"
 import { shown, visible } from "../../../core/internal/settingText.js"
 import { relayId, relayType } from "../calls/Inbox.js"
 import type { Environment } from "../partition/Environment.js"
@@ -6,7 +7,9 @@ import { senderIn } from "../rows/origins.js"
 import { actorKey } from "../rows/rowKeys.js"
 import type { Input } from "../step/Input.js"
 import { hasEnded, type State } from "./execution/data.js"
+import type { Step } from "./execution/Step.js"
 import { type ExecutionOutcome, metricsOf } from "./metrics.js"
+import { noteOnset } from "./operations/failures.js"
 
 /** Returns an execution as the log names it. */
 export const subjectOf = (actorId: string, key: string | undefined): string =>
@@ -18,7 +21,7 @@ const outcomeOf = ({ failureKind, needsAttention, status }: State): ExecutionOut
   return needsAttention === true ? "compensation_failed" : failureKind === "defect" ? "defect" : "failure"
 }
 
-export const countTransition = (env: Environment, before: State, after: State): void => {
+const countTransition = (env: Environment, before: State, after: State): void => {
   if (before.status === after.status) return
   const outcome = outcomeOf(after)
   if (before.version === 0 && after.version > 0) metricsOf(env, after.workflow).onStart()
@@ -29,14 +32,16 @@ export const countTransition = (env: Environment, before: State, after: State): 
   )
 }
 
-export const warnOfOtherPayload = ({ tasks }: Environment, actorId: string, { key }: State): void =>
-  tasks.warn(
-    `payload ${actorId}`,
-    `${
-      subjectOf(actorId, key)
-    } was started again with another payload. That payload is ignored, and its caller gets the ` +
-      "result of the first. If these are two requests, give them different idempotency keys"
-  )
+/** Ends a step, which has found the state `before`, and gives this answer. */
+export const reportStep = (step: Step, before: State, answer: unknown): void => {
+  const { circumstances: { env }, self: { id } } = step
+  noteOnset(env, before, step)
+  countTransition(env, before, step.state)
+  if (!hasProperty(answer, "hasOtherPayload")) return
+  const text = `${subjectOf(id, before.key)} was started again with another payload. That payload is ignored, and ` +
+    "its caller gets the result of the first. If these are two requests, give them different idempotency keys"
+  env.tasks.warn(`payload ${id}`, text)
+}
 
 /** The actor that sends the rows of the SQL inbox. */
 const relay = actorKey(relayType, relayId)

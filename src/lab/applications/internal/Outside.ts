@@ -3,13 +3,16 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { Tagged } from "../../../actor/internal/types.js"
 import type { Type } from "../../../declare/internal/types.js"
-import type { Checker } from "../../../durable/internal/attachments.js"
 import { Refused, StepFailed } from "../../../durable/internal/errors.js"
 import { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js"
 import * as Globals from "../../testing/internal/Globals.js"
 import { chainOf } from "../../testing/internal/story.js"
 
-export interface OutsideService extends Pick<Checker, "requireRest" | "settled"> {
+export interface OutsideService {
+  /** Continues when no other fiber of the task is ready, and no promise has a reaction left. */
+  readonly settled: Effect.Effect<void>
+  /** Ends the run as unexplored, for this reason, if the task sleeps or waits for anything but events. */
+  readonly requireRest: (reason: string) => Effect.Effect<void>
   /** Returns an index. Each text says what its choice means in a story, and an empty one is left out. */
   readonly choose: (texts: ReadonlyArray<string>, isAtOnce?: boolean) => Effect.Effect<number>
   /** Replaces the JSON text under a key, and returns the earlier one. */

@@ -12,9 +12,9 @@ export type Reply = OwnerReply
 /** How an attempt ends. One that is `Unfit` has had no effect, and needs the chain. */
 export type Ending = Extract<Reply, { readonly _tag: "Aborted" | "Committed" | "Unfit" }>
 
-/** The replay of a model check holds the messages of the chain, whose rules the checker of applications has. */
-export const locksInMemory = ({ controls, membership }: Environment): boolean =>
-  controls === undefined && membership.areAllCurrent
+/** Locks in memory are a shortcut. The plain path is the chain. */
+export const locksInMemory = ({ membership, tasks }: Environment): boolean =>
+  tasks.mode.shortcut(membership)?.areAllCurrent === true
 
 export const commitsOnce = (env: Environment): boolean =>
   locksInMemory(env) && env.store.takesForeignWrites?.() === true

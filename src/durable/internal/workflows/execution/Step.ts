@@ -1,9 +1,11 @@
 /** One step of an execution's actor: the changes of which its handlers are made. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import type { Environment } from "../../partition/Environment.js"
 import { hashed } from "../../rows/rowKeys.js"
+import type { Mode } from "../../runtime/Mode.js"
 import { Acquire, keeperOf, Release } from "../permits/messages.js"
-import type { Settings } from "../settings.js"
+import { maxValueBytesOf, type Settings } from "../settings.js"
 import {
   anyKey,
   attentionNumber,
@@ -12,6 +14,7 @@ import {
   entryOf,
   type Event,
   hasEnded,
+  keyPrefixOf,
   maxToldParents,
   sizeOf,
   type State,
@@ -36,13 +39,8 @@ export type Self = Parameters<Extract<Handlers, (self: never) => unknown>>[0]
 export interface Circumstances {
   readonly settings: Settings
   readonly now: number
-  /** True in a model check. */
-  readonly isCheck: boolean
-  /** True if a step may have a span. */
-  readonly isTraced: boolean
-  readonly maxValueBytes: number
-  /** Returns a name that no other step has got. */
-  readonly unique: () => string
+  readonly env: Environment
+  readonly mode: Mode
 }
 
 /** Maximum number of timers, parents or children that one step deals with. */
@@ -144,7 +142,8 @@ export class Step {
 
   /** Returns entries of about `maxValueBytes` in all. It reads at most 16 times that, however their sizes are spread. */
   page(from: number): Effect.Effect<Page> {
-    const { circumstances: { maxValueBytes }, self, state: { bytes, event, largest, length } } = this
+    const { circumstances: { env }, self, state: { bytes, event, largest, length } } = this
+    const maxValueBytes = maxValueBytesOf(env)
     const fitting = Math.floor(maxValueBytes / Math.max(bytes / length, largest / 16))
     const limit = Math.max(1, Math.min(length - from, maxPageEntries, fitting))
     const pageOf = (read: ReadonlyArray<Entry>): Page => {
@@ -176,28 +175,31 @@ export class Step {
   }
 
   expireAfter(millis: number): void {
-    if (millis < Infinity) this.self.remind("expire", { after: millis }, new Expire())
+    const after = this.circumstances.mode.lifetime(millis)
+    if (after < Infinity) this.self.remind("expire", { after }, new Expire())
   }
 
-  /** A job that only waits shows it as stuck at each host that takes it over. */
+  /** Starts a job that only waits. It shows the execution as stuck at each host that takes it over. */
+  private showAsStuck(name: string, heldFor: string): void {
+    const { circumstances: { mode }, self, state: { edition, version } } = this
+    mode.forOperators(self)?.run(new Run({ job: attentionNumber, version, edition, heldFor }), { name })
+  }
+
   askForAttention(detail: string): void {
-    const { edition, key, version } = this.state
+    const { key } = this.state
     this.set({ needsAttention: true })
-    if (this.circumstances.isCheck) return
     const heldFor = `a compensation${key === undefined ? "" : ` of ${JSON.stringify(key)}`} has failed. ` +
       `Retry or dismiss it with \`synod actors workflows\`: ${detail}`
-    this.self.run(new Run({ job: attentionNumber, version, edition, heldFor }), { name: attentionJob })
+    this.showAsStuck(attentionJob, heldFor)
   }
 
   /** A failing item shows its execution as stuck, and goes before one that is only slow. */
   noteItemTrouble(item: string, text: string, isFailing: boolean): void {
-    const { edition, itemTrouble, key, version } = this.state
+    const { itemTrouble, key } = this.state
     const wasFailing = itemTrouble?.isFailing === true
     if (wasFailing && (!isFailing || itemTrouble.key !== item)) return
     this.set({ itemTrouble: { key: item, text, isFailing } })
-    if (!isFailing || wasFailing || this.circumstances.isCheck) return
-    const heldFor = `${key === undefined ? "" : `key ${JSON.stringify(key)}: `}${text}`
-    this.self.run(new Run({ job: attentionNumber, version, edition, heldFor }), { name: failingItemJob })
+    if (isFailing && !wasFailing) this.showAsStuck(failingItemJob, keyPrefixOf(key) + text)
   }
 
   private clearItemTrouble(): void {
@@ -235,8 +237,8 @@ export class Step {
 
   /** Cancels the timers of an execution that has ended, and tells its parents. Its retention begins when that is done. */
   tidy(exit: string): Effect.Effect<void> {
-    const { circumstances: { maxValueBytes, settings }, self, self: { collections: { parents, timers } } } = this
-    const limit = Math.max(1, Math.min(batchSize, Math.floor(maxValueBytes / this.state.largest)))
+    const { circumstances: { env, settings }, self, self: { collections: { parents, timers } } } = this
+    const limit = Math.max(1, Math.min(batchSize, Math.floor(maxValueBytesOf(env) / this.state.largest)))
     return Effect.gen(this, function*() {
       const [timerCount, parentCount] = [yield* timers.size, yield* parents.size]
       for (const [hash] of timerCount === 0 ? [] : yield* timers.range({ limit: batchSize })) {

@@ -352,3 +352,6 @@ export const initialOf = (actorId: string): State => ({
 /** `entry` tells a run of an entry that it has not written. The others tell callers. */
 export const Event = Schema.Literal("entry", "rest", "end")
 export type Event = typeof Event.Type
+
+/** Begins a report with the idempotency key, if that is known. */
+export const keyPrefixOf = (key: string | undefined): string => key === undefined ? "" : `key ${JSON.stringify(key)}: `

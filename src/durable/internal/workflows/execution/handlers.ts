@@ -63,14 +63,16 @@ const open = (step: Step, message: messages.Start, span: Tracer.AnySpan | undefi
   step.append(entryOf("payload", { value: payload }))
   step.startJob()
   const { bytes, job, length } = step.state
-  if (job === 0 || length > 1 || bytes > maxBeginBytes || circumstances.isCheck) return
-  step.set({ incarnation: circumstances.unique() })
+  const env = circumstances.mode.shortcut(circumstances.env)
+  if (job === 0 || length > 1 || bytes > maxBeginBytes || env === undefined) return
+  step.set({ incarnation: `${circumstances.now}/${env.unique()}` })
   offerFirstRun(step.state, payload)
 }
 
 /** The usual start returns no Effect, so its step needs neither a fiber nor a timer. */
 export const start = (step: Step, message: messages.Start): messages.Summary | Effect.Effect<messages.Summary> => {
-  const { circumstances: { isTraced }, state: { status } } = step
+  const { circumstances: { env, mode }, state: { status } } = step
+  const isTraced = mode.forOperators(env.settings.tracing) === true
   const { parent, payload } = message
   if (message.edition !== edition) throw new Error(`the execution was not started: ${otherEdition(message.edition)}`)
   const isNew = status === "absent" || status === "early"
@@ -90,7 +92,7 @@ export const start = (step: Step, message: messages.Start): messages.Summary | E
 }
 
 export const look = ({ circumstances, state: { incarnation, length }, summary }: Step) =>
-  circumstances.isCheck ? summary : Effect.map(summary, (found) => ({ ...found, incarnation, length }))
+  Effect.map(summary, (found) => ({ ...found, ...circumstances.mode.forOperators({ incarnation, length }) }))
 
 /**
  * Signals have a budget of their own, so a flood of them cannot block the execution. One with more waits than its state lists
@@ -306,7 +308,7 @@ export const rest = (step: Step, message: messages.Rest) => {
   if (status === "suspended") noteFailing(step, message.failing)
   noteKey(step, key)
   if (state.trouble !== undefined && status !== "running") step.set({ trouble: undefined })
-  const awaited = step.circumstances.isCheck ? undefined : waits.find(isSignal)
+  const awaited = step.circumstances.mode.forOperators(waits.find(isSignal))
   if (awaited !== undefined && !waits.includes(state.awaited?.key ?? "")) {
     step.set({ awaited: { key: awaited, since: step.circumstances.now } })
   }

@@ -20,9 +20,8 @@ const grant = ({ self }: Step, { claim, execution }: Claim): void => {
   self.send(Execution, execution, new Grant({ claim }))
 }
 
-/** In a model check no limit changes. */
-const planReview = ({ circumstances: { isCheck }, self }: Step, millis: number, after = ""): void => {
-  if (!isCheck) self.remind("review", { after: millis }, new Review({ after }))
+const planReview = ({ circumstances: { mode }, self }: Step, millis: number, after = ""): void => {
+  if (mode.lifetime(millis) < Infinity) self.remind("review", { after: millis }, new Review({ after }))
 }
 
 /** Gives the free permits to the backlog. Returns how many it has given. */

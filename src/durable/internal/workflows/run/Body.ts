@@ -107,7 +107,8 @@ export class Body {
         run.scope = scopeOf(fiber)
         return Effect.onExit(whole, (exit) => this.beforeUnwinding(exit))
       })
-      return this.reported(decoded, Effect.scoped(scoped))
+      const plain = Effect.scoped(scoped)
+      return run.mode.forOperators(this)?.reported(decoded, plain) ?? plain
     })
     return this.fork(Effect.onExit(this.time.provide(main), (exit) =>
       Effect.sync(() => {
@@ -132,7 +133,6 @@ export class Body {
       guarded = Fibers.contextOf(fiber)
       guardScopeOf(fiber)
     }
-    if (setup.engine.ground.isCheck) return body
     const { executionId } = setup.instance
     const key = reports.key ??= this.keyOf(payload)
     setup.place.onKey(key)

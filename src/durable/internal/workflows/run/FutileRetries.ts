@@ -5,7 +5,7 @@ import { describeKey, isItem, keys, queuePrefix, workflowIn } from "../execution
 import { isSuccess } from "../exits.js"
 import { patternOf } from "../metrics.js"
 import type { History } from "./History.js"
-import type { Reported } from "./Reports.js"
+import type { Reported, Reports } from "./Reports.js"
 
 /** A node warns of at most this many retries, because their names may be made from data. */
 const maxWarnings = 100
@@ -31,12 +31,14 @@ const adviceOf = (key: string): { readonly work: string; readonly remedy: string
 export class FutileRetries {
   private readonly asked = new Set<string>()
 
-  constructor(private readonly run: Pick<Reported, "setup"> & { readonly history: History }) {}
+  constructor(
+    private readonly run: Pick<Reported, "setup"> & { readonly history: History; readonly reports: Reports }
+  ) {}
 
   /** Call it on the fiber that asks for a result. Returns true if that fiber is in such a retry. */
   check(key: string, within: { readonly attempt: number } | undefined): boolean {
-    const { history, setup: { actorId, engine, isDry, origin } } = this.run
-    if (engine.ground.isCheck || isDry === true) return false
+    const { history, reports: { env }, setup: { actorId, engine } } = this.run
+    if (env === undefined) return false
     const result = this.asked.has(key) ? history.results.get(key) : undefined
     this.asked.add(key)
     if (result === undefined || isSuccess(result.exit)) return false
@@ -50,7 +52,7 @@ export class FutileRetries {
     const { futileRetries: warned } = engine
     if (!warned.has(topic) && warned.size < maxWarnings) {
       warned.add(topic)
-      origin.epoch.env.tasks.log(
+      env.tasks.log(
         `the workflow ${workflow} retries ${work}, which never runs again: each attempt gets the recorded failure. ${remedy}`
       )
     }

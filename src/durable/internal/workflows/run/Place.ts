@@ -5,6 +5,7 @@ import { Attempt } from "../../jobs/Attempt.js"
 import { type Diagnosis, noteObstacle } from "../../jobs/Job.js"
 import type { Running } from "../../runtime/Shutdown.js"
 import type { Origin } from "../../step/Origin.js"
+import { keyPrefixOf } from "../execution/data.js"
 
 export interface Place extends Running {
   /** A run needs a concurrency slot to make progress, and gives it back while it only waits. */
@@ -28,7 +29,7 @@ export interface Place extends Running {
   retire(origin: Origin): void
 }
 
-/** A model check runs the handler of a job without the runtime around it. */
+/** The place of a job that runs without a host. */
 export const nowhere: Place = {
   hasSlot: true,
   acquireSlot: Effect.void,
@@ -65,7 +66,7 @@ export const placeOf = ({ job: attempt }: Origin): Place => {
     },
     onProgress: () => suspects.clear(job.suspect),
     report: (obstacle) => obstacle === undefined ? job.obstacle = undefined : noteObstacle(job, obstacle),
-    onKey: (key) => job.title = `${key === undefined ? "" : `key ${JSON.stringify(key)}: `}its run`,
+    onKey: (key) => job.title = `${keyPrefixOf(key)}its run`,
     onDiagnose: (f) => attempt.diagnose = f,
     retire: (origin) => spentKeys.add(origin, 0)
   }

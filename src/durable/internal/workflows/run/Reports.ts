@@ -12,7 +12,7 @@ import type { Environment } from "../../partition/Environment.js"
 import type { Wait } from "../../runtime/Waits.js"
 import type { Origin } from "../../step/Origin.js"
 import type { Engine } from "../Engine.js"
-import { clockPrefix, describeKey, retryPrefix, workflowIn } from "../execution/data.js"
+import { clockPrefix, describeKey, keyPrefixOf, retryPrefix, workflowIn } from "../execution/data.js"
 import { type AnyExit, describeExit, detailOfCause, detailOfExit, hasDefects, isSuccess } from "../exits.js"
 import { type ActivityOutcome, metricsOf, type WorkflowMetrics } from "../metrics.js"
 import { subjectOf } from "../transitions.js"
@@ -68,8 +68,8 @@ export class Reports {
   key: string | undefined = undefined
   /** The last activity, if it has failed without a result. */
   failed: string | undefined = undefined
-  /** Both are undefined in a model check and in the check of a deploy. */
-  private readonly env: Environment | undefined
+  /** The node that hears of the run. It is undefined if no operator does, as in the check of a deploy. */
+  readonly env: Environment | undefined
   private readonly metrics: WorkflowMetrics | undefined
   private readonly workflow: string
   /** The activities that the body may be repeating, by their names. */
@@ -82,7 +82,7 @@ export class Reports {
     const { actorId, engine, isDry, origin } = run.setup
     this.steppedAt = run.setup.now()
     this.workflow = workflowIn(actorId)
-    this.env = engine.ground.isCheck || isDry === true ? undefined : origin.epoch.env
+    this.env = isDry === true ? undefined : engine.ground.mode.forOperators(origin)?.epoch.env
     this.metrics = this.env && metricsOf(this.env, this.workflow)
   }
 
@@ -211,7 +211,7 @@ export class Reports {
   readonly diagnose = (): Diagnosis | undefined => {
     const { failing, key, run: { isEnding }, waits } = this
     const [oldest] = [...waits].filter(([, wait]) => wait.isIntended?.() !== true)
-    const place = `${key === undefined ? "" : `key ${JSON.stringify(key)}: `}${isEnding ? "in a compensation, " : ""}`
+    const place = keyPrefixOf(key) + (isEnding ? "in a compensation, " : "")
     if (failing !== undefined) return { reason: place + reasonOf(failing), since: failing.since, isSlow: false }
     if (oldest !== undefined) {
       return { reason: `${place}${activityOf(oldest[0].name)} has not ended`, since: oldest[0].since, isSlow: true }

@@ -14,7 +14,7 @@ import { type AnyFiber, withFiber } from "../../../../actor/internal/fiber.js"
 import * as Clocks from "../../../../edition/Clocks.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import { clockOfBody, isBetweenTries, WorkflowInstance } from "../../../../edition/Workflows.js"
-import { isTestClock } from "../../../../time/Durations.js"
+import { derivedFrom } from "../../../../time/Durations.js"
 import { clockPrefix, type Entry, entryOf, keys, plainPrefix, type Turn } from "../execution/data.js"
 import { voidExit } from "../exits.js"
 import type { Cue } from "./History.js"
@@ -76,7 +76,7 @@ export class Time {
     return Effect.clockWith((real) => {
       this.run.realClock = real
       const own = clockOfBody(real, (isCertain) => this.read(real, isCertain), (duration) => this.sleep(real, duration))
-      return Effect.withClock(body, isTestClock(real) ? Object.assign(own, { isManual: true }) : own)
+      return Effect.withClock(body, derivedFrom(real, own))
     })
   }
 
@@ -89,15 +89,16 @@ export class Time {
    * no write, and is stored with the next one.
    */
   private read(real: Clock.Clock, isCertain: boolean): number | undefined {
-    const { moment, run, run: { history, setup: { engine, link }, turns } } = this
+    const { moment, run, run: { history, mode, setup: { link }, turns } } = this
     const fiber = Fibers.current()
     if (fiber === undefined) return undefined
     const scene = sceneOf(fiber)
     // Effect runs an activity again that has interrupted itself, and the calls of that try repeat those of the last
     if (scene?.within?.fiber === fiber && isBetweenTries(Fibers.contextOf(fiber))) scene.within.origin.restart()
-    if (!this.records(scene) || engine.ground.isCheck) return undefined
+    if (!this.records(scene)) return undefined
     if (this.reading.moment !== moment) {
-      const [stored, now] = [history.times.get(moment), Clocks.timeOfDay(real)]
+      const [stored, now] = [history.times.get(moment), mode.readTime(() => Clocks.timeOfDay(real))]
+      if (now === undefined) return undefined
       this.reading = { moment, millis: stored ?? now }
       if (stored === undefined && !turns.isReplaying) {
         link.defer(

@@ -14,8 +14,8 @@ const idOf = ({ setup: { actorId, incarnation } }: Run): string => `${actorId} $
 
 /** Call it at the end of a run that another one will replay. */
 export const noteWritten = (run: Run, registration: Registration): void => {
-  const { firstLength: from, history, setup: { engine, isDry, link } } = run
-  if (engine.ground.isCheck || isDry === true || link.isFenced || history.length === from) return
+  const { firstLength: from, history, reports, setup: { link } } = run
+  if (reports.env === undefined || link.isFenced || history.length === from) return
   const ranges = written.get(registration) ?? new Map()
   written.set(registration, ranges.set(idOf(run), { from, to: history.length }))
   if (ranges.size > maxExecutions) ranges.delete(ranges.keys().next().value)

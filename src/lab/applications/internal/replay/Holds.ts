@@ -123,6 +123,10 @@ export class Holds implements ControlsService {
   }
 
   /** A step waits before it takes effect. */
+  beforeRead(): Effect.Effect<void> {
+    return Effect.void
+  }
+
   beforeCommit(): Effect.Effect<void> | undefined {
     const { commits } = this.scene.task
     return commits && Effect.async<void>((resume) => void commits.push(() => resume(Effect.void)))

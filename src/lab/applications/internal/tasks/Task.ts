@@ -5,10 +5,10 @@
  * Inputs and tapes are JSON. Bytes are Latin-1 text, so that a symmetry can replace the names in them.
  */
 import { Buffer } from "node:buffer"
-import { lastingMark } from "../../../../durable/internal/attachments.js"
 import type { JournalRecord } from "../../../../durable/internal/journal/Journal.js"
 import type { Repeat, Value } from "../../../../durable/internal/rows/records.js"
 import type { Address } from "../../../../durable/internal/rows/rowKeys.js"
+import { lastingMark } from "../../../../durable/internal/runtime/Mode.js"
 import type { ActorType } from "../../../../durable/internal/schemas/ActorType.js"
 
 export type { Address }

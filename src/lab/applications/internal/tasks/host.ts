@@ -112,7 +112,7 @@ export const environmentOf = (sandbox: Sandbox, { journal, now, rows, tasks, typ
         sandbox.refuse("takes the first rows in the order of random ids. Begin their keys with a number or a time")
       }
     },
-    initials: new Initials(tasks, false),
+    initials: new Initials(tasks),
     carriers: new Carriers({ formats, store, tasks }),
     scheduler: new Scheduler(tasks, constVoid),
     waits: new Waits(tasks, Infinity),
@@ -206,8 +206,6 @@ export const nodeOf = (
       types,
       reads: report,
       journal: undefined,
-      // a call then asks no SQL inbox first, as in the replay of a violation
-      controls: part<NonNullable<Environment["controls"]>>({}),
       driver: part<Environment["driver"]>({})
     }),
     caller: part<Node["caller"]>({ call, problem: undefined }),

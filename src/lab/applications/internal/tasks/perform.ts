@@ -15,6 +15,7 @@ import type { JournalRecord, StepRecord } from "../../../../durable/internal/jou
 import { DurableActors } from "../../../../durable/internal/node.js"
 import { assertListed, type Environment } from "../../../../durable/internal/partition/Environment.js"
 import * as records from "../../../../durable/internal/rows/records.js"
+import { inModel } from "../../../../durable/internal/runtime/Mode.js"
 import { Tasks } from "../../../../durable/internal/runtime/Tasks.js"
 import { typeOf } from "../../../../durable/internal/schemas/ActorType.js"
 import * as Clocks from "../../../../edition/Clocks.js"
@@ -198,7 +199,7 @@ export const perform = (
     (duration) => sandbox.sleep(duration, false)
   )
   const run = (references: References): void => {
-    const tasks = new Tasks(references, clock)
+    const tasks = new Tasks(references, clock, inModel)
     tasks.guard = (f) => f() // a defect must end the task as unexplored
     tasks.warn = (topic) => setup.findings.reusesNames ||= setup.application.engine?.outlines.isReuse(topic) === true
     sandbox.scheduleTask(() => begin(setup, input, sandbox, sources, tasks))

@@ -9,6 +9,7 @@ import crypto from "node:crypto"
 import { syncBuiltinESMExports } from "node:module"
 import { attachedServices } from "../../../../durable/internal/attachments.js"
 import { DurableActors, type Node } from "../../../../durable/internal/node.js"
+import { inModel } from "../../../../durable/internal/runtime/Mode.js"
 import * as Clocks from "../../../../edition/Clocks.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import * as Requests from "../../../../edition/Requests.js"
@@ -70,14 +71,8 @@ const withAttached = ({ actors, services }: Application) =>
   Effect.flatMap(Effect.context<never>(), (around) => {
     const attached = attachedServices(actors, {
       node: Effect.map(DurableActors, (node) => node) as Effect.Effect<Node>, // each task has one
-      isCheck: true,
       mode: {
-        patience: () => 0,
-        forOperators: () => undefined,
-        settled: withOutside((outside) => outside.settled),
-        requireRest: (reason) => withOutside((outside) => outside.requireRest(reason))
-      },
-      checker: {
+        ...inModel,
         settled: withOutside((outside) => outside.settled),
         requireRest: (reason) => withOutside((outside) => outside.requireRest(reason))
       },

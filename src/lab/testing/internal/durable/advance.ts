@@ -3,6 +3,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
 import { DurableActors, type Node } from "../../../../durable/internal/node.js"
+import { onTestClock } from "../../../../durable/internal/runtime/Mode.js"
 import { CurrentOrigin } from "../../../../durable/internal/step/Origin.js"
 import * as Clocks from "../../../../edition/Clocks.js"
 import { grantedTurns, maxStops, nextTurn, pause, quietTurns } from "./Bench.js"
@@ -39,7 +40,7 @@ export const advanceTestClock = (duration: Duration.DurationInput): Effect.Effec
   Effect.scoped(Effect.gen(function*() {
     const [millis, node, clock] = [yield* millisToAdvance(duration), yield* DurableActors, yield* Effect.clock]
     const testClock = Clocks.asTestClock(clock)
-    if (testClock === undefined || !node.env.tasks.isOnTestClock) {
+    if (testClock === undefined || node.env.tasks.mode !== onTestClock) {
       return yield* Effect.die(new Error("`advance` needs a TestClock, for the test and for the layer of its node"))
     }
     // a fiber of the test that executes a workflow first computes its id, in a thread

@@ -12,7 +12,7 @@ import { call, type CallOptions, type Mode, targetOf } from "../../../../durable
 import { Journal, type StepRecord } from "../../../../durable/internal/journal/Journal.js"
 import { DurableActors, make, type Node } from "../../../../durable/internal/node.js"
 import type { Listed } from "../../../../durable/internal/partition/Environment.js"
-import { production } from "../../../../durable/internal/runtime/Mode.js"
+import type { Mode as NodeMode } from "../../../../durable/internal/runtime/Mode.js"
 import { nameOf } from "../../../../durable/internal/runtime/Waits.js"
 import { typeOf } from "../../../../durable/internal/schemas/ActorType.js"
 import { type Options as NodeOptions, type Settings, settingsOf } from "../../../../durable/internal/settings.js"
@@ -60,8 +60,8 @@ export const run = <A, E>(
     let attached = Context.empty()
     const around = yield* Effect.context<never>()
     const ownOf = (context: Context.Context<never>) => Requests.without(context, around)
-    const attach = (node: Node) =>
-      attached = attachedServices(others, { node: Effect.succeed(node), isCheck: false, mode: production, ownOf })
+    const attach = (node: Node, mode: NodeMode) =>
+      attached = attachedServices(others, { node: Effect.succeed(node), mode, ownOf })
     yield* bench.start(types, settings, attach)
     const body = Effect.suspend(() => test(handleOf(bench, behavior, id))).pipe(
       Effect.provide(Layer.orDie(workflows)),
