@@ -139,9 +139,8 @@ export class Epoch {
 
   /** Submits a step, and returns its ticket. */
   step(step: Step): number {
-    const { controls } = this.env
-    const isHeld = controls !== undefined && (step.delivery ?? step.writes) !== undefined &&
-      controls.holdStep(() => this.submit(step))
+    const isHeld = (step.delivery ?? step.writes) !== undefined &&
+      this.env.controls?.holdStep(() => this.submit(step)) === true
     return isHeld ? this.ticket : this.submit(step)
   }
 
