@@ -35,18 +35,14 @@ export interface Registration {
   readonly runs: RunningWork
 }
 
-interface Evictable {
-  evict(): void
-}
-
 /** The runs that wait in memory, the oldest first. */
 class Waiting {
-  private readonly runs = new Map<Evictable, number>()
+  private readonly runs = new Map<{ evict(): void }, number>()
   private bytes = 0
 
   constructor(private readonly maxBytes: number) {}
 
-  add(run: Evictable, bytes: number): void {
+  add(run: { evict(): void }, bytes: number): void {
     this.bytes += bytes - (this.runs.get(run) ?? 0)
     this.runs.set(run, bytes)
     for (const oldest of this.runs.keys()) {
@@ -56,7 +52,7 @@ class Waiting {
     }
   }
 
-  remove(run: Evictable): void {
+  remove(run: { evict(): void }): void {
     this.bytes -= this.runs.get(run) ?? 0
     this.runs.delete(run)
   }
@@ -73,7 +69,8 @@ export class Engine {
   readonly addsFinalizers = new Set<string>()
   /** By the names of the workflows, and by their versions. */
   private readonly registrations = new Map<string, Map<number, Registration>>()
-  private readonly watchers = new Map<string, Set<() => void>>()
+  /** It opens at the next registration. */
+  private registered = Effect.unsafeMakeLatch()
   private closings = 0
   private lastChange = { closings: 0, at: 0 }
 
@@ -95,7 +92,9 @@ export class Engine {
         )
       }
       versions.set(version, registration)
-      for (const notify of this.watchers.get(name) ?? []) notify()
+      const { registered } = this
+      this.registered = Effect.unsafeMakeLatch()
+      registered.unsafeOpen()
     })
     const remove = Effect.suspend(() => {
       versions.delete(version)
@@ -131,20 +130,9 @@ export class Engine {
 
   /** Waits until this version has another registration than the one that a run has found. */
   awaitChange(name: string, version: number, found: Registration | undefined): Effect.Effect<void> {
-    return Effect.async((resume) => {
-      const watchers = cached(this.watchers, name, () => new Set())
-      const leave = (): void => {
-        watchers.delete(check)
-        if (watchers.size === 0 && this.watchers.get(name) === watchers) this.watchers.delete(name)
-      }
-      const check = (): void => {
-        if (this.find(name, version) === found) return
-        leave()
-        resume(Effect.void)
-      }
-      watchers.add(check)
-      check()
-      return Effect.sync(leave)
+    return Effect.suspend(() => {
+      if (this.find(name, version) !== found) return Effect.void
+      return Effect.zipRight(this.registered.await, this.awaitChange(name, version, found))
     })
   }
 }

@@ -4,7 +4,7 @@ import * as Spans from "../../../edition/Spans.js"
 import { edition } from "../../../edition/Workflows.js"
 import * as Durations from "../../../time/Durations.js"
 import { Parked } from "../jobs/attempts.js"
-import { CurrentOrigin, type Origin } from "../step/Origin.js"
+import { CurrentOrigin } from "../step/Origin.js"
 import type { JobContext } from "../types.js"
 import { Client } from "./client.js"
 import { Driver } from "./driver/Driver.js"
@@ -17,8 +17,11 @@ import { keyless } from "./run/calls.js"
 import { Link } from "./run/Link.js"
 import { instanceOf } from "./run/operations.js"
 import type { Stay, Verdict } from "./run/phases.js"
-import { nowhere, type Place, placeOf } from "./run/Place.js"
+import { placeOf } from "./run/Place.js"
 import { Run } from "./run/Run.js"
+import type { Setup } from "./run/Setup.js"
+
+type JobSetup = Pick<Setup, "actorId" | "engine" | "mustStay" | "origin" | "place">
 
 const parked = (message: string, until: Effect.Effect<void>) => Effect.fail(new Parked({ message, until }))
 
@@ -35,63 +38,40 @@ export const absenceOf = (engine: Engine, name: string, job: Pick<Job, "edition"
     `${others.length === 0 ? "" : `, only ${others.join(" and ")}`}. Provide the layer of that version at all hosts`
 }
 
-const runOnce = Effect.fnUntraced(
-  function*(
-    engine: Engine,
-    origin: Origin,
-    place: Place,
-    job: Job,
-    context: JobContext,
-    registration: Registration | undefined,
-    mustStay: boolean
-  ) {
-    const { id: actorId } = context
-    const { ground: { mode, node } } = engine
-    const { env } = origin.epoch
-    const line = lineOf(new Client(yield* node, actorId), origin.epoch, { report: place.report })
-    const first = line.firstRun(job.job)
-    const begun = first ??
-      (yield* line.ask(new Begin({ job: job.job, incarnation: mode.lastingKey(context.key) })))
-    if (begun === null) return { _tag: "Done" } satisfies Verdict
-    place.report(undefined)
-    place.onKey(begun.key)
-    if (registration === undefined) {
-      const cause = absenceOf(engine, workflowIn(actorId), job)
-      yield* line.ask(new Block({ run: begun.run, cause, isActive: begun.wasLost }))
-      return { _tag: "Block", cause } satisfies Verdict
-    }
-    const link = new Link(line, begun.run)
-    yield* link.load(begun.page)
-    const instance = instanceOf(registration.workflow, executionIdIn(actorId))
-    const now = () => mode.readTime(env.tasks.now) ?? 0
-    const run = new Run({
-      engine,
-      link,
-      place,
-      origin,
-      actorId,
-      instance,
-      incarnation: begun.incarnation,
-      earlier: begun,
-      mustStay,
-      now
-    })
-    run.isActive = first === undefined // only `Begin` has told the actor
-    run.reports.key = begun.key
-    place.onDiagnose(run.reports.diagnose)
-    const { drive } = new Driver(run, new Body(run, registration))
-    // the job belongs to the trace of whatever has woken the execution
-    const trace = env.settings.tracing ? begun.trace : undefined
-    return yield* trace === undefined ? drive : Effect.withParentSpan(drive, Spans.fromTrace(trace))
+/** Reads the history, and drives one run. Without a `registration`, it blocks the execution. */
+const runOnce = Effect.fnUntraced(function*(setup: JobSetup, job: Job, key: string, registration?: Registration) {
+  const { actorId, engine, engine: { ground: { mode, node } }, origin: { epoch, epoch: { env } }, place } = setup
+  const line = lineOf(new Client(yield* node, actorId), epoch, { report: place.report })
+  const first = line.firstRun(job.job)
+  const begun = first ?? (yield* line.ask(new Begin({ job: job.job, incarnation: mode.lastingKey(key) })))
+  if (begun === null) return { _tag: "Done" } satisfies Verdict
+  place.report(undefined)
+  place.onKey(begun.key)
+  if (registration === undefined) {
+    const cause = absenceOf(engine, workflowIn(actorId), job)
+    yield* line.ask(new Block({ run: begun.run, cause, isActive: begun.wasLost }))
+    return { _tag: "Block", cause } satisfies Verdict
   }
-)
+  const link = new Link(line, begun.run)
+  yield* link.load(begun.page)
+  const instance = instanceOf(registration.workflow, executionIdIn(actorId))
+  const now = () => mode.readTime(env.tasks.now) ?? 0
+  const run = new Run({ link, instance, incarnation: begun.incarnation, earlier: begun, now, ...setup })
+  run.isActive = first === undefined // only `Begin` has told the actor
+  run.reports.key = begun.key
+  place.onDiagnose(run.reports.diagnose)
+  const { drive } = new Driver(run, new Body(run, registration))
+  // the job belongs to the trace of whatever has woken the execution
+  const trace = env.settings.tracing ? begun.trace : undefined
+  return yield* trace === undefined ? drive : Effect.withParentSpan(drive, Spans.fromTrace(trace))
+})
 
 export const attempt = Effect.fnUntraced(function*(job: Job, context: JobContext) {
   const [engine, origin] = [yield* CurrentEngine, yield* CurrentOrigin]
   const { epoch, epoch: { env: { settings: { handoverTimeout, lostAfter }, tasks } } } = origin
   const name = workflowIn(context.id)
   const { mode } = engine.ground
-  const place = mode.ofHost(placeOf(origin)) ?? nowhere
+  const place = placeOf(mode.ofHost(origin))
   // reports then speak of its run, and not of the job behind it
   if (job.heldFor !== null) place.onKey(undefined)
   if (job.heldFor !== null && job.job === attentionNumber) {
@@ -106,18 +86,15 @@ export const attempt = Effect.fnUntraced(function*(job: Job, context: JobContext
   if (grace > 0) {
     return yield* parked("its workflow is not registered", Effect.raceFirst(change, Durations.sleep(grace)))
   }
+  const registration = job.edition === edition ? found : undefined
   const runFrom = (mustStay: boolean): Effect.Effect<Exclude<Verdict, Stay>> =>
     Effect.flatMap(
-      runOnce(engine, origin, place, job, context, job.edition === edition ? found : undefined, mustStay),
+      runOnce({ actorId: context.id, engine, mustStay, origin, place }, job, context.key, registration),
       (verdict) => verdict._tag === "Stay" ? runFrom(true) : Effect.succeed(verdict)
     )
-  const once = runFrom(false)
+  const once = Effect.provideService(runFrom(false), CurrentOrigin, keyless(origin))
   const remove = mode.ofHost(found)?.runs.add(place)
-  const verdict = yield* Effect.provideService(
-    remove === undefined ? once : Effect.ensuring(once, Effect.sync(remove)),
-    CurrentOrigin,
-    keyless(origin)
-  )
+  const verdict = yield* remove === undefined ? once : Effect.ensuring(once, Effect.sync(remove))
   switch (verdict._tag) {
     case "Done":
       return

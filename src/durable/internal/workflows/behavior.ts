@@ -13,7 +13,7 @@ import { attempt } from "./attempt.js"
 import { presentation } from "./checks.js"
 import { CurrentEngine, Engine } from "./Engine.js"
 import { type State, typeName, workflowIn } from "./execution/data.js"
-import { editionTag, Execution, type Start } from "./execution/declaration.js"
+import { type Cascade, editionTag, Execution, type Start } from "./execution/declaration.js"
 import * as handlers from "./execution/handlers.js"
 import * as repairs from "./execution/repairs.js"
 import { type Self, Step } from "./execution/Step.js"
@@ -93,7 +93,7 @@ const handlersOf = (self: Self) => {
     Fire: silent(handlers.fire),
     Expire: silent(handlers.expire),
     Tidy: silent(handlers.tidy),
-    Cascade: silent(handlers.cascade),
+    Cascade: silent((step, message: Cascade) => step.cascade(message)),
     Quarantined: silent(handlers.quarantined)
   }
 }

@@ -15,7 +15,7 @@ import {
   typeName,
   workflowIn
 } from "./execution/data.js"
-import type * as messages from "./execution/declaration.js"
+import type { Execution, Fire } from "./execution/declaration.js"
 import { describeExit, exitOf } from "./exits.js"
 import { outlines } from "./outlines.js"
 
@@ -67,21 +67,7 @@ const textOfEntry = ({ kind, name, number, value }: Entry, nameOfActor: (id: str
   }
 }
 
-type Told = InstanceType<
-  typeof messages[
-    | "Start"
-    | "Signal"
-    | "Interrupt"
-    | "Terminate"
-    | "Resume"
-    | "ChildEnded"
-    | "Fire"
-    | "Write"
-    | "Rest"
-    | "Block"
-    | "End"
-  ]
->
+type Told = Parameters<NonNullable<typeof Execution._M>>[0] | Fire
 
 /** Returns undefined for a step that only serves the engine. */
 const textOfStep = (step: StepRecord, from: string, nameOfActor: (id: string) => string): string | undefined => {
@@ -115,15 +101,10 @@ const textOfStep = (step: StepRecord, from: string, nameOfActor: (id: string) =>
     case "Block":
       return step.answer === true ? `is BLOCKED, because ${message.cause}` : undefined
     case "End":
-      return isIgnored ?
-        undefined :
-        `has ${message.status === "interrupted" ? "been interrupted" : message.status}${
-          message.status === "failed"
-            ? `: ${describeExit(message.exit)}`
-            : message.status === "succeeded"
-            ? withExit(message.exit)
-            : ""
-        }`
+      if (isIgnored) return undefined
+      if (message.status === "failed") return `has failed: ${describeExit(message.exit)}`
+      if (message.status === "succeeded") return `has succeeded${withExit(message.exit)}`
+      return message.status === "interrupted" ? "has been interrupted" : `has ${message.status}`
     default:
       return undefined
   }
@@ -158,22 +139,15 @@ const retell: Presentation["retell"] = (records) => {
       const isHeading = record.deeds !== undefined && record.isUnusual !== true
       return isHeading && deeds.length === 0 ? [] : { ...record, who: whoOf(who), text: renamed(record.text), deeds }
     }
-    if (!isOwn(who)) {
-      return record._tag === "Step"
-        ? { ...record, from: whoOf(record.from), deeds }
-        : { ...record, deeds }
-    }
+    if (!isOwn(who)) return { ...record, ...record._tag === "Step" && { from: whoOf(record.from) }, deeds }
     if (record._tag === "Job") {
       if (record.status === "failed") return note(`ends a run of its body: ${record.detail}`, true)
       return record.status === "started" ? note("runs its body from the beginning") : []
     }
     if (record.outcome !== "succeeded") return record
     const from = whoOf(record.from)
-    const text = textOfStep(
-      record,
-      typeof from === "object" ? `${from.type} ${JSON.stringify(from.id)}` : from ?? "",
-      nameOfActor
-    )
+    const sender = typeof from === "object" ? `${from.type} ${JSON.stringify(from.id)}` : from ?? ""
+    const text = textOfStep(record, sender, nameOfActor)
     return text === undefined ? [] : note(text + (record.remark ?? ""), record.remark !== undefined)
   })
 }

@@ -4,6 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { withFiber } from "../../../actor/internal/fiber.js"
 import { CompletedExit } from "../../../edition/Workflows.js"
+import { queuePrefix } from "./execution/data.js"
 import { type AnyExit, causeOf } from "./exits.js"
 
 /** By the fiber of a worker: the deferred of its latest item, if that execution has `CaptureDefects` set to false. */
@@ -14,7 +15,9 @@ export const resultOfItem = (deferred: string, encoded: AnyExit): Effect.Effect<
   Effect.flatMap(CompletedExit, (original) =>
     withFiber((fiber): Effect.Effect<AnyExit> => {
       const defects = original?._tag === "Failure" ? [...Cause.defects(original.cause)] : []
-      if (encoded._tag === "Success" || defects.length === 0) return Effect.succeed(encoded)
+      if (!deferred.startsWith(queuePrefix) || encoded._tag === "Success" || defects.length === 0) {
+        return Effect.succeed(encoded)
+      }
       return heldItems.get(fiber) === deferred
         ? Effect.die(defects[0])
         : Effect.succeed(Exit.failCause(causeOf([...Cause.failures(encoded.cause)], defects)))

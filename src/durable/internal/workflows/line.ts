@@ -112,14 +112,9 @@ export const lineOf = (client: Client, epoch: Epoch, patience: Patience): JobLin
             : Effect.zipRight(Effect.yieldNow(), otherwise())
         )
       }
+      const item = new RequestItem(epoch, message, request, span && Spans.toTrace(span), onEnd)
       epoch.onClose.add(onEnd)
-      node.hosting.offer(
-        epoch,
-        type.name,
-        id,
-        new RequestItem(epoch, message, request, span && Spans.toTrace(span), onEnd),
-        key
-      )
+      node.hosting.offer(epoch, type.name, id, item, key)
     })
   return {
     ask: (request) => isLocal() ? offer(request, () => call(request)) : call(request),

@@ -147,16 +147,15 @@ const execute =
         const start = startOf(workflow, executionId, payload, maxValueBytesOf(env))
         const { actorId, message, text, version } = start
         if (scene !== undefined) {
-          const child = Effect.suspend(() =>
-            operations.child(scene, instance, {
-              workflow,
-              actorId,
-              version,
-              payload: text,
-              isAwaited: !discard,
-              isDetached: detached === true
-            })
-          )
+          const given = {
+            workflow,
+            actorId,
+            version,
+            payload: text,
+            isAwaited: !discard,
+            isDetached: detached === true
+          }
+          const child = Effect.suspend(() => operations.child(scene, instance, given))
           return discard && scene.within !== undefined ? inTransactionOr(engine, env, start, child) : child
         }
         const started = Effect.flatMap(message, (request) => ask(engine, actorId, request))
@@ -167,7 +166,7 @@ const execute =
         )
       }))
 
-const deferredDone = (engine: Engine): Methods["deferredDone"] => (options) =>
+const deferredDone = (engine: Engine, options: Parameters<Methods["deferredDone"]>[0]): Effect.Effect<void> =>
   Effect.flatMap(Effect.zip(engine.ground.node, CompletedDeferred), ([{ env }, deferred]) =>
     located((scene) => {
       const { deferredName: name, exit } = options
@@ -175,15 +174,14 @@ const deferredDone = (engine: Engine): Methods["deferredDone"] => (options) =>
       const { actorId, message } = signalOf(options, deferred, maxValueBytesOf(env), detail)
       const own = scene?.run.setup.actorId === actorId ? scene : undefined
       if (own !== undefined && !operations.isResult(own.run, exit)) return Effect.void
-      return Effect.flatMap(message, (signal) =>
-        own !== undefined ? operations.complete(own, name, signal.exit) : Effect.flatMap(
-          ask(engine, actorId, signal),
-          (refusal) =>
-            refusal === null ? Effect.void : refusedSignal(actorId, name, refusal)
-        ))
+      if (own !== undefined) return Effect.flatMap(message, (signal) => operations.complete(own, name, signal.exit))
+      const sent = Effect.flatMap(message, (signal) => ask(engine, actorId, signal))
+      return Effect.flatMap(sent, (refusal) => refusal === null ? Effect.void : refusedSignal(actorId, name, refusal))
     }))
 
 export const workflowEngineOf = (engine: Engine): WorkflowEngine => {
+  const askOf = <Q extends Look | Resume>(workflow: AnyWorkflow, executionId: string, request: Q) =>
+    Effect.suspend(() => ask(engine, idOf(nameOf(workflow), executionId), request))
   const self: WorkflowEngine = engineOf({
     register: (workflow, body) =>
       Effect.flatMap(Requests.outside(Effect.context<never>()), (all) => {
@@ -192,11 +190,7 @@ export const workflowEngineOf = (engine: Engine): WorkflowEngine => {
         return engine.register({ workflow, body, context, engine: self, runs: new RunningWork() })
       }),
     execute: execute(engine),
-    poll: (workflow, executionId) =>
-      Effect.flatMap(
-        Effect.suspend(() => ask(engine, idOf(nameOf(workflow), executionId), new Look())),
-        (summary) => resultOf(workflow, summary)
-      ),
+    poll: (workflow, id) => Effect.flatMap(askOf(workflow, id, new Look()), (summary) => resultOf(workflow, summary)),
     awaitComplete: (workflow, executionId) => {
       const actorId = actorIdOf(nameOf(workflow), executionId)
       return Effect.asVoid(
@@ -211,10 +205,7 @@ export const workflowEngineOf = (engine: Engine): WorkflowEngine => {
         const isLinked = history?.ending?.isInterrupted === true && history.started.get(keys.child(actorId)) === true
         return isLinked && !isUnsafe ? Effect.void : Effect.asVoid(ask(engine, actorId, new Interrupt({ isUnsafe })))
       }),
-    resume: (workflow, executionId) =>
-      Effect.asVoid(
-        Effect.suspend(() => ask(engine, idOf(nameOf(workflow), executionId), new Resume({ force: false })))
-      ),
+    resume: (workflow, id) => Effect.asVoid(askOf(workflow, id, new Resume({ force: false }))),
     activityExecute: (given, attempt) =>
       inBody("an activity", (scene, instance) => {
         checked("the name of the activity", given.name)
@@ -226,23 +217,12 @@ export const workflowEngineOf = (engine: Engine): WorkflowEngine => {
         return operations.deferred(scene, instance, deferred)
       }),
     deferredDone: (given) =>
-      given.deferredName.startsWith(queuePrefix)
-        ? Effect.flatMap(
-          resultOfItem(given.deferredName, given.exit),
-          (exit) => deferredDone(engine)({ ...given, exit })
-        )
-        : deferredDone(engine)(given),
+      Effect.flatMap(resultOfItem(given.deferredName, given.exit), (exit) => deferredDone(engine, { ...given, exit })),
     scheduleClock: ({ deferred, duration }) =>
-      inBody(
-        "a durable clock",
-        (scene, instance) =>
-          operations.clock(
-            scene,
-            instance,
-            checked("the name of the clock", deferred.name),
-            Duration.toMillis(duration)
-          )
-      )
+      inBody("a durable clock", (scene, instance) => {
+        checked("the name of the clock", deferred.name)
+        return operations.clock(scene, instance, deferred.name, Duration.toMillis(duration))
+      })
   })
   return self
 }

@@ -46,12 +46,7 @@ export const notifyNeighbours = ({ tasks }: Environment, actorId: string): void 
   listeners.get(tasks)?.get(actorId)?.forEach((notify) => notify())
 
 /** Runs the request that ends an execution. The listeners then hear of its answer, and not of its step. */
-export const tellNeighbours = <A>(
-  { tasks }: Environment,
-  actorId: string,
-  outcome: Outcome,
-  end: Effect.Effect<A>
-): Effect.Effect<A> =>
+export const tellNeighbours = <A>({ tasks }: Environment, actorId: string, outcome: Outcome, end: Effect.Effect<A>) =>
   Effect.suspend(() => {
     const all = listeners.get(tasks)?.get(actorId)
     if (all === undefined) return end

@@ -26,10 +26,8 @@ const countTransition = (env: Environment, before: State, after: State): void =>
   const outcome = outcomeOf(after)
   if (before.version === 0 && after.version > 0) metricsOf(env, after.workflow).onStart()
   if (outcome === undefined) return
-  metricsOf(env, after.workflow).onExecution(
-    outcome,
-    hasEnded(after.status) ? after.endedAt - after.startedAt : undefined
-  )
+  const millis = hasEnded(after.status) ? after.endedAt - after.startedAt : undefined
+  metricsOf(env, after.workflow).onExecution(outcome, millis)
 }
 
 /** Ends a step, which has found the state `before`, and gives this answer. */

@@ -82,7 +82,7 @@ class Check {
     const { actorId } = found
     if ("cause" in found) return tally.add(actorId, { kind: "unchecked", cause: found.cause })
     const [name, { version }, absence] = [workflowIn(actorId), found.state, this.absence(actorId, found.state)]
-    tally.addVersion(name, version, engine.find(name, version) === undefined)
+    tally.versions.add({ workflow: name, version, isMissing: engine.find(name, version) === undefined })
     if (absence !== undefined) tally.add(actorId, absence)
     else if (pending.size < maxReplays) pending.add(actorId)
     else tally.add(actorId, { kind: "unchecked", cause: `${maxReplays} others came first (maxReplays)` })
@@ -90,7 +90,7 @@ class Check {
 
   private replay(actorId: string): Effect.Effect<void, ActorStoreError> {
     const { engine, node, pending, tally } = this
-    const name = workflowIn(actorId)
+    const workflow = workflowIn(actorId)
     const end = (objection: Objection | undefined) => void (pending.delete(actorId) && tally.add(actorId, objection))
     return Effect.gen(this, function*() {
       const stored = yield* readOpen(node, actorId)
@@ -98,9 +98,9 @@ class Check {
       if (stored === undefined) return end(undefined)
       const replay = new Replay(engine, node.env, { ...stored, actorId })
       const objection = this.absence(actorId, stored.state) ??
-        (yield* replay.with(engine.find(name, stored.state.version)!))
-      for (const [patch, applies] of replay.link.history.patches) if (!applies) tally.addPatch(name, patch)
-      for (const activity of replay.unfinishedCallers) tally.addActivity(name, activity)
+        (yield* replay.with(engine.find(workflow, stored.state.version)!))
+      for (const [patch, applies] of replay.link.history.patches) if (!applies) tally.patches.add({ workflow, patch })
+      for (const activity of replay.unfinishedCallers) tally.activities.add({ workflow, activity })
       end(objection)
     }).pipe(
       Effect.catchAllDefect((error) =>

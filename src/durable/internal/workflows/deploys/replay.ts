@@ -15,7 +15,7 @@ import { Block, Interrupt, Read, Rest, Resume, Signal, Write } from "../executio
 import { Body } from "../run/Body.js"
 import { type Line, Link } from "../run/Link.js"
 import { instanceOf } from "../run/operations.js"
-import { nowhere } from "../run/Place.js"
+import { placeOf } from "../run/Place.js"
 import { Run } from "../run/Run.js"
 import { maxValueBytesOf } from "../settings.js"
 
@@ -137,7 +137,7 @@ export class Replay implements Line {
     const run = new Run({
       engine,
       link,
-      place: nowhere,
+      place: placeOf(undefined),
       origin: new Origin(epoch, actorKey(typeName, actorId), () => ({ name: "" })),
       actorId,
       instance: instanceOf(registration.workflow, executionIdIn(actorId)),

@@ -54,40 +54,33 @@ const condition =
   "the activities below will run again, and that is safe only if this release sends the same messages in " +
   "them. A message with any other content is another call, and takes effect again. The check cannot see that"
 
-type Counted<A> = Map<string, Omit<A, "open"> & { open: number }>
+/** Counts the open executions for each value of some fields. */
+class Counts<A extends { readonly open: number }> {
+  private readonly all = new Map<string, A>()
 
-const byName = <A>(map: ReadonlyMap<string, A>): ReadonlyArray<A> =>
-  [...map].sort(([a], [b]) => a < b ? -1 : 1).map(([, one]) => ({ ...one }))
+  constructor(private readonly what: string, private readonly gaps: Set<string>) {}
+
+  add(fields: Omit<A, "open">): void {
+    const key = JSON.stringify(fields)
+    const open = (this.all.get(key)?.open ?? 0) + 1
+    if (open > 1 || this.all.size < maxNames) this.all.set(key, { ...fields, open } as A) // it has all fields
+    else this.gaps.add(`open executions have more than ${maxNames} ${this.what}, and the others are not listed`)
+  }
+
+  get sorted(): ReadonlyArray<A> {
+    return [...this.all].sort(([a], [b]) => a < b ? -1 : 1).map(([, one]) => one)
+  }
+}
 
 export class Tally {
   readonly gaps = new Set<string>()
   private readonly counts = { passed: 0, blocked: 0, diverted: 0, unchecked: 0 }
-  private readonly versions: Counted<CheckReport["versions"][number]> = new Map()
-  private readonly patches: Counted<CheckReport["patches"][number]> = new Map()
-  private readonly activities: Counted<CheckReport["activities"][number]> = new Map()
+  readonly versions = new Counts<CheckReport["versions"][number]>("versions", this.gaps)
+  readonly patches = new Counts<CheckReport["patches"][number]>("patches", this.gaps)
+  readonly activities = new Counts<CheckReport["activities"][number]>("unfinished activities", this.gaps)
   private readonly findings: Array<CheckReport["findings"][number]> = []
 
   constructor(private readonly maxFindings: number) {}
-
-  private count<A extends object>(what: string, map: Map<string, A & { open: number }>, fields: A): void {
-    const key = JSON.stringify(fields)
-    const found = map.get(key)
-    if (found !== undefined) found.open++
-    else if (map.size < maxNames) map.set(key, { ...fields, open: 1 })
-    else this.gaps.add(`open executions have more than ${maxNames} ${what}, and the others are not listed`)
-  }
-
-  addVersion(workflow: string, version: number, isMissing: boolean): void {
-    this.count("versions", this.versions, { workflow, version, isMissing })
-  }
-
-  addPatch(workflow: string, patch: string): void {
-    this.count("patches", this.patches, { workflow, patch })
-  }
-
-  addActivity(workflow: string, activity: string): void {
-    this.count("unfinished activities", this.activities, { workflow, activity })
-  }
 
   add(actorId: string, objection: Objection | undefined): void {
     const count = ++this.counts[objection?.kind ?? "passed"]
@@ -98,8 +91,8 @@ export class Tally {
   get report(): CheckReport {
     const { blocked, diverted, passed, unchecked } = this.counts
     const counts = { open: passed + blocked + diverted + unchecked, ...this.counts }
-    const [versions, patches, gaps] = [byName(this.versions), byName(this.patches), [...this.gaps]]
-    const activities = byName(this.activities)
+    const [versions, patches, gaps] = [this.versions.sorted, this.patches.sorted, [...this.gaps]]
+    const activities = this.activities.sorted
     const findings = kinds.flatMap((kind) => this.findings.filter((one) => one.kind === kind))
     const _tag = blocked + diverted > 0 ? "Unsafe" : unchecked + gaps.length > 0 ? "Incomplete" : "Safe"
     const message = [

@@ -69,10 +69,8 @@ export class Ending {
     if (failure === "") return moves.rest({ status: "waiting", waits: [anyKey], failure, leaves: true }, done)
     reports.onSuspended(failure)
     const failureKind = stop.isDefect === true ? "defect" : "error"
-    return moves.rest(
-      { status: "suspended", waits: [], failure, failureKind, failing: reports.failed, leaves: true },
-      done
-    )
+    const fields = { failure, failureKind, failing: reports.failed } as const
+    return moves.rest({ status: "suspended", waits: [], leaves: true, ...fields }, done)
   }
 
   /** Ends the check of a deploy. Its `Line` refuses the rest until it has seen enough of the body. */

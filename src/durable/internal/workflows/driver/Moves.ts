@@ -60,7 +60,7 @@ export class Moves {
     const { run } = this
     const change = millis === Infinity ? run.nextChange : Effect.raceFirst(run.nextChange, Durations.sleep(millis))
     const expectsResult = run.isWorking && run.retries.isEmpty
-    if (run.questions.hasWaits || (run.isRunning && !expectsResult && !run.turns.isReplaying)) {
+    if (run.questions.waits(1).length > 0 || (run.isRunning && !expectsResult && !run.turns.isReplaying)) {
       return this.watcher === undefined ? Effect.zipRight(this.watch(), change) : change
     }
     if (this.watcher !== undefined) Fibers.interrupt(this.watcher)

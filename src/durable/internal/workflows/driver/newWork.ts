@@ -54,9 +54,8 @@ const start = (moves: Moves, chosen: ReadonlyArray<Question>, hasNewTurns: boole
   const isAnnounced = run.isActive && link.urgent === 0 && attempting === moves.attempting
   // a timeout around a series of activities must not begin again at each crash
   const hasNewEntries = time.persist("lasting") || hasNewTurns
-  switch (
-    beforeStart({ hasActivities, hasNewEntries, isAnnounced, isBehind: link.isBehind, isWorking: run.isWorking })
-  ) {
+  const facts = { hasActivities, hasNewEntries, isAnnounced, isBehind: link.isBehind, isWorking: run.isWorking }
+  switch (beforeStart(facts)) {
     case "write":
       if (hasActivities) moves.attempting = attempting
       return moves.write()

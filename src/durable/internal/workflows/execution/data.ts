@@ -158,6 +158,8 @@ export const keys = {
   patch: (name: string): string => `patch ${name}`
 }
 
+export const quote = (name: string): string => JSON.stringify(name.slice(0, 200))
+
 /** Returns a phrase such as `the activity "charge"`. */
 export const describeKey = (key: string): string => {
   const [, kind, attempt = "1", name] =
@@ -289,13 +291,8 @@ export const awaitedSince = ({ awaited, startedAt, status, waits }: State): numb
 /** Returns the trouble of an execution, or else its status. The index `started` needs a new version if this changes. */
 export const categoryOf = (state: State): string => {
   const { failureKind, isRetrying, needsAttention, status } = state
-  if (status === "failed") {
-    return needsAttention === true
-      ? "compensation"
-      : failureKind === "defect"
-      ? "defect"
-      : status
-  }
+  if (status === "failed" && needsAttention === true) return "compensation"
+  if (status === "failed" && failureKind === "defect") return "defect"
   return status === "waiting" && (isRetrying === true || itemTroubleOf(state) !== undefined) ? "retries" : status
 }
 

@@ -98,32 +98,25 @@ export const look = ({ circumstances, state: { incarnation, length }, summary }:
  * Signals have a budget of their own, so a flood of them cannot block the execution. One with more waits than its state lists
  * gets a second budget, because any signal may be one that it needs.
  */
-const refusalOf = (
-  { circumstances: { settings }, isOpen, state: { signalBytes, signals, waits } }: Step,
-  size: number
-) => {
+const refusalOf = (step: Step, size: number): string | null => {
+  const { circumstances: { settings }, isOpen, state: { signalBytes, signals, waits } } = step
   const factor = waits.includes(anyKey) ? 2 : 1
-  return !isOpen && signals >= settings.maxEarlySignals
-    ? `it has not started, and has ${signals} signals (maxEarlySignals)`
-    : signals >= factor * settings.maxHistoryEntries
-    ? `it has ${signals} signals (maxHistoryEntries)`
-    : signalBytes + size > factor * settings.maxHistoryBytes
-    ? `its signals would have more than ${factor * settings.maxHistoryBytes} bytes (maxHistoryBytes)`
-    : null
+  const maxBytes = factor * settings.maxHistoryBytes
+  const isTooEarly = !isOpen && signals >= settings.maxEarlySignals
+  if (isTooEarly) return `it has not started, and has ${signals} signals (maxEarlySignals)`
+  if (signals >= factor * settings.maxHistoryEntries) return `it has ${signals} signals (maxHistoryEntries)`
+  return signalBytes + size > maxBytes ? `its signals would have more than ${maxBytes} bytes (maxHistoryBytes)` : null
 }
 
 const count = (step: Step, entry: Entry): void =>
   step.set({ signals: step.state.signals + 1, signalBytes: step.state.signalBytes + sizeOf(entry) })
 
 /** Nobody gets the answer to a send, so a refused one becomes a dead letter. */
-const refuse = (name: string, reason: string): Effect.Effect<string> =>
-  Effect.flatMap(
-    Effect.serviceOption(CurrentOrigin),
-    (origin) =>
-      Option.isSome(origin) && origin.value.isOfSend
-        ? Effect.die(new Error(`the signal ${name} is refused, because ${reason}`))
-        : Effect.succeed(reason)
-  )
+const refuse = Effect.fnUntraced(function*(name: string, reason: string) {
+  const origin = Option.getOrUndefined(yield* Effect.serviceOption(CurrentOrigin))
+  if (origin?.isOfSend === true) throw new Error(`the signal ${name} is refused, because ${reason}`)
+  return reason
+})
 
 export const signal = Effect.fnUntraced(function*(step: Step, message: messages.Signal) {
   const { edition: theirs = edition, exit, name } = message
@@ -216,8 +209,6 @@ export const expire = (step: Step): void => step.self.delete()
 export const tidy = (step: Step): Effect.Effect<void> =>
   hasEnded(step.state.status) ? Effect.flatMap(step.exit, (exit) => step.tidy(exit)) : Effect.void
 
-export const cascade = (step: Step, message: messages.Cascade): Effect.Effect<void> => step.cascade(message)
-
 export const quarantined = (step: Step, { cause, job }: messages.Quarantined): void => {
   const { attempting } = step.state
   if (step.state.job !== job) return
@@ -242,6 +233,7 @@ export const begin = (step: Step, { incarnation, job }: messages.Begin) => {
 const apply = (step: Step, entry: Entry): Effect.Effect<void> | void => {
   const { self, state: { length: position } } = step
   const { kind, name, number, value } = entry
+  const parent = kind === "start" ? self.id : null
   switch (kind) {
     case "signal":
       return Effect.map(step.isSettled(keys.deferred(name)), (isSettled) => {
@@ -253,12 +245,8 @@ const apply = (step: Step, entry: Entry): Effect.Effect<void> | void => {
       return step.append(entry)
     case "start":
     case "detach":
-      if (kind === "start") self.collections.children.set(hashed(name), { id: name, position })
-      self.send(
-        Execution,
-        name,
-        new Start({ version: number, edition, payload: value, parent: kind === "start" ? self.id : null })
-      )
+      if (parent !== null) self.collections.children.set(hashed(name), { id: name, position })
+      self.send(Execution, name, new Start({ version: number, edition, payload: value, parent }))
       return step.append({ ...entry, value: "" })
     case "ending":
       step.append(entry)

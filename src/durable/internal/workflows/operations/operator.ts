@@ -5,7 +5,7 @@ import { safe } from "../../../../core/internal/safeText.js"
 import type { WorkflowOperator } from "../../attachments.js"
 import { textOf } from "../../errors.js"
 import type { Node } from "../../node.js"
-import { hasEnded, type State } from "../execution/data.js"
+import { hasEnded, quote, type State } from "../execution/data.js"
 import { Interrupt, Resume, Terminate } from "../execution/declaration.js"
 import { guard } from "./guards.js"
 import { list, oldestWaits } from "./lists.js"
@@ -46,8 +46,6 @@ const identify = (node: Node, name: ExecutionName) =>
     Effect.catchTag("OperationRefused", () => Effect.succeed({ ...name, key: null }))
   )
 
-const quoted = (name: string): string => JSON.stringify(name.slice(0, 200))
-
 export const operatorOf = (node: Node, by: string): WorkflowOperator => {
   const { tasks } = node.env
   const log = (what: string, result: string) =>
@@ -74,13 +72,13 @@ export const operatorOf = (node: Node, by: string): WorkflowOperator => {
         steer(node, name, new Resume({ force }), isResumable)
       ),
     resumeOnce: (stored) => logged(`resume ${subjectOf(nameIn(stored.target.id))}`, resumeOnce(stored)),
-    signal: (input) => logged(`signal ${quoted(input.name)} to ${subjectOf(input)}`, signal(node, input)),
+    signal: (input) => logged(`signal ${quote(input.name)} to ${subjectOf(input)}`, signal(node, input)),
     retry: (input) => logged(`retry the compensations of ${subjectOf(input)}`, retry(node, input)),
     dismiss: (input) => logged(`dismiss ${subjectOf(input)}`, dismiss(node, input)),
     previewRestart: (input) => Effect.flatMap(storedOf(node, input), (stored) => previewOf(stored, input)),
     restart: (input) =>
       logged(
-        `restart ${subjectOf(input)}${input.from === undefined ? "" : ` from ${quoted(input.from)}`}${
+        `restart ${subjectOf(input)}${input.from === undefined ? "" : ` from ${quote(input.from)}`}${
           input.force === true ? " with force" : ""
         }`,
         restart(node, input)

@@ -9,7 +9,7 @@ import type { Node } from "../../node.js"
 import { causeOf, isFiltered } from "../../operations/causes.js"
 import { boundsOf, orSkipped, repeatOf, skipped, type Verdict, verdictOf } from "../../operations/many.js"
 import { invalid } from "../../operations/values.js"
-import { type Entry, hasEnded, keys } from "../execution/data.js"
+import { type Entry, hasEnded, keys, quote } from "../execution/data.js"
 import { isResumable, isResumeMark, planRetry, previewOf } from "./repairs.js"
 import { historyOf, nameIn, revisionOf, type Stored, storedOf, subjectOf } from "./stored.js"
 
@@ -23,8 +23,6 @@ export interface Singles extends Omit<WorkflowOperator, "repairMany"> {
 type Repair = (singles: Singles, request: Request, stored: Stored) => Effect.Effect<Verdict, SteeringError>
 
 const concurrency = 8
-
-const quote = (name: string): string => JSON.stringify(name.slice(0, 200))
 
 const seenOf = ({ state, target }: Stored) => ({ ...nameIn(target.id), revision: revisionOf(state) })
 

@@ -11,6 +11,7 @@ import {
   type Entry,
   entryOf,
   keys,
+  quote,
   retryPrefix
 } from "../execution/data.js"
 import { isSuccess } from "../exits.js"
@@ -35,11 +36,7 @@ interface Step {
   isUndone: boolean
 }
 
-const quote = (name: string): string => JSON.stringify(name.slice(0, 200))
-
-const quoted = ({ name }: Pick<Step, "name">): string => quote(name)
-
-const listed = (steps: ReadonlyArray<Step>): string => `[${steps.slice(-20).map(quoted).join(", ")}]`
+const listed = (steps: ReadonlyArray<Step>): string => `[${steps.slice(-20).map(({ name }) => quote(name)).join(", ")}]`
 
 /** Returns the steps that have begun before the position `end`, by their names. */
 const stepsOf = (entries: ReadonlyArray<Entry>, end: number): ReadonlyMap<string, Step> => {
@@ -108,12 +105,10 @@ export const restartOf = (
   const named = undone ?? []
   const signal = entries.find((one) => isOutsideSignal(one) && named.includes(one.name) && !steps.has(one.name))
   if (signal !== undefined) {
-    return `it would keep the signal ${quoted(signal)}, which was undone. Start a new execution with another key`
+    return `it would keep the signal ${quote(signal.name)}, which was undone. Start a new execution with another key`
   }
   const unknown = [from ?? [], named].flat().find((name) => steps.get(name)?.isNested !== false)
-  if (unknown !== undefined) {
-    return `its body has no step ${quoted({ name: unknown })}. Its last steps are ${listed(outer)}`
-  }
+  if (unknown !== undefined) return `its body has no step ${quote(unknown)}. Its last steps are ${listed(outer)}`
   const renewed = new Set(named.flatMap((name) => {
     const { result } = steps.get(name)!
     return [name, ...result === undefined ? [] : nestedIn(entries, result).map((one) => entries[one]!.name)]
@@ -129,15 +124,13 @@ export const restartOf = (
     isNested && renewed.has(name) && others.some((one) => one.begin < begin && begin < (one.result ?? end))
   )
   if (shared !== undefined) {
-    return `${quoted(shared)} may belong to an undone activity or to a concurrent one. Finish its work by hand`
+    return `${quote(shared.name)} may belong to an undone activity or to a concurrent one. Finish its work by hand`
   }
   const child = all.find(({ isUndone, kind }) => isUndone && kind === "child") ??
     entries.slice(end).find(({ kind }) => kind === "start" || kind === "detach")
   if (child !== undefined) {
-    return `the child ${
-      quoted(child)
-    } was compensated or is part of a compensation, and its id cannot execute again. ` +
-      "Start a new execution with another key"
+    return `the child ${quote(child.name)} was compensated or is part of a compensation, and its id cannot ` +
+      "execute again. Start a new execution with another key"
   }
   // an error handler that refunds looks like any other step, so no history proves that nothing was undone
   if (undone === undefined) {
@@ -151,9 +144,8 @@ export const restartOf = (
   const cut = first?.begin ?? end
   const lost = outer.find(({ begin, isUndone }) => isUndone && begin < cut)
   if (lost !== undefined) {
-    return `it would keep the result of ${
-      quoted(lost)
-    }, which was compensated. Restart from that step, or from an earlier one`
+    return `it would keep the result of ${quote(lost.name)}, which was compensated. ` +
+      "Restart from that step, or from an earlier one"
   }
   const unnamed = force === true ? undefined : unnamedIn(entries, compensations, renewed)
   if (unnamed !== undefined) {
@@ -164,10 +156,8 @@ export const restartOf = (
     isInconclusive === true && named.includes(after!) && !suspects.has(after)
   )
   if (unproven !== undefined && force !== true) {
-    return `${
-      compensationText(unproven, quote)
-    }. Do not name it as undone, or its calls of actors take effect twice. ` +
-      "If it was undone in another way, restart this execution alone with force"
+    return `${compensationText(unproven, quote)}. Do not name it as undone, or its calls of actors take effect ` +
+      "twice. If it was undone in another way, restart this execution alone with force"
   }
   const fateOf = fatesFrom(entries, cut)
   const ofSteps = all.map(({ kind, name, result }) => {

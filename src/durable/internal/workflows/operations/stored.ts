@@ -15,7 +15,7 @@ import { generationPrefix } from "../../rows/rowKeys.js"
 import { beyondAll, intervalOf } from "../../rows/sortKeys.js"
 import { entryOf } from "../../schemas/ActorType.js"
 import type { ActorStoreError } from "../../stores/types.js"
-import { actorIdOf, type Entry, executionIdIn, type State, workflowIn } from "../execution/data.js"
+import { actorIdOf, type Entry, executionIdIn, quote, type State, workflowIn } from "../execution/data.js"
 import { Execution, type Interrupt, type Terminate } from "../execution/declaration.js"
 import { executionIdOf } from "../execution/ids.js"
 import { maxNameLength } from "../settings.js"
@@ -24,12 +24,17 @@ type Reading<A> = Effect.Effect<A, ActorStoreError | OperationRefused>
 
 export type PresentState = State & { readonly status: Exclude<State["status"], "absent"> }
 
-export interface Stored {
+/** Where the collections of an execution are stored. */
+export interface Collections {
   readonly target: Target
+  readonly state: State
+  readonly collections: ReadonlyArray<{ readonly name: string; readonly generation: string; readonly size: number }>
+}
+
+export interface Stored extends Collections {
   readonly state: PresentState
   readonly isPaused: boolean
   readonly wasWaiting?: boolean
-  readonly collections: ReadonlyArray<{ readonly name: string; readonly generation: string; readonly size: number }>
 }
 
 interface Rows {
@@ -46,7 +51,7 @@ export const nameIn = (actorId: string): ExecutionName => (
 )
 
 export const subjectOf = ({ executionId, workflow }: ExecutionName): string =>
-  `the execution ${JSON.stringify(executionId.slice(0, 200))} of ${JSON.stringify(workflow.slice(0, 200))}`
+  `the execution ${quote(executionId)} of ${quote(workflow)}`
 
 export const conflict = (detail: string) => new OperationRefused({ reason: "Conflict", detail })
 
@@ -80,21 +85,14 @@ export const findStored = (node: Node, name: ExecutionName): Reading<Stored | un
       { table: "actors", partition, key },
       { table: "counters", partition, key: pauseKeyOf(key) }
     ])
-    return yield* orUnreadable(
-      target,
-      Effect.gen(function*() {
-        const row = value && actorRow.decode(value)
-        const state = row?.state && ((yield* readValue(node, type, "state", row.state, id)) as State) // its Schema has decoded it
-        if (state === undefined || state.status === "absent") return undefined
-        const { status } = state
-        return {
-          target,
-          state: { ...state, status },
-          isPaused: pause !== undefined,
-          collections: row!.collections ?? []
-        }
-      })
-    )
+    const decode = Effect.gen(function*() {
+      const row = value && actorRow.decode(value)
+      const state = row?.state && ((yield* readValue(node, type, "state", row.state, id)) as State) // its Schema has decoded it
+      if (state === undefined || state.status === "absent") return undefined
+      const { collections = [] } = row!
+      return { target, state: { ...state, status: state.status }, isPaused: pause !== undefined, collections }
+    })
+    return yield* orUnreadable(target, decode)
   })
 
 const findByIdOrKey = Effect.fnUntraced(function*(node: Node, name: ExecutionName) {
@@ -132,7 +130,7 @@ export const ask = <Q extends Tagged & AnyRequest>({ target }: Stored, request: 
   // its Schema has decoded the answer, and it declares no failure
   call(target, request, "ask", undefined) as Effect.Effect<Success<Q>, Refused | OutcomeUnknown | StepFailed>
 
-export const historyOf = (stored: Stored): Reading<ReadonlyArray<Entry>> =>
+export const historyOf = (stored: Collections): Reading<ReadonlyArray<Entry>> =>
   Effect.gen(function*() {
     const [entries, { length }] = [new Array<Entry>(), stored.state]
     while (entries.length < length) {
@@ -145,7 +143,7 @@ export const historyOf = (stored: Stored): Reading<ReadonlyArray<Entry>> =>
 
 /** Returns at most `limit` values of a collection. `from` is a position of the history. */
 export const valuesOf = <Name extends keyof Rows>(
-  { collections, state: { largest }, target }: Stored,
+  { collections, state: { largest, length }, target }: Collections,
   tag: Name,
   limit: number,
   from?: number
@@ -169,7 +167,9 @@ export const valuesOf = <Name extends keyof Rows>(
         const [page] = yield* items.length === 0 ? scan : Effect.retry(scan, { times: 2 })
         for (const [key, value] of page!.rows) {
           const map = yield* readValue(node, type, "collection", { ...collectionRow.decode(value), tag }, id)
-          items.push(entryOf(map)[1] as Rows[Name]) // its Schema has decoded it
+          const [[position, item], next] = [entryOf(map), (from ?? 0) + items.length]
+          if (tag === "history" && position !== next) throw new Error(`its history lacks entry ${next} of ${length}`)
+          items.push(item as Rows[Name]) // its Schema has decoded it
           bytes += value.length
           after = key
         }

@@ -95,11 +95,9 @@ export class Body {
 
   get start(): Effect.Effect<void> {
     const { registration: { body, workflow }, run, run: { history, setup: { instance } } } = this
-    const payload = Effect.catchAllCause(
-      Effect.suspend(() => decodePayload(workflow, history.payload)),
-      (cause) =>
-        run.halt({ _tag: "Block", cause: `its payload does not fit the Schema of this release: ${briefOf(cause)}` })
-    )
+    const misfit = (cause: Cause.Cause<unknown>) =>
+      run.halt({ _tag: "Block", cause: `its payload does not fit the Schema of this release: ${briefOf(cause)}` })
+    const payload = Effect.catchAllCause(Effect.suspend(() => decodePayload(workflow, history.payload)), misfit)
     const main = Effect.flatMap(payload, (decoded) => {
       run.mainFiber = Fibers.current()
       const whole = body(decoded as object, instance.executionId) // its Schema is a struct
@@ -223,10 +221,8 @@ export class Body {
     const { exit, registration: { workflow }, run, run: { history: { ending } } } = this
     if (ending !== undefined) {
       const isOwn = exit?._tag === "Failure" && !ending.isInterrupted && !isInterruption(exit)
-      const stored = Effect.catchAllCause(
-        decodeResult(workflow, ending.exit),
-        () => Effect.succeed(exitOf(ending.exit))
-      )
+      const undecoded = () => Effect.succeed(exitOf(ending.exit))
+      const stored = Effect.catchAllCause(decodeResult(workflow, ending.exit), undecoded)
       return Effect.map(isOwn ? Effect.succeed(exit) : stored, (decided) => [decided, ending.exit])
     }
     return Effect.tap(

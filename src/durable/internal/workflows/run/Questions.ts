@@ -39,12 +39,7 @@ export class Questions {
     return this.byKey.size + this.held.size === 0
   }
 
-  /** True if a fiber waits for a signal, a timer or a child. */
-  get hasWaits(): boolean {
-    return this.waits(1).length > 0
-  }
-
-  /** Returns the keys of those waits, and at most `limit`. */
+  /** Returns the keys of the signals, timers and children for which fibers wait, and at most `limit`. */
   waits(limit: number): ReadonlyArray<string> {
     const found: Array<string> = []
     for (const [key, questions] of this.byKey) {
@@ -91,13 +86,10 @@ export class Questions {
     for (const question of this.byKey.get(key) ?? []) this.onResult(question)
   }
 
-  needsTurn({ key, turn }: Pick<Question, "key" | "turn">): boolean {
-    return turn !== null && !this.turns.hasPassed(key)
-  }
-
   private onResult(question: Question): void {
     this.held.delete(question)
-    this.ready[this.needsTurn(question) ? "unclaimed" : "free"].push(question)
+    const needsTurn = question.turn !== null && !this.turns.hasPassed(question.key)
+    this.ready[needsTurn ? "unclaimed" : "free"].push(question)
     this.isSorted = false
   }
 

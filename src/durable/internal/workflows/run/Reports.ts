@@ -11,13 +11,12 @@ import { stuckFailures } from "../../jobs/troubles.js"
 import type { Environment } from "../../partition/Environment.js"
 import type { Wait } from "../../runtime/Waits.js"
 import type { Origin } from "../../step/Origin.js"
-import type { Engine } from "../Engine.js"
-import { clockPrefix, describeKey, keyPrefixOf, retryPrefix, workflowIn } from "../execution/data.js"
+import { clockPrefix, describeKey, keyPrefixOf, quote, retryPrefix, workflowIn } from "../execution/data.js"
 import { type AnyExit, describeExit, detailOfCause, detailOfExit, hasDefects, isSuccess } from "../exits.js"
 import { type ActivityOutcome, metricsOf, type WorkflowMetrics } from "../metrics.js"
 import { subjectOf } from "../transitions.js"
-import type { Link } from "./Link.js"
 import type { Questions } from "./Questions.js"
+import type { Setup } from "./Setup.js"
 
 /** An activity that has begun. */
 export interface Begun {
@@ -30,19 +29,12 @@ export interface Begun {
 }
 
 /** What the reports need of their run. */
-export interface Reported {
+interface Reported {
   readonly isEnding: boolean
   readonly isAbandoned: boolean
   readonly questions: Questions
   readonly retries: { readonly streaks: ReadonlyArray<Streak> }
-  readonly setup: {
-    readonly actorId: string
-    readonly engine: Engine
-    readonly isDry?: boolean
-    readonly link: Link
-    readonly now: () => number
-    readonly origin: Origin
-  }
+  readonly setup: Setup
 }
 
 /** Failures of one activity, with no success between them. `since` is monotonic. */
@@ -58,7 +50,7 @@ const isOfEffect = (name: string): boolean => name.startsWith(clockPrefix) || na
 
 const timesOf = (count: number): string => count === 1 ? "once" : `${count} times`
 
-const activityOf = (name: string): string => `the activity ${JSON.stringify(name.slice(0, 200))}`
+const activityOf = (name: string): string => `the activity ${quote(name)}`
 
 const reasonOf = ({ count, error, name }: Streak): string =>
   `${activityOf(name)} has failed ${timesOf(count)}: ${error}`
@@ -96,10 +88,8 @@ export class Reports {
 
   /** An outage fails the same activity in all executions, so they share one limit. */
   private warnOf(name: string, attempt: number, verb: string, detail: string): void {
-    this.env?.tasks.warn(
-      `activity ${this.workflow} ${this.metrics?.labelOf(name)} ${verb}`,
-      `attempt ${attempt} of ${activityOf(name)} of ${this.subject} has ${verb}: ${detail}`
-    )
+    const text = `attempt ${attempt} of ${activityOf(name)} of ${this.subject} has ${verb}: ${detail}`
+    this.env?.tasks.warn(`activity ${this.workflow} ${this.metrics?.labelOf(name)} ${verb}`, text)
   }
 
   // ---- Activities that run
@@ -185,11 +175,9 @@ export class Reports {
   }
 
   onSuspended(failure: string): void {
-    const { run: { setup: { actorId, link } }, subject } = this
-    this.env?.tasks.warn(
-      `suspended ${actorId} ${link.run}`,
-      `${subject} is suspended until it is resumed: ${detailOfExit(failure)}`
-    )
+    const { actorId, link } = this.run.setup
+    const text = `${this.subject} is suspended until it is resumed: ${detailOfExit(failure)}`
+    this.env?.tasks.warn(`suspended ${actorId} ${link.run}`, text)
   }
 
   onFailedFinalizer(what: "compensation" | "finalizer", cause: Cause.Cause<unknown>): void {

@@ -16,17 +16,14 @@ import type { Instance } from "../../../../edition/Workflows.js"
 import type { Mode } from "../../runtime/Mode.js"
 import type { Origin } from "../../step/Origin.js"
 import { type Detail, details } from "../defects.js"
-import type { Engine } from "../Engine.js"
 import { type Entry, entryOf, isItem, keys, type Turn, workflowIn } from "../execution/data.js"
-import { FutileRetries } from "./FutileRetries.js"
 import type { History, Result } from "./History.js"
-import type { Link } from "./Link.js"
 import { type Course, invariant, type Phase, type Stop, successors } from "./phases.js"
-import type { Place } from "./Place.js"
 import { type Question, Questions } from "./Questions.js"
 import { Races } from "./Races.js"
 import { type Begun, Reports } from "./Reports.js"
 import { Retries } from "./Retries.js"
+import type { Setup } from "./Setup.js"
 import { Starts } from "./Starts.js"
 import { Turns } from "./Turns.js"
 
@@ -61,25 +58,6 @@ export const sceneOf = (fiber: AnyFiber): Scene | undefined =>
 export const scopeOf = (fiber: AnyFiber): Scope.Scope | undefined =>
   Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), Scope.Scope))
 
-export interface Setup {
-  readonly engine: Engine
-  readonly link: Link
-  readonly place: Place
-  /** The origin of the job, from which the calls of activities derive theirs. */
-  readonly origin: Origin
-  readonly actorId: string
-  readonly instance: Instance
-  readonly incarnation: string
-  /** How the last run has ended: it was lost while it worked, or had reached a wait. */
-  readonly earlier: { readonly wasLost: boolean; readonly hasWaited: boolean }
-  /** Milliseconds on a monotonic clock. */
-  readonly now: () => number
-  /** True in the check of a deploy. The run then only replays: it begins no work, and runs no compensation. */
-  readonly isDry?: boolean
-  /** True if the last run has found that the body still works where it waits. */
-  readonly mustStay?: boolean
-}
-
 export class Run {
   /** Only `enter` changes it. */
   phase: Phase = { _tag: "Running" }
@@ -105,6 +83,8 @@ export class Run {
   busyCount = 0
   /** The keys of the activities, sleeps and races that the body has asked for. */
   readonly named = new Set<string>()
+  /** The keys of all results that the body has asked for. */
+  readonly asked = new Set<string>()
   /** False while the actor takes the execution for idle. No activity may begin then, or an interruption could miss it. */
   isActive = true
   readonly mode: Mode
@@ -114,7 +94,6 @@ export class Run {
   readonly starts: Starts
   readonly reports: Reports
   readonly retries: Retries = new Retries(this, (fiber) => sceneOf(fiber)?.within)
-  readonly futileRetries: FutileRetries = new FutileRetries(this)
   /** How much of a defect its history keeps. */
   readonly detail: Detail
   /** The length of the history when the run began. */
@@ -343,31 +322,31 @@ export class Run {
     return history.interruption === undefined || question.isInActivity || this.starts.mustFinish(question)
   }
 
-  /** The number of further entries that the history takes, beside those of the work under way. Compensations get as much again. */
+  /** Compensations get as much room in the history again. */
+  private limitOf(name: "maxHistoryBytes" | "maxHistoryEntries"): number {
+    return (this.isEnding ? 2 : 1) * this.setup.engine.settings[name]
+  }
+
+  /** The number of further entries that the history takes, beside those of the work under way. */
   get room(): number {
-    const { history: { own }, isEnding, running, setup: { engine: { settings }, link } } = this
-    return (isEnding ? 2 : 1) * settings.maxHistoryEntries - own.entries -
-      Math.max(0, link.queued - link.urgent) -
-      running.size
+    const { history: { own }, running, setup: { link } } = this
+    return this.limitOf("maxHistoryEntries") - own.entries - Math.max(0, link.queued - link.urgent) - running.size
   }
 
   /** The same for its bytes. */
   get roomInBytes(): number {
-    const { history: { own, reservedBytes }, isEnding, setup: { engine: { settings } } } = this
-    return (isEnding ? 2 : 1) * settings.maxHistoryBytes - own.bytes - reservedBytes
+    return this.limitOf("maxHistoryBytes") - this.history.own.bytes - this.history.reservedBytes
   }
 
   /** Returns why the history has no room for new work. */
   get shortage(): string | undefined {
-    const { history: { ending, interruption, own, reservedBytes }, isEnding, setup: { engine: { settings } } } = this
+    if (this.room > 0 && this.roomInBytes > 0) return undefined
+    const { ending, interruption, own, reservedBytes } = this.history
     const command = (interruption ?? ending) === undefined ? "interrupt" : "terminate"
-    const factor = isEnding ? 2 : 1
     const limit = this.room <= 0
-      ? `${factor * settings.maxHistoryEntries} entries (maxHistoryEntries)`
-      : this.roomInBytes <= 0
-      ? `${own.bytes + reservedBytes} bytes (maxHistoryBytes)`
-      : undefined
-    return limit && `its history has ${limit}. Raise that option, or ${command} it. An endless loop belongs in an actor`
+      ? `${this.limitOf("maxHistoryEntries")} entries (maxHistoryEntries)`
+      : `${own.bytes + reservedBytes} bytes (maxHistoryBytes)`
+    return `its history has ${limit}. Raise that option, or ${command} it. An endless loop belongs in an actor`
   }
 
   /** Warns once in each run if the history is 80 % full. */

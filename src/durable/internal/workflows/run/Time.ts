@@ -101,9 +101,8 @@ export class Time {
       if (now === undefined) return undefined
       this.reading = { moment, millis: stored ?? now }
       if (stored === undefined && !turns.isReplaying) {
-        link.defer(
-          entryOf("time", { number: moment, value: String(now), turn: isCertain ? turnIn(scene, fiber) : null })
-        )
+        const turn = isCertain ? turnIn(scene, fiber) : null
+        link.defer(entryOf("time", { number: moment, value: String(now), turn }))
       }
     }
     if (isCertain && link.storeDeferred()) run.wake()
@@ -119,10 +118,8 @@ export class Time {
       const asked = this.records(scene) && millis > 0 && millis < Infinity ? turnIn(scene, fiber) : null
       if (asked === null) return real.sleep(duration)
       // it never counts as the question of the body's own fiber, so code may add a sleep between recorded steps
-      const [key, turn] = [keys.deferred(`${clockPrefix}of ${millis} ms (${++this.count})`), {
-        ...asked,
-        isMain: false
-      }]
+      const turn = { ...asked, isMain: false }
+      const key = keys.deferred(`${clockPrefix}of ${millis} ms (${++this.count})`)
       const sleep: Sleep = { key, turn, millis, beganAt: run.setup.now(), name: undefined, timer: undefined }
       const timer = Effect.interruptible(Effect.map(real.sleep(duration), () => this.onDue(sleep)))
       // from here on the driver may release it, also before this fiber has forked the timer or has asked
@@ -131,18 +128,13 @@ export class Time {
         this.ownKeys.add(key)
         return Effect.map(Effect.fork(timer), (forked) => void (sleep.timer = forked))
       })
-      const end = Effect.flatMap(
-        run.ask(key, "wait", turn, undefined),
-        () =>
-          sleep.name === undefined
-            ? Effect.void
-            : Effect.asVoid(run.ask(keys.deferred(sleep.name), "wait", turn, undefined))
-      )
+      const wait = (awaited: string) => Effect.asVoid(run.ask(awaited, "wait", turn, undefined))
+      const awaitTurn = () => sleep.name === undefined ? Effect.void : wait(keys.deferred(sleep.name))
       const cleanUp = Effect.sync(() => {
         this.ownKeys.delete(key)
         this.forget(sleep)
       })
-      return Effect.acquireUseRelease(begin, () => end, () => cleanUp)
+      return Effect.acquireUseRelease(begin, () => Effect.flatMap(wait(key), awaitTurn), () => cleanUp)
     })
   }
 

@@ -24,6 +24,7 @@ import { CurrentOrigin } from "../../step/Origin.js"
 import { clockPrefix, entryOf, isSleep, keys, type Turn } from "../execution/data.js"
 import { type AnyExit, defectExit, exitOf, failureText, isSuccess, textOfExit } from "../exits.js"
 import { originOfActivity } from "./calls.js"
+import { isFutileRetry } from "./futileRetries.js"
 import type { Result } from "./History.js"
 import { instanceWithin, isolated } from "./isolation.js"
 import { decoded, nested, resultOf, warnOfReuse } from "./operations.js"
@@ -48,12 +49,8 @@ const textOf = (run: Run, activity: AnyActivity, exit: AnyExit): Effect.Effect<s
 const encodedOf = (run: Run, activity: AnyActivity, fiber: AnyFiber): Effect.Effect<unknown, unknown, unknown> => {
   const isInReceipt = Option.isSome(Context.getOption(Fibers.contextOf(fiber), InReceipt))
   if (isInReceipt && !activity.name.startsWith(clockPrefix)) {
-    const place = "SqlInbox.once or an activity with WithTransaction"
-    return Effect.die(
-      new Error(
-        `the activity ${activity.name} is inside ${place}, whose rollback would not erase its result. Move it out`
-      )
-    )
+    const place = "SqlInbox.once or an activity with WithTransaction, whose rollback would not erase its result"
+    return Effect.die(new Error(`the activity ${activity.name} is inside ${place}. Move it out`))
   }
   if (!wantsTransaction(activity)) return activity.executeEncoded
   const { link, origin: { epoch: { env } } } = run.setup
@@ -101,10 +98,7 @@ const perform = (
       concurrent: 0
     }
     const scene: Scene = { run, within: running }
-    const services: Services = [betweenTries, [WorkflowInstance, instance], [CurrentScene, scene], [
-      CurrentOrigin,
-      origin
-    ]]
+    const own: Services = [betweenTries, [WorkflowInstance, instance], [CurrentScene, scene], [CurrentOrigin, origin]]
     run.running.set(key, running)
     if (!isSleep(key) && turn?.races === undefined) run.unfinished.add(name)
     run.reports.onBegin(running)
@@ -130,7 +124,7 @@ const perform = (
       })
     )
     // the fiber that asks has the services that the activity needs
-    const work = isolated(execute as Effect.Effect<unknown, unknown>, instance, services)
+    const work = isolated(execute as Effect.Effect<unknown, unknown>, instance, own)
     return (mayBeCut ? work : run.shielded(Effect.uninterruptible(work))).pipe(
       Effect.matchCauseEffect({
         onFailure: (cause): Effect.Effect<Stop | undefined> =>
@@ -200,7 +194,7 @@ export const activity = (
       }
     )
   })
-  if (!run.futileRetries.check(key, within)) warnOfReuse(run, key)
+  if (!isFutileRetry(scene, key)) warnOfReuse(run, key)
   if (attempt === 1) run.reports.onStep(name)
   const result = isClock
     ? resultOf(scene, key, turn)

@@ -37,10 +37,8 @@ const pin = (
     const called = (type: string, version: number) => `the activity ${name} has called ${type} under version ${version}`
     if (migrated !== undefined && history.latest.force < pins!.position) {
       const advice = "Undo what those calls have done, and resume the execution with force. They then take effect again"
-      const cause = `${
-        called(migrated[0], migrated[2])
-      }, whose messages have been migrated since, so its calls cannot be recognized. ${advice}`
-      return yield* halt({ _tag: "Block", cause })
+      const change = "whose messages have been migrated since, so its calls cannot be recognized"
+      return yield* halt({ _tag: "Block", cause: `${called(migrated[0], migrated[2])}, ${change}. ${advice}` })
     }
     const formats = migrated === undefined ? pins?.formats ?? [] : []
     const added = [...new Set(types)].filter((type) => !formats.some(([other]) => other === type.name))
@@ -94,13 +92,8 @@ const originOf = (run: Run, caller: Caller, halt: (stop: Stop) => Effect.Effect<
       return Effect.zipRight(pin(run, caller, types, halt), whole)
     }
   }
-  const origin: Origin = new Origin(
-    epoch,
-    actorKey,
-    () => ({ name: `${actorKey}/${incarnation}/${name}` }),
-    undefined,
-    own
-  )
+  const identity = () => ({ name: `${actorKey}/${incarnation}/${name}` })
+  const origin: Origin = new Origin(epoch, actorKey, identity, undefined, own)
   return origin
 }
 

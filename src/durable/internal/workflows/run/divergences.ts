@@ -43,9 +43,8 @@ export const causeOf = (run: Run, registration: Registration, missing: Trace, wh
     one.position < position && one.key.startsWith(keys.patch("")) && !turns.hasAsked(one.key)
   )
   if (patch !== undefined) {
-    return `${
-      lacks(patch.key)
-    }. After that patch it has the ${fact}. If the patch was removed on purpose, deploy ${change}`
+    const advice = `If the patch was removed on purpose, deploy ${change}`
+    return `${lacks(patch.key)}. After that patch it has the ${fact}. ${advice}`
   }
   const hasOtherId = [...questions.held].some((one) =>
     one.key !== key && patternOf(describeKey(one.key)) === patternOf(describeKey(key))

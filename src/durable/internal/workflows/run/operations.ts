@@ -28,6 +28,7 @@ import {
   workflowIn
 } from "../execution/data.js"
 import { type AnyExit, decodeResult, exitOf, hasDefects, interruptedExit } from "../exits.js"
+import { isFutileRetry } from "./futileRetries.js"
 import type { Result } from "./History.js"
 import type { Run, Scene } from "./Run.js"
 
@@ -68,15 +69,10 @@ export const warnOfReuse = ({ history, named, setup: { actorId, origin } }: Run,
 
 /** Blocks the execution if a result does not fit the present Schema. Effect would fail it, and run its compensations. */
 export const decoded = <A>(run: Run, key: string, decode: () => Effect.Effect<A, unknown>): Effect.Effect<A> =>
-  Effect.catchAllCause(
-    Effect.suspend(decode),
-    (cause) =>
-      run.halt({
-        _tag: "Block",
-        cause: `the result of ${describeKey(key)} does not fit the Schema of this release: ${briefOf(cause)}`,
-        isInterruptible: key.startsWith(keys.deferred(""))
-      })
-  )
+  Effect.catchAllCause(Effect.suspend(decode), (misfit) => {
+    const cause = `the result of ${describeKey(key)} does not fit the Schema of this release: ${briefOf(misfit)}`
+    return run.halt({ _tag: "Block", cause, isInterruptible: key.startsWith(keys.deferred("")) })
+  })
 
 export const resultOf = ({ run, within }: Scene, key: string, turn: Turn | null): Effect.Effect<Result> =>
   run.ask(key, "wait", turn, within) as Effect.Effect<Result> // a wait ends only with one
@@ -85,7 +81,7 @@ export const deferred = (scene: Scene, instance: Instance, given: AnyDeferred): 
   const { run, run: { history, races, turns } } = scene
   const [key, turn] = [keys.deferred(given.name), run.turnOf(scene, instance)]
   run.reports.onStep(given.name)
-  const isRetried = run.futileRetries.check(key, scene.within)
+  const isRetried = isFutileRetry(scene, key)
   // Effect looks the result of a race up before the race begins. That is no wait
   if (given.name.startsWith(racePrefix)) {
     if (!isRetried) warnOfReuse(run, key)
@@ -94,13 +90,8 @@ export const deferred = (scene: Scene, instance: Instance, given: AnyDeferred): 
       return Effect.succeed(undefined)
     }
   }
-  return nested(
-    scene,
-    Effect.flatMap(resultOf(scene, key, turn), (result) => {
-      const exit = exitOf(result.exit, "encoded")
-      return Effect.as(decoded(run, key, () => checkExit(given, exit)), exit)
-    })
-  )
+  const stored = Effect.map(resultOf(scene, key, turn), ({ exit }) => exitOf(exit, "encoded"))
+  return nested(scene, Effect.tap(stored, (exit) => decoded(run, key, () => checkExit(given, exit))))
 }
 
 /** False for the end of a race or of `DurableDeferred.into` that is no result, and that the next run must reach anew. */
@@ -121,9 +112,8 @@ export const complete = (scene: Scene, name: string, value: string): Effect.Effe
   if (stored !== undefined) {
     if (turn === null || !history.racesToReplay.has(key)) return Effect.void
     if (stored.exit === value) return Effect.asVoid(resultOf(scene, key, turn))
-    const cause = `${divergence}result of ${
-      describeKey(key)
-    }, but its branches now give another. Move what they read into activities`
+    const cause = `${divergence}result of ${describeKey(key)}, but its branches now give another. ` +
+      "Move what they read into activities"
     if (!history.maySkip) return run.halt({ _tag: "Block", cause })
     return Effect.zipRight(run.record(entryOf("skip", { name: key })), run.halt({ _tag: "Again" }))
   }
@@ -175,19 +165,13 @@ export const child = (scene: Scene, instance: Instance, given: Child): Effect.Ef
   const turn = run.turnOf(scene, instance)
   run.reports.onStep(actorId)
   const isBegun = () => isDetached ? started.has(key) : started.get(key) === true
-  const write = (value: string | undefined) =>
-    run.mark(
-      keys.start(actorId),
-      turn,
-      isBegun()
-        ? undefined
-        : entryOf(isDetached ? "detach" : "start", { name: actorId, number: version, value: value!, turn })
-    )
-  const start = isBegun()
-    ? write(undefined)
-    : Effect.flatMap(payload, (value) => begin(scene, key, turn, () => write(value)))
+  const write = (value: string) => {
+    const entry = entryOf(isDetached ? "detach" : "start", { name: actorId, number: version, value, turn })
+    return run.mark(keys.start(actorId), turn, isBegun() ? undefined : entry)
+  }
+  const start = isBegun() ? write("") : Effect.flatMap(payload, (value) => begin(scene, key, turn, () => write(value)))
   if (!isAwaited) return start
-  run.futileRetries.check(key, scene.within)
+  isFutileRetry(scene, key) // it warns of one
   const result = Effect.flatMap(
     Effect.suspend(() => resultOf(scene, key, run.turnOf(scene, instance))),
     ({ exit }) =>

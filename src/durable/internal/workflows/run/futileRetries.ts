@@ -4,8 +4,7 @@ import { iterationOf, repetitionsOf } from "../../../../edition/Workflows.js"
 import { describeKey, isItem, keys, queuePrefix, workflowIn } from "../execution/data.js"
 import { isSuccess } from "../exits.js"
 import { patternOf } from "../metrics.js"
-import type { History } from "./History.js"
-import type { Reported, Reports } from "./Reports.js"
+import type { Scene } from "./Run.js"
 
 /** A node warns of at most this many retries, because their names may be made from data. */
 const maxWarnings = 100
@@ -28,34 +27,23 @@ const adviceOf = (key: string): { readonly work: string; readonly remedy: string
   return { work: describeKey(key), remedy }
 }
 
-export class FutileRetries {
-  private readonly asked = new Set<string>()
+/** Call it on the fiber that asks for a result. Returns true if that fiber is in such a retry. */
+export const isFutileRetry = ({ run, within }: Scene, key: string): boolean => {
+  const { asked, history, reports: { env }, setup: { actorId, engine: { futileRetries: warned } } } = run
+  if (env === undefined) return false
+  const result = asked.has(key) ? history.results.get(key) : undefined
+  asked.add(key)
+  if (result === undefined || isSuccess(result.exit)) return false
 
-  constructor(
-    private readonly run: Pick<Reported, "setup"> & { readonly history: History; readonly reports: Reports }
-  ) {}
+  const iteration = iterationOf(Fibers.contextOf(Fibers.current()!)) // a fiber runs this
+  if (repetitionsOf(iteration) === 0 && (within?.attempt ?? 1) === 1) return false
 
-  /** Call it on the fiber that asks for a result. Returns true if that fiber is in such a retry. */
-  check(key: string, within: { readonly attempt: number } | undefined): boolean {
-    const { history, reports: { env }, setup: { actorId, engine } } = this.run
-    if (env === undefined) return false
-    const result = this.asked.has(key) ? history.results.get(key) : undefined
-    this.asked.add(key)
-    if (result === undefined || isSuccess(result.exit)) return false
-
-    const iteration = iterationOf(Fibers.contextOf(Fibers.current()!)) // a fiber runs this
-    if (repetitionsOf(iteration) === 0 && (within?.attempt ?? 1) === 1) return false
-
-    const { remedy, work } = adviceOf(key)
-    const workflow = workflowIn(actorId)
-    const topic = `${workflow} ${patternOf(work)}`
-    const { futileRetries: warned } = engine
-    if (!warned.has(topic) && warned.size < maxWarnings) {
-      warned.add(topic)
-      env.tasks.log(
-        `the workflow ${workflow} retries ${work}, which never runs again: each attempt gets the recorded failure. ${remedy}`
-      )
-    }
-    return true
-  }
+  const { remedy, work } = adviceOf(key)
+  const workflow = workflowIn(actorId)
+  const topic = `${workflow} ${patternOf(work)}`
+  if (warned.has(topic) || warned.size >= maxWarnings) return true
+  warned.add(topic)
+  const cause = "which never runs again: each attempt gets the recorded failure"
+  env.tasks.log(`the workflow ${workflow} retries ${work}, ${cause}. ${remedy}`)
+  return true
 }
