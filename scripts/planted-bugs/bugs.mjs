@@ -892,7 +892,7 @@ export const bugs = [
   {
     name: "keys-outlast-the-retention",
     file: "src/durable/internal/workflows/execution/handlers.ts",
-    at: "step.set({ incarnation: «circumstances.unique()» })",
+    at: "step.set({ incarnation: «`${circumstances.now}/${env.unique()}`» })",
     bug: "\"first\"",
     feature: "workflows"
   },

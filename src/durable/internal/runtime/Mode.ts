@@ -45,8 +45,8 @@ export interface Mode {
   readonly ofHost: Optional
   /** Passes the way to something beyond the actors: the application's database, or its gateways. */
   readonly outside: Optional
-  /** Returns a key of a job that later jobs of its actor go on using. */
-  readonly lastingKey: (key: string) => string
+  /** Returns the key of a job, if later jobs of its actor go on using it. */
+  readonly lastingKey: (job: { readonly key: string }) => string
   /** Ends the process with an error that no fiber can pass on. */
   readonly crash: (error: Error) => void
 }
@@ -67,7 +67,7 @@ export const production: Mode = {
   shortcut: identity,
   ofHost: identity,
   outside: identity,
-  lastingKey: identity,
+  lastingKey: ({ key }) => key,
   crash: (error) =>
     void setImmediate(() => {
       throw error

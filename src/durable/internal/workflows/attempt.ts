@@ -38,29 +38,29 @@ export const absenceOf = (engine: Engine, name: string, job: Pick<Job, "edition"
     `${others.length === 0 ? "" : `, only ${others.join(" and ")}`}. Provide the layer of that version at all hosts`
 }
 
-/** Reads the history, and drives one run. Without a `registration`, it blocks the execution. */
-const runOnce = Effect.fnUntraced(function*(setup: JobSetup, job: Job, key: string, registration?: Registration) {
+/** Reads the history, and drives one run. If no body was `found`, it blocks the execution. */
+const runOnce = Effect.fnUntraced(function*(setup: JobSetup, job: Job, context: JobContext, found?: Registration) {
   const { actorId, engine, engine: { ground: { mode, node } }, origin: { epoch, epoch: { env } }, place } = setup
   const line = lineOf(new Client(yield* node, actorId), epoch, { report: place.report })
   const first = line.firstRun(job.job)
-  const begun = first ?? (yield* line.ask(new Begin({ job: job.job, incarnation: mode.lastingKey(key) })))
+  const begun = first ?? (yield* line.ask(new Begin({ job: job.job, incarnation: mode.lastingKey(context) })))
   if (begun === null) return { _tag: "Done" } satisfies Verdict
   place.report(undefined)
   place.onKey(begun.key)
-  if (registration === undefined) {
+  if (found === undefined) {
     const cause = absenceOf(engine, workflowIn(actorId), job)
     yield* line.ask(new Block({ run: begun.run, cause, isActive: begun.wasLost }))
     return { _tag: "Block", cause } satisfies Verdict
   }
   const link = new Link(line, begun.run)
   yield* link.load(begun.page)
-  const instance = instanceOf(registration.workflow, executionIdIn(actorId))
+  const instance = instanceOf(found.workflow, executionIdIn(actorId))
   const now = () => mode.readTime(env.tasks.now) ?? 0
   const run = new Run({ link, instance, incarnation: begun.incarnation, earlier: begun, now, ...setup })
   run.isActive = first === undefined // only `Begin` has told the actor
   run.reports.key = begun.key
   place.onDiagnose(run.reports.diagnose)
-  const { drive } = new Driver(run, new Body(run, registration))
+  const { drive } = new Driver(run, new Body(run, found))
   // the job belongs to the trace of whatever has woken the execution
   const trace = env.settings.tracing ? begun.trace : undefined
   return yield* trace === undefined ? drive : Effect.withParentSpan(drive, Spans.fromTrace(trace))
@@ -89,7 +89,7 @@ export const attempt = Effect.fnUntraced(function*(job: Job, context: JobContext
   const registration = job.edition === edition ? found : undefined
   const runFrom = (mustStay: boolean): Effect.Effect<Exclude<Verdict, Stay>> =>
     Effect.flatMap(
-      runOnce({ actorId: context.id, engine, mustStay, origin, place }, job, context.key, registration),
+      runOnce({ actorId: context.id, engine, mustStay, origin, place }, job, context, registration),
       (verdict) => verdict._tag === "Stay" ? runFrom(true) : Effect.succeed(verdict)
     )
   const once = Effect.provideService(runFrom(false), CurrentOrigin, keyless(origin))

@@ -54,7 +54,8 @@ export const readOpen = Effect.fnUntraced(function*(node: Node, actorId: string)
   const read = Effect.flatMap(node.env.store.get([{ table: "actors", partition, key }]), ([row]) => openIn(node, row))
   const open = yield* read
   if (open === undefined) return undefined
-  const entries = yield* Effect.catchTag(historyOf({ ...open, target }), "OperationRefused", (e) => Effect.succeed(e))
+  const history = historyOf({ ...open, target })
+  const entries = yield* Effect.catchTag(history, "OperationRefused", (error) => Effect.succeed(error))
   if (!(entries instanceof OperationRefused)) return { state: open.state, entries }
   return (yield* read) === undefined ? undefined : yield* Effect.die(entries)
 })
