@@ -1,50 +1,92 @@
-/** The rules of the room. Each handler is one step: its state, rows, events and jobs commit together. */
-import { Effect, Stream } from "effect"
-import { Actor, DurableActor } from "synod"
+/** The rules of a room. Each handler is one step: its state, rows, events and jobs commit together. */
+import { Effect, Option, Stream } from "effect"
+import { Actor, ActorGateway, DurableActor } from "synod"
 import { answer, sendEmail } from "./agent.ts"
-import { Busy, draftOf, Generate, limits, Read, Room, Send, Sent } from "./shared.ts"
+import { draftOf, Generate, limits, mayErase, NotAllowed, Read, Recheck, Room, Send, Sent } from "./shared.ts"
 import type { Ended, Line, State, Turn } from "./shared.ts"
 
 const idle: Turn = { _tag: "Idle" }
 const blank: Turn = { _tag: "Writing", text: "" }
 
+const refuse = (message: string) => Effect.fail(new NotAllowed({ message }))
+const done = (state: State) => Actor.reply(undefined, state)
+
 export const RoomLive = Room.on((self) => {
   const { lines } = self.collections
 
-  /** Begins a turn, and adds a line to the history if one is given. */
-  const turnTo = ({ next }: State, turn: Turn, line?: Line): State => {
-    self.publish({ _tag: "Turned", turn, line })
-    if (line === undefined) return { next, turn }
-    lines.set(next, line)
-    lines.remove(next - limits.lines)
-    return { next: next + 1, turn }
+  // the gateway has asked too, but a removal may commit between its question and this step
+  const isMember = ({ members }: State) => members.includes(self.caller!)
+  const isOwner = ({ members }: State) => members[0] === self.caller
+
+  /** Tells the watchers of a new state, and writes a line if one is given. */
+  const change = (state: State, line?: Line) => {
+    if (line !== undefined) lines.set(line.number, line)
+    self.publish({ _tag: "Changed", state, line })
+    return state
   }
 
-  const beginAnswer = (state: State, line: Line) => {
-    self.run(new Generate(), { name: "answer" })
-    return turnTo(state, blank, line)
+  /** The first user of a room owns it. */
+  const claim = (state: State) => state.members.length > 0 ? state : change({ ...state, members: [self.caller!] })
+
+  /** Writes the line with the number `next`, and begins a turn after the posts that have waited. */
+  const advance = (state: State, line: Line, turn: Turn) => {
+    if (turn._tag === "Writing") self.run(new Generate(), { name: "answer" })
+    return change({ ...state, turn, next: state.next + 1 + state.waiting, waiting: 0 }, line)
   }
 
   /** After this step, no further message of the job's Stream arrives, and a crash cannot run the job again. */
-  const endAnswer = (state: State, end: Ended["end"], turn: Turn = idle) => {
+  const endAnswer = (state: State, end: Ended["end"], turn: Turn = state.waiting > 0 ? blank : idle) => {
     if (state.turn._tag !== "Writing") return state
     self.cancelJob("answer")
-    return turnTo(state, turn, { _tag: "Answer", text: draftOf(state), end })
+    return advance(state, { _tag: "Answer", number: state.next, text: draftOf(state), end }, turn)
   }
 
   return {
     *Read(state) {
-      const rows = yield* lines.range({ limit: limits.lines })
-      return Actor.reply({ ...state, lines: rows.map(([, line]) => line) }, state)
+      const rows = yield* lines.range({ reverse: true, limit: limits.page })
+      return Actor.reply({ ...state, lines: rows.map(([, line]) => line).toReversed() }, state)
     },
-    Say: (state, { text }) => {
-      if (state.turn._tag !== "Idle") return Effect.fail(new Busy())
-      return Actor.reply(undefined, beginAnswer(state, { _tag: "Post", user: self.caller!, text }))
+    *History(state, { page }) {
+      const rows = yield* lines.range({ from: page * limits.page, before: (page + 1) * limits.page })
+      return Actor.reply(rows.map(([, line]) => line), state)
     },
-    Stop: (state) => endAnswer(state, "stopped"),
+
+    Members: (state) => Actor.reply(state.members, state),
+    Join: (before) => {
+      const state = claim(before)
+      return isMember(state) ? done(state) : refuse("You are not a member.")
+    },
+    Invite: (state, { user }) => {
+      if (!isOwner(state)) return refuse("Only the owner invites.")
+      if (state.members.includes(user)) return done(state)
+      if (state.members.length >= limits.members) return refuse("The room is full.")
+      return done(change({ ...state, members: [...state.members, user] }))
+    },
+    Remove: (state, { user }) => {
+      if (!isOwner(state) || user === self.caller) return refuse("Only the owner removes, and only others.")
+      self.run(new Recheck())
+      return done(change({ ...state, members: state.members.filter((member) => member !== user) }))
+    },
+
+    Say: (before, { text }) => {
+      const state = claim(before)
+      if (!isMember(state)) return refuse("You are not a member.")
+      const post = { _tag: "Post", user: self.caller!, text } as const
+      if (state.turn._tag === "Idle") return done(advance(state, { ...post, number: state.next }, blank))
+      const waiting = state.waiting + 1
+      return done(change({ ...state, waiting }, { ...post, number: state.next + waiting }))
+    },
+    *Erase(state, { line: number }) {
+      const line = yield* lines.get(number)
+      if (Option.isNone(line) || !mayErase(state, self.caller!, line.value)) {
+        return yield* refuse("You cannot erase that.")
+      }
+      return done(change(state, { _tag: "Erased", number }))
+    },
+    Stop: (state, { line }) => isMember(state) && line === state.next ? endAnswer(state, "stopped") : state,
 
     // a retry begins a new Stream, so this clears the text of the attempt before
-    Began: (state) => turnTo(state, blank),
+    Began: (state) => change({ ...state, turn: blank }),
     Token: (state, { text }) => {
       const draft = draftOf(state) + text
       if (draft.length > limits.answer) return endAnswer(state, "cut")
@@ -52,28 +94,31 @@ export const RoomLive = Room.on((self) => {
       return { ...state, turn: { _tag: "Writing", text: draft } }
     },
     Ended: (state, { end }) => endAnswer(state, end),
-    Asked: (state, { email }) => endAnswer(state, "complete", { _tag: "Asking", email }),
+    Asked: (state, { call }) => endAnswer(state, "complete", { _tag: "Asking", call }),
 
-    Decide: (state, { isApproved, line }) => {
-      if (state.turn._tag !== "Asking" || line !== state.next) return state
-      const { email } = state.turn
+    Decide: (state, { isApproved, line: number }) => {
+      if (!isMember(state) || state.turn._tag !== "Asking" || number !== state.next) return state
+      const { call } = state.turn
       const user = self.caller!
-      if (!isApproved) return beginAnswer(state, { _tag: "Email", email, user, outcome: "denied" })
-      self.run(new Send({ email }))
-      return turnTo(state, { _tag: "Sending", email, user })
+      if (!isApproved) return advance(state, { _tag: "Email", number, call, user, outcome: "denied" }, blank)
+      self.run(new Send({ email: call.email }))
+      return change({ ...state, turn: { _tag: "Sending", call, user } })
     },
     Sent: (state, { isConfirmed }) => {
       if (state.turn._tag !== "Sending") return state
-      const { email, user } = state.turn
-      return beginAnswer(state, { _tag: "Email", email, user, outcome: isConfirmed ? "sent" : "unconfirmed" })
+      const { call, user } = state.turn
+      const outcome = isConfirmed ? "sent" : "unconfirmed"
+      return advance(state, { _tag: "Email", number: state.next, call, user, outcome }, blank)
     }
   }
 }, {
   Generate: (_, { id }) =>
     Stream.unwrap(Effect.gen(function*() {
       const chat = yield* DurableActor.ask(yield* DurableActor.ref(Room, id), new Read())
-      return answer(chat.lines)
+      return answer(chat.lines.filter(({ number }) => number < chat.next))
     })),
   // the tool has a job of its own, so that a retry of the model cannot repeat it
-  Send: ({ email }, { key }) => Effect.as(sendEmail(email, key), new Sent({ isConfirmed: true }))
+  Send: ({ email }, { key }) => Effect.as(sendEmail(email, key), new Sent({ isConfirmed: true })),
+  // a job starts once its step has committed, so the gateways find the member gone
+  Recheck: (_, { id }) => ActorGateway.recheck(Room, id)
 })

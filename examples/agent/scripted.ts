@@ -3,7 +3,7 @@ import { Effect, Layer, Stream } from "effect"
 import { LanguageModel, type Prompt, type Response } from "effect/ai"
 
 const greeting = "Hello! I am a script, so I cannot really answer that. I can tell a long story, or send an email " +
-  "if one of you approves it. Open this page in a second tab, and you will see each word arrive in both."
+  "if one of you approves it. Invite somebody to this room, and you will both see each word arrive."
 
 const story = `Once there was a lighthouse with three keepers, and only one of them could tend the lamp at a time.
 

@@ -4,11 +4,11 @@ import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Effect, Layer, Option, Schema } from "effect"
 import { HttpRouter, HttpServerResponse } from "effect/http"
 import { createServer } from "node:http"
-import { ActorGateway, ActorNode } from "synod"
+import { ActorGateway, ActorNode, DurableActor } from "synod"
 import { providerOf } from "./provider.ts"
 import { RoomLive } from "./room.ts"
 import { ScriptedModel } from "./scripted.ts"
-import { Name, Rooms } from "./shared.ts"
+import { Members, Name, Room, Rooms } from "./shared.ts"
 
 const { HOST = "127.0.0.1", MODEL = "", PORT = "3000" } = process.env
 
@@ -17,7 +17,13 @@ const nameIn = Schema.decodeUnknownOption(Schema.StringFromUriComponent.pipe(Sch
 const gateway = ActorGateway.make([Rooms], {
   // the token is just a name, so anybody can be anybody; check your own sessions here
   authenticate: ({ token }) => Option.getOrUndefined(Option.map(nameIn(token), (id) => ({ id }))),
-  authorize: ({ id }) => id === "lobby"
+  authorize: ({ action, id, user }) =>
+    Effect.gen(function*() {
+      if (!Schema.is(Name)(id)) return false
+      const members = yield* DurableActor.ask(yield* DurableActor.ref(Room, id), new Members())
+      // anybody may claim a new room, but not watch it, or they would go on watching when another claims it
+      return members.length === 0 ? action === "call" : members.includes(user.id)
+    })
 })
 
 const asset = (path: `/${string}`, file: string) =>
