@@ -51,7 +51,7 @@ const messagesOf = (part: Part): Stream.Stream<Token | Asked | Ended, Error> => 
 }
 
 const promptOf = (line: Line): Array<Prompt.MessageEncoded> => {
-  if (line._tag === "Erased") return []
+  if (line._tag === "Erased") return [{ role: "user", content: "(This message was erased.)" }]
   if (line._tag === "Post") return [{ role: "user", content: `${line.user}: ${line.text}` }]
   if (line._tag === "Answer") return line.text === "" ? [] : [{ role: "assistant", content: line.text }]
   const { email, id, metadata } = line.call

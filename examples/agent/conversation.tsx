@@ -2,7 +2,7 @@
 import { type CSSProperties, type ReactNode, useState } from "react"
 import { useView } from "synod/react"
 import { useSession } from "./session.tsx"
-import { Decide, Erase, History, mayErase, pageOf, Rooms, Say } from "./shared.ts"
+import { Decide, Erase, History, limits, mayErase, pageOf, Rooms, Say } from "./shared.ts"
 import type { Chat, Email, Line } from "./shared.ts"
 
 export const Conversation = ({ chat }: { chat: Chat }) => {
@@ -14,13 +14,14 @@ export const Conversation = ({ chat }: { chat: Chat }) => {
   const first = lines[0].number
   const newestPage = pageOf(first - 1)
   const pages = Array.from({ length: newestPage + 1 - oldestPage }, (_, at) => oldestPage + at)
-  const earlier = Math.min(oldestPage - 1, newestPage)
+  const hasEarlier = first > 0 && oldestPage > 0
+  const showEarlier = () => setOldestPage(Math.max(0, Math.min(oldestPage - 1, pageOf(first - limits.page))))
   const show = (line: Line) => <Finished key={line.number} chat={chat} line={line} />
 
   return (
     <main>
       <div id="lines" role="log">
-        {earlier >= 0 && <button id="earlier" onClick={() => setOldestPage(earlier)}>Show earlier messages</button>}
+        {hasEarlier && <button id="earlier" onClick={showEarlier}>Show earlier messages</button>}
         {pages.map((page) => <Page key={page} page={page} before={first} show={show} />)}
         {[
           ...lines.filter(({ number }) => number < next).map(show),

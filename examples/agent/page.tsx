@@ -85,8 +85,7 @@ const Inside = ({ onRetry, problem }: { onRetry: () => void; problem: string }) 
   const { error, view: chat } = useView(client, Rooms, room, new Read())
   const status = useSyncExternalStore(client.status.subscribe, client.status.getSnapshot)
 
-  const isForbidden = error?._tag === "GatewayRefused" && error.reason === "Forbidden"
-  if (isForbidden || chat?.members.includes(me) === false) {
+  if (error?._tag === "GatewayRefused" && error.reason === "Forbidden") {
     return (
       <section id="outside">
         <h2>You are not a member of #{room}</h2>

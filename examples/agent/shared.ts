@@ -51,9 +51,11 @@ export type Chat = typeof Chat.Type
 export class NotAllowed extends Schema.TaggedError<NotAllowed>()("NotAllowed", { message: Schema.String }) {}
 const command = { success: Schema.Void, failure: NotAllowed }
 
+const Page = Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: 1e9 }))
+
 // views: the room with its latest lines, and a page of its history, where page 0 is the oldest
 export class Read extends Actor.Request("Read", { success: Chat }) {}
-export class History extends Actor.Request("History", { payload: { page: Schema.Int }, success: Schema.Array(Line) }) {}
+export class History extends Actor.Request("History", { payload: { page: Page }, success: Schema.Array(Line) }) {}
 
 // from the page; Stop and Decide name their line, so that a late click cannot affect a later turn
 export class Join extends Actor.Request("Join", command) {}

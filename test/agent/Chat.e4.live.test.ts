@@ -1,13 +1,15 @@
-/** Two people use examples/agent in Chromium, while its model breaks and its processes are killed. */
+/** People use examples/agent in Chromium, while its model breaks, its processes are killed and its members change. */
 import { rmSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
+import { setTimeout as sleep } from "node:timers/promises"
 import { type Browser, chromium as driver } from "playwright-core"
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest"
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest"
 import { freePort } from "../../benchmarks/harness/Ports.js"
 import { chromium, skipped } from "../lab/explorer/chromium.js"
 import { balance, install, run, served, soon, start, startCluster } from "./project.js"
 import { type Attempt, startProvider } from "./provider.js"
+import { overHttp, readAll, type Reading } from "./routes.js"
 
 let folder: string
 let browser: Browser
@@ -45,16 +47,34 @@ const enter = async (url: string, name: string) => {
   const record: Array<Shown> = []
   await page.exposeFunction("report", (shown: string) => record.push(JSON.parse(shown)))
   await page.addInitScript(observe)
+  const frames = { sent: [] as Array<string>, received: [] as Array<string> }
+  page.on("websocket", (socket) => {
+    socket.on("framesent", ({ payload }) => frames.sent.push(String(payload)))
+    socket.on("framereceived", ({ payload }) => frames.received.push(String(payload)))
+  })
+
   await page.goto(url)
   await page.fill("#name", name)
   await page.keyboard.press("Enter")
-  await page.waitForSelector("#people .avatar")
+  await page.waitForSelector("#people .avatar, #outside h2")
 
   const click = (label: string) => page.getByRole("button", { name: label, exact: true }).click()
   return {
     page,
     record,
+    frames,
     click,
+    invite: async (user: string) => {
+      await page.click("#members summary")
+      await page.fill("#members input", user)
+      await click("Invite")
+      await page.getByLabel(`Remove ${user}`).waitFor()
+      await page.click("#members summary")
+    },
+    erase: async (line: number) => {
+      await page.click(`#line-${line} .erase`)
+      await page.waitForSelector(`#line-${line}.erased`)
+    },
     say: (text: string) => page.fill("#input", text).then(() => click("Send")),
     texts: (selector: string) => page.locator(selector).allTextContents(),
     people: () => page.locator("#people .avatar").evaluateAll((all) => all.map(({ title }) => title).sort())
@@ -85,6 +105,12 @@ const midway = async (people: Array<Person>, attempts: Array<Attempt>, after?: A
   return found!
 }
 
+/** Sends a message over HTTP, and returns the status. */
+const post = async (url: string, path: string, name: string, fields: object) => {
+  const headers = { authorization: `Bearer ${encodeURIComponent(name)}` }
+  return (await fetch(`${url}/api/Room/${path}`, { method: "POST", headers, body: JSON.stringify(fields) })).status
+}
+
 const startAlone = async (command: Array<string>, settings = {}) => {
   const port = await freePort()
   const server = start(folder, command, { ...settings, PORT: String(port), SYNOD_DATA: join(folder, `data-${port}`) })
@@ -96,9 +122,11 @@ const startAlone = async (command: Array<string>, settings = {}) => {
 describe.skipIf(chromium === undefined)(`examples/agent${skipped}`, { timeout: 400_000 }, () => {
   beforeAll(async () => {
     folder = await install()
-    await run(folder, "npm", "run", "build")
     browser = await driver.launch({ executablePath: chromium!, args: ["--disable-gpu"] })
   }, 400_000)
+
+  // without minification React is its development build, whose strict mode mounts each component twice
+  beforeEach(() => run(folder, "npm", "run", "build", "--", "--minify=false").then(() => {}), 120_000)
 
   afterAll(async () => {
     await browser?.close()
@@ -119,14 +147,142 @@ describe.skipIf(chromium === undefined)(`examples/agent${skipped}`, { timeout: 4
       expect.stringMatching(/Done/)
     ])
 
-    const post = async (path: string, name: string, fields: object) => {
-      const headers = { authorization: `Bearer ${name}` }
-      return (await fetch(`${url}/api/Room/${path}`, { method: "POST", headers, body: JSON.stringify(fields) })).status
+    await ann.invite("Bob")
+    expect(await post(url, "lobby/Token", "Bob", { text: "forged" })).toBe(404)
+    expect(await post(url, "lobby/Say", "Bob", { text: "x".repeat(2_001) })).toBe(400)
+    expect(await post(url, `${"x".repeat(25)}/Say`, "Bob", { text: "hello" })).toBe(403)
+    expect(await post(url, "lobby/Say", "x".repeat(25), { text: "hello" })).toBe(401)
+    expect((await fetch(`${url}/api/user`, { headers: { authorization: "Bearer %" } })).status).toBe(401)
+  })
+
+  it("keeps rooms apart, and lets only an owner change the members or erase the lines of others", async () => {
+    const { url } = await startAlone([process.execPath, "server.ts"])
+    const ann = await enter(url, "Ann")
+    await ann.say("In the lobby")
+    const bob = await enter(url, "Bob")
+    expect(await bob.texts("#outside h2")).toEqual(["You are not a member of #lobby"])
+    expect(await post(url, "lobby/Say", "Bob", { text: "hello" })).toBe(403)
+    expect(await post(url, "unclaimed/Read", "Bob", {})).toBe(403)
+
+    await ann.invite("Bob")
+    await bob.click("Try again")
+    await soon(() => bob.texts(".post .text")).toEqual(["In the lobby"])
+    await soon(ann.people).toEqual(["Ann", "Bob"])
+    expect(await post(url, "lobby/Invite", "Bob", { user: "Cyd" })).toBe(422)
+    expect(await post(url, "lobby/Remove", "Bob", { user: "Ann" })).toBe(422)
+    expect(await post(url, "lobby/Remove", "Ann", { user: "Ann" })).toBe(422)
+    expect(await post(url, "lobby/Erase", "Bob", { line: 0 })).toBe(422)
+
+    await bob.page.click("nav a[href='#design']")
+    await bob.page.waitForSelector("#welcome")
+    await bob.say("In my own room")
+    await soon(() => bob.texts(".post .text")).toEqual(["In my own room"])
+    await soon(ann.people).toEqual(["Ann"])
+    expect(await post(url, "design/Read", "Ann", {})).toBe(403)
+
+    await bob.page.goBack()
+    await soon(() => bob.texts(".post .text")).toEqual(["In the lobby"])
+    await soon(ann.people).toEqual(["Ann", "Bob"])
+  })
+
+  it("answers the posts that arrive during an answer after it, and ignores a late Stop", async () => {
+    const { attempts, settings } = await startProvider()
+    const { url } = await startAlone([process.execPath, "server.ts"], settings)
+    const ann = await enter(url, "Ann")
+    await ann.say("One")
+    const first = await midway([ann], attempts)
+    for (const text of ["Two", "Three"]) await ann.say(text)
+    await soon(() => ann.texts(".post .text")).toEqual(["One", "Two", "Three"])
+    expect(attempts).toEqual([first])
+    first.finish()
+
+    const second = await midway([ann], attempts, first)
+    expect(second.request.messages.slice(1)).toMatchObject(
+      ["Ann: One", first.text, "Ann: Two", "Ann: Three"].map((content) => ({ content }))
+    )
+    expect(await post(url, "lobby/Stop", "Ann", { line: 1 })).toBe(200)
+    second.finish()
+    await soon(() => ann.texts(".writing")).toEqual([])
+    expect(await ann.texts(".post .text, .complete .text")).toEqual(["One", first.text, "Two", "Three", second.text])
+  })
+
+  it("sends a removed member nothing after two seconds, and a new member no erased text", async () => {
+    const { attempts, settings } = await startProvider()
+    const { nodes, owner } = await startCluster(folder, settings)
+    await soon(() => post(nodes[0]!.url, "lobby/Join", "Ann", {})).toBe(200)
+    const host = (await owner())!
+    const [first, second] = nodes.filter((node) => node !== host)
+    const ann = await enter(first!.url, "Ann")
+    await ann.invite("Bob")
+    const bob = await enter(second!.url, "Bob")
+    for (const { frames, people } of [ann, bob]) {
+      await soon(people).toEqual(["Ann", "Bob"])
+      await soon(() => frames.sent.filter((frame) => frame.includes(`"Join"`)).length).toBe(2) // strict mode
     }
-    expect(await post("lobby/Token", "Bob", { text: "forged" })).toBe(404)
-    expect(await post("lobby/Say", "Bob", { text: "x".repeat(2_001) })).toBe(400)
-    expect(await post("other/Say", "Bob", { text: "hello" })).toBe(403)
-    for (const name of ["%", "x".repeat(25)]) expect(await post("lobby/Say", name, { text: "hello" })).toBe(401)
+
+    // the secret gets into a post, an answer and an email
+    const secret = "open-sesame"
+    await bob.say(`The word is ${secret}`)
+    const quoting = await midway([ann, bob], attempts)
+    expect(JSON.stringify(quoting.request)).toContain(secret)
+    quoting.write(secret)
+    quoting.call("send_email", { to: "team", subject: "The word", body: secret })
+    await ann.click("Deny")
+    const running = await midway([ann, bob], attempts, quoting)
+    const foreign = { key: "a-key-of-ann", user: "Ann" }
+    const earlier = overHttp(host.url, "Ann", "Room/lobby/Read", { "idempotency-key": foreign.key }, {})
+    const streams = nodes.map(({ url }) => overHttp(url, "Bob", "Room/lobby/Read/watch?incremental=true"))
+    for (const reading of [earlier, ...streams]) await soon(() => reading.text).toContain(secret)
+
+    await ann.page.click("#members summary")
+    await ann.click("Remove Bob")
+    await soon(() => ann.texts("#members b")).toEqual(["Ann"])
+    await sleep(2_000)
+    running.write("afterwards ")
+    await ann.page.click("#members summary")
+    await soon(() => ann.texts(".writing .text")).toEqual([expect.stringMatching(/afterwards/)])
+    const framesBefore = bob.frames.received.length
+    await ann.page.fill("#input", "Hm")
+    running.finish()
+    await soon(() => ann.texts(".complete .text")).toEqual([quoting.text, running.text])
+
+    const heardByBob = () => [bob.frames.received.join(), ...streams.map(({ text }) => text)]
+    expect(heardByBob().filter((text) => text.includes("afterwards")).length).toBe(0)
+    expect(await bob.texts("#outside h2")).toEqual(["You are not a member of #lobby"])
+    expect(await bob.texts("article")).toEqual([])
+    expect(await ann.people()).toEqual(["Ann"])
+    for (const stream of streams) {
+      expect(stream).toMatchObject({ hasEnded: true, text: expect.stringContaining("Forbidden") })
+    }
+    expect(await post(second!.url, "lobby/Say", "Bob", { text: "hello" })).toBe(403)
+
+    for (const line of [0, 1, 2]) await ann.erase(line)
+    await ann.invite("Cyd")
+    const cyd = await enter(first!.url, "Cyd")
+    const gateways = nodes.map(({ url }) => readAll(url, "Cyd", foreign))
+    const readings = gateways.flatMap(({ events, others, views }) => [...views, ...events, ...others])
+    const presences = gateways.map(({ presence }) => presence)
+    const routesOf = (all: Array<Reading>, holds: (reading: Reading) => boolean) =>
+      all.filter(holds).map(({ route }) => route)
+    await soon(() => routesOf([...readings, ...presences], ({ text }) => text === "")).toEqual([])
+
+    // a stream that has given this post has given all that it would give of the past
+    await cyd.say("What have I missed")
+    const last = await midway([ann, cyd], attempts, running)
+    await soon(() => routesOf(readings, ({ hasEnded, text }) => !hasEnded && !text.includes("I missed"))).toEqual([])
+    expect(routesOf([...readings, ...presences], ({ text }) => text.includes(secret))).toEqual([])
+    for (const { events, presence, views } of gateways) {
+      expect(routesOf(views, ({ text }) => !text.includes("afterwards"))).toEqual([])
+      expect(routesOf(events, ({ text }) => !text.includes("NotExposed"))).toEqual([])
+      await soon(() => presence.text).toContain("Ann")
+    }
+    expect(JSON.stringify(last.request)).not.toContain(secret)
+    expect(cyd.frames.received.join()).not.toContain(secret)
+    for (const { page, texts } of [ann, cyd]) {
+      expect(await texts(".erased")).toHaveLength(3)
+      expect(await page.content()).not.toContain(secret)
+    }
+    expect(bob.frames.received.slice(framesBefore).filter((frame) => /"(View|Events|Entries)"/.test(frame))).toEqual([])
   })
 
   it("shows a prefix of one attempt through a reload, a broken model, a SIGKILL and Stop", async () => {
@@ -134,6 +290,7 @@ describe.skipIf(chromium === undefined)(`examples/agent${skipped}`, { timeout: 4
     const { nodes, owner } = await startCluster(folder, settings)
     let gateway = nodes[0]!
     const bob = await enter(await balance(() => gateway.port), "Bob")
+    await bob.invite("Ann")
     await bob.say("Count for us")
     await midway([bob], attempts)
     await soon(owner).toBeDefined()
@@ -203,6 +360,7 @@ describe.skipIf(chromium === undefined)(`examples/agent${skipped}`, { timeout: 4
     const { output, url } = await startAlone([process.execPath, "server.ts"], settings)
     const markup = "<img src=x onerror=throw(1)><script>throw 2</script>"
     const ann = await enter(url, "<i>Änn 🙂</i>")
+    for (const user of ["Bob", "Cyd"]) await ann.invite(user)
     const bob = await enter(url, "Bob")
     const people = [ann, bob]
     const emails = () => output().split("pretending to send").length - 1
@@ -225,8 +383,7 @@ describe.skipIf(chromium === undefined)(`examples/agent${skipped}`, { timeout: 4
     await bob.page.waitForSelector(".asking")
 
     // a late approval of the first email does not count for the second
-    const late = { method: "POST", headers: { authorization: "Bearer Cyd" }, body: `{"line":2,"isApproved":true}` }
-    expect((await fetch(`${url}/api/Room/lobby/Decide`, late)).status).toBe(200)
+    expect(await post(url, "lobby/Decide", "Cyd", { line: 2, isApproved: true })).toBe(200)
     await bob.page.reload()
     await soon(() => bob.texts(".asking dd, .asking p")).toEqual([markup, markup, markup])
     expect(emails()).toBe(0)
@@ -238,6 +395,10 @@ describe.skipIf(chromium === undefined)(`examples/agent${skipped}`, { timeout: 4
     expect(fourth.request.messages.slice(-2)).toMatchObject([
       { role: "assistant", tool_calls: [{ function: { name: "send_email", arguments: JSON.stringify(email) } }] },
       { role: "tool", content: expect.stringContaining("sent") }
+    ])
+    expect(fourth.request.messages.slice(-2)).toMatchObject([
+      { tool_calls: [{ id: `call-${second.number}`, extra_content: second.signature }] },
+      { tool_call_id: `call-${second.number}` }
     ])
     fourth.finish()
     for (const { page, texts } of people) {
@@ -252,15 +413,16 @@ describe.skipIf(chromium === undefined)(`examples/agent${skipped}`, { timeout: 4
   it("takes no unfinished answer for a whole one, cuts a long one, and says when the model keeps failing", async () => {
     const provider = await startProvider()
     const { attempts, settings } = provider
-    const { url } = await startAlone([process.execPath, "server.ts"], settings)
+    const { output, url } = await startAlone([process.execPath, "server.ts"], settings)
     const ann = await enter(url, "Ann")
 
     await ann.say("Count for us")
     const closed = await midway([ann], attempts)
     closed.end()
     const failed = await midway([ann], attempts, closed)
-    failed.end(`data: {"error":{"message":"overloaded"}}\n\ndata: [DONE]\n\n`)
+    failed.end(`data: {"error":{"message":"the model is overloaded"}}\n\ndata: [DONE]\n\n`)
     const invalid = await midway([ann], attempts, failed)
+    expect(output()).toContain("the model is overloaded")
     invalid.call("send_email", { to: 5 })
     const long = await midway([ann], attempts, invalid)
     for (let i = 0; i < 90; i++) long.write("word ".repeat(20))
@@ -274,30 +436,41 @@ describe.skipIf(chromium === undefined)(`examples/agent${skipped}`, { timeout: 4
     await soon(() => ann.texts(".failed small")).toEqual(["The model keeps failing. Please try again later."])
     expect(provider.refusals).toBe(4)
     expect(await ann.page.content()).not.toContain("a secret detail")
+    expect(ann.frames.received.join()).not.toContain("a secret detail")
+    await soon(output).toContain("a secret detail")
 
     provider.isDown = false
     await ann.say("And now?")
     await midway([ann], attempts, long)
   })
 
-  it("keeps the last 50 lines, in an open page as in a new one", async () => {
+  it("shows the last 50 lines and loads earlier ones in pages, in an open page as in a new one", async () => {
     const { settings } = await startProvider()
     const { url } = await startAlone([process.execPath, "server.ts"], settings)
     const ann = await enter(url, "Ann")
-    const post = (tag: string, fields: object) =>
-      fetch(`${url}/api/Room/lobby/${tag}`, {
-        method: "POST",
-        headers: { authorization: "Bearer Bob" },
-        body: JSON.stringify(fields)
-      })
-    const posts = Array.from({ length: 30 }, (_, at) => `post ${at}`)
-    for (const text of posts) {
-      expect((await post("Say", { text })).status).toBe(200)
-      expect((await post("Say", { text: "too early" })).status).toBe(422)
-      await post("Stop", {})
+    for (const user of ["Bob", "Cyd"]) await ann.invite(user)
+    const posts = Array.from({ length: 85 }, (_, at) => `post ${at}`)
+    const say = async (from: number, before: number) => {
+      for (let at = from; at < before; at++) {
+        expect(await post(url, "lobby/Say", "Bob", { text: posts[at] })).toBe(200)
+        expect(await post(url, "lobby/Stop", "Bob", { line: 2 * at + 1 })).toBe(200)
+      }
     }
-    for (const { texts } of [ann, await enter(url, "Cyd")]) {
-      await soon(() => texts(".post .text")).toEqual(posts.slice(5))
+
+    await say(0, 80)
+    const people = [ann, await enter(url, "Cyd")]
+    for (const { click, texts } of people) {
+      await soon(() => texts(".post .text")).toEqual(posts.slice(55, 80))
+      await click("Show earlier messages")
+      await soon(() => texts(".post .text")).toEqual(posts.slice(25, 80))
+      await click("Show earlier messages")
+      await soon(() => texts(".post .text")).toEqual(posts.slice(0, 80))
+      expect(await texts("#earlier")).toEqual([])
     }
+
+    // the loaded pages follow an erasure, and take the lines that leave the latest 50
+    expect(await post(url, "lobby/Erase", "Bob", { line: 0 })).toBe(200)
+    await say(80, 85)
+    for (const { texts } of people) await soon(() => texts(".post .text")).toEqual(posts.slice(1))
   })
 })

@@ -28,6 +28,11 @@ export class Attempt {
     })
   }
 
+  /** What this provider adds to a tool call, and wants back with it. */
+  get signature() {
+    return { google: { thought_signature: `signed-${this.number}` } }
+  }
+
   write(content: string) {
     this.text += content
     this.send({ content })
@@ -41,7 +46,8 @@ export class Attempt {
   /** Providers send the arguments in pieces. */
   call(name: string, parameters: object) {
     const text = JSON.stringify(parameters)
-    this.send({ tool_calls: [{ index: 0, id: "call", type: "function", function: { name, arguments: "" } }] })
+    const call = { id: `call-${this.number}`, type: "function", extra_content: this.signature }
+    this.send({ tool_calls: [{ index: 0, ...call, function: { name, arguments: "" } }] })
     for (const piece of text.match(/.{1,9}/g)!) {
       this.send({ tool_calls: [{ index: 0, function: { arguments: piece } }] })
     }
