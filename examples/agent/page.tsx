@@ -85,7 +85,7 @@ const Inside = ({ onRetry, problem }: { onRetry: () => void; problem: string }) 
   const { error, view: chat } = useView(client, Rooms, room, new Read())
   const status = useSyncExternalStore(client.status.subscribe, client.status.getSnapshot)
 
-  if (error?._tag === "GatewayRefused" && error.reason === "Forbidden") {
+  if (error !== undefined && "reason" in error && error.reason === "Forbidden") {
     return (
       <section id="outside">
         <h2>You are not a member of #{room}</h2>

@@ -165,7 +165,8 @@ describe.skipIf(chromium === undefined)(`examples/agent${skipped}`, { timeout: 4
     expect(await post(url, "unclaimed/Read", "Bob", {})).toBe(403)
 
     await ann.invite("Bob")
-    await bob.click("Try again")
+    // the button is gone if the view has already tried again by itself
+    await bob.page.evaluate(() => document.querySelector<HTMLElement>("#outside button")?.click())
     await soon(() => bob.texts(".post .text")).toEqual(["In the lobby"])
     await soon(ann.people).toEqual(["Ann", "Bob"])
     expect(await post(url, "lobby/Invite", "Bob", { user: "Cyd" })).toBe(422)
