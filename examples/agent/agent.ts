@@ -19,7 +19,7 @@ export const sendEmail = (email: Email, key: string) => Effect.log("pretending t
 
 /**
  * `Began`, the tokens, and then `Ended` or `Asked`. The Stream fails if the model reports an error, breaks off or falls
- * silent. Synod logs that failure, and no page sees it.
+ * silent. The log has each such failure, and no page sees it.
  */
 export const answer = (lines: ReadonlyArray<Line>) => {
   const reply = LanguageModel.streamText({
@@ -31,7 +31,9 @@ export const answer = (lines: ReadonlyArray<Line>) => {
     Stream.flatMap(messagesOf),
     // a connection that closes early may look like the regular end of a Stream
     Stream.concat(Stream.fail(new Error("the model has not finished its answer"))),
-    Stream.takeUntil((message) => message._tag !== "Token")
+    Stream.takeUntil((message) => message._tag !== "Token"),
+    // Synod's own warning leaves out failures that follow each other closely
+    Stream.tapError((error) => Effect.logError(`an answer has failed: ${error.message}`))
   )
   return Stream.concat(Stream.make(new Began()), reply)
 }

@@ -423,7 +423,7 @@ describe.skipIf(chromium === undefined)(`examples/agent${skipped}`, { timeout: 4
     const failed = await midway([ann], attempts, closed)
     failed.end(`data: {"error":{"message":"the model is overloaded"}}\n\ndata: [DONE]\n\n`)
     const invalid = await midway([ann], attempts, failed)
-    expect(output()).toContain("the model is overloaded")
+    await soon(output).toContain("the model is overloaded")
     invalid.call("send_email", { to: 5 })
     const long = await midway([ann], attempts, invalid)
     for (let i = 0; i < 90; i++) long.write("word ".repeat(20))
