@@ -1,8 +1,8 @@
 /** People use examples/agent in Chromium, while its model breaks, its processes are killed and its members change. */
+import { Effect } from "effect"
 import { rmSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
-import { setTimeout as sleep } from "node:timers/promises"
 import { type Browser, chromium as driver } from "playwright-core"
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest"
 import { freePort } from "../../benchmarks/harness/Ports.js"
@@ -238,7 +238,7 @@ describe.skipIf(chromium === undefined)(`examples/agent${skipped}`, { timeout: 4
     await ann.page.click("#members summary")
     await ann.click("Remove Bob")
     await soon(() => ann.texts("#members b")).toEqual(["Ann"])
-    await sleep(2_000)
+    await Effect.runPromise(Effect.sleep("2 seconds")) // what a removal may take
     running.write("afterwards ")
     await ann.page.click("#members summary")
     await soon(() => ann.texts(".writing .text")).toEqual([expect.stringMatching(/afterwards/)])
