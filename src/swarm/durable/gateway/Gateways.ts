@@ -7,7 +7,7 @@ import type { App } from "../../../edition/Endpoints.js"
 import { makeRoutes } from "../../../gateway/internal/routes/routes.js"
 import { makeSockets, type Serve } from "../../../gateway/internal/rpc/sockets.js"
 import type { Rules } from "../../../gateway/internal/server/Access.js"
-import type { Limits } from "../../../gateway/internal/server/limits.js"
+import { type Limits, settingsOf } from "../../../gateway/internal/server/limits.js"
 import { makeServer } from "../../../gateway/internal/server/Server.js"
 import { serveHttp } from "../../../gateway/internal/simulated.js"
 import type { Process } from "../../../lab/testing/internal/Process.js"
@@ -15,12 +15,19 @@ import type { Cluster } from "../Cluster.js"
 import type { Stage } from "../Setting.js"
 import type { Boards } from "./Boards.js"
 import { Post, type Release } from "./declarations.js"
+import { onlyLaterEvents } from "./readers.js"
 import type { Uplink } from "./Uplink.js"
 import { Wire } from "./Wire.js"
 
 export class Gateways {
   /** One is a host, and so has the new release. */
   readonly names: ReadonlyArray<string>
+  /** The users who have no access. */
+  readonly removed = new Set<string>()
+  /** No gateway has a longer one. */
+  readonly recheckAfter: number
+  /** The time for which a stream may outlast its access. One slow check may end, and the next must ask three times. */
+  readonly longestAccess: number
   private readonly listening = new Map<Process | undefined, { readonly serve: Serve; readonly routes: App }>()
   private readonly risk: number
   private wires = 0
@@ -29,11 +36,14 @@ export class Gateways {
     private readonly stage: Stage,
     private readonly cluster: Cluster,
     private readonly boards: Boards,
-    private readonly otherStreams: number
+    private readonly otherStreams: number,
+    private readonly hasEvents: boolean
   ) {
-    const { draws, setting: { callers, hosts } } = stage
+    const { allows, draws, setting: { callers, hosts, tempo } } = stage
     this.names = [...new Set([draws.pick(hosts), callers[0] ?? draws.pick(hosts)])]
     this.risk = draws.pick([0.005, 0.02, 0.04])
+    this.recheckAfter = allows("small gateways") ? 20 * tempo : settingsOf().recheckAfter
+    this.longestAccess = this.recheckAfter + (allows("slow access") ? 4 * 4 * tempo : 0)
   }
 
   run(name: string, { exposed }: Release): Effect.Effect<never> {
@@ -51,7 +61,9 @@ export class Gateways {
   dial(kind: "socket" | "request", page: string, uplink: Uplink, name: string, scope: Scope): Effect.Effect<Socket> {
     return Effect.suspend(() => {
       const { process } = this.cluster.machine(name)
-      const wire = new Wire(this.stage, `${kind} ${++this.wires} of ${page} to ${name}`, process, uplink, this.risk)
+      const label = `${kind} ${++this.wires} of ${page} to ${name}`
+      const onFrame = this.hasEvents ? undefined : onlyLaterEvents(this.stage, label)
+      const wire = new Wire(this.stage, label, process, uplink, this.risk, onFrame)
       if (uplink.isOffline) this.stage.count("a page is offline")
       if (uplink.isOffline || kind === "socket" && uplink.obstacle !== undefined) {
         if (uplink.obstacle !== "unanswered upgrades") wire.cut()
@@ -71,7 +83,7 @@ export class Gateways {
 
   /** A token names its user, and the virtual time of its end. */
   private rulesOf({ clock }: Process): Rules {
-    const { boards, stage: { allows, draws, isHealed, now, setting: { tempo } } } = this
+    const { boards, removed, stage: { allows, draws, isHealed, now, setting: { tempo } } } = this
     const perhapsLate = (verdict: unknown) =>
       allows("slow access") && !isHealed() && draws.chance(0.1)
         ? Effect.as(Effect.sleep(draws.size(10, 4 * tempo)), verdict)
@@ -81,8 +93,8 @@ export class Gateways {
         const [id, end] = token.split(" ")
         return perhapsLate({ id, expiresAt: clock.timeOfDay + Number(end) - now() })
       },
-      authorize: ({ message }) =>
-        perhapsLate(!(message instanceof Post) || boards.calls[message.call]!.kind !== "forbidden")
+      authorize: ({ message, user }) =>
+        perhapsLate(message instanceof Post ? boards.calls[message.call]!.kind !== "forbidden" : !removed.has(user.id))
     }
   }
 
@@ -100,7 +112,7 @@ export class Gateways {
       maxUnauthenticated: draws.between(1, 2),
       maxBufferedBytes: draws.size(1, 1_000),
       accessTimeout: 2 * tempo,
-      recheckAfter: draws.size(4 * tempo, 20 * tempo)
+      recheckAfter: draws.size(4 * tempo, this.recheckAfter)
     }
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Two pages that call and watch boards through gateways, beside the other load and under its faults. An operator pauses
- * and edits the boards. A page, and a gateway that is no host, may have the older release.
+ * and edits the boards. A page, and a gateway that is no host, may have the older release. Some sites expose no events.
  */
 import * as Effect from "effect/Effect"
 import * as ExecutionStrategy from "effect/ExecutionStrategy"
@@ -19,7 +19,7 @@ import { Boards, type Call, type Log } from "./Boards.js"
 import { Clear, declare, Post, type Release, Whole } from "./declarations.js"
 import { Gateways } from "./Gateways.js"
 import { Page } from "./Page.js"
-import { type Reader, subscriber, watcher } from "./readers.js"
+import { askForEvents, type Reader, subscriber, watcher } from "./readers.js"
 import { faults } from "./Wire.js"
 
 export const rareEvents = [
@@ -29,6 +29,7 @@ export const rareEvents = [
   "a call is held back",
   "a page is offline",
   "a fresh token",
+  "a view follows events that are not exposed",
   "a watched actor is edited",
   "a watched actor sleeps"
 ]
@@ -41,7 +42,7 @@ const sleepLaw = "watchers keep no actor awake"
 const kinds = ["plain", "plain", "plain", "plain", "pinned", "quiet", "slow", "failure", "crash", "forbidden"] as const
 
 export class Site {
-  private readonly boards: Boards
+  readonly boards: Boards
   readonly gateways: Gateways
   readonly ids: ReadonlyArray<string>
   private readonly ofHosts: Release
@@ -65,17 +66,20 @@ export class Site {
     onStep: (node: string) => void,
     otherStreams = 0
   ) {
-    const { draws, setting: { keptEvents }, used } = stage
+    const { allows, draws, setting: { keptEvents }, used } = stage
     const boards = this.boards = new Boards(stage, onStep)
     const ids = this.ids = ["m", "n"].slice(0, draws.pick([1, 1, 2]))
-    const release = () => draws.chance(0.3) ? declare(keptEvents, true) : this.ofHosts
+    const hasEvents = !allows("hidden events") || draws.fork("hidden events").chance(0.5)
+    const release = () => draws.chance(0.3) ? declare(keptEvents, true, hasEvents) : this.ofHosts
     used("gateways")
-    this.gateways = new Gateways(stage, cluster, boards, otherStreams)
-    this.ofHosts = declare(keptEvents, false)
+    if (!hasEvents) used("hidden events")
+    this.gateways = new Gateways(stage, cluster, boards, otherStreams, hasEvents)
+    this.ofHosts = declare(keptEvents, false, hasEvents)
     this.ofCallers = release()
     this.pages = ["ann", "bob"].map((name) => new Page(stage, boards, name, release()))
     this.watchers = this.pages.map((page) => watcher(stage, boards, page, draws.pick(ids), () => this.isCleared))
-    this.readers = [...this.watchers, ...this.pages.map((page) => subscriber(stage, boards, page, draws.pick(ids)))]
+    const subscribers = this.pages.map((page) => subscriber(stage, boards, page, draws.pick(ids)))
+    this.readers = hasEvents ? [...this.watchers, ...subscribers] : this.watchers
   }
 
   get keys(): number {
@@ -92,9 +96,9 @@ export class Site {
 
   /** Starts the gateways, the pages and their streams. They run until the site has settled. */
   readonly open: Effect.Effect<void, never, Scope.Scope> = Effect.gen(this, function*() {
-    const { gateways, pages, readers, stage: { draws, setting: { tempo }, violation } } = this
+    const { gateways, ids, pages, readers, stage, stage: { draws, setting: { tempo }, violation } } = this
     const scope = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
-    const start = (task: Effect.Effect<never>) =>
+    const start = (task: Effect.Effect<void>) =>
       Effect.forkIn(
         Effect.catchAllDefect(task, (defect) => Effect.sync(() => violation("no defect", `${defect}`))),
         scope
@@ -103,6 +107,8 @@ export class Site {
     for (const name of gateways.names) yield* start(gateways.run(name, this.releaseOf(name)))
     for (const page of pages) yield* Scope.extend(page.open(gateways), scope)
     for (const { run } of readers) yield* start(Effect.delay(run, draws.size(1, 12 * tempo)))
+    if (this.ofHosts.hasEvents) return
+    yield* start(Effect.delay(askForEvents(stage, draws.pick(pages), ids[0]!), draws.between(1, 12 * tempo)))
   })
 
   /** Begins calls within a time, often several at once, and waits for them. */
@@ -170,6 +176,9 @@ export class Site {
     }
     yield* eventually("pages close", Effect.as(this.close, undefined))
   })
+
+  /** Waits until each reader has all that its board has. */
+  readonly catchUp: Effect.Effect<void> = Effect.suspend(() => this.compare(this.readers))
 
   private refTo(id: string) {
     return DurableActor.ref(this.ofHosts.type, id)

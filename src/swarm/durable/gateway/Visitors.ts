@@ -12,17 +12,29 @@ export const rareEvents = ["a visitor sees another", "a visitor comes again", "p
 
 export const visitorCount = 3
 
+/** The value of the `Member`, who has laws of its own. */
+export const memberMark: Mark = { visitor: -1, count: 0 }
+
 const truthLaw = "presence shows only what was set"
 const steadyLaw = "a failover does not empty the room"
 const finalLaw = "presence shows exactly who is there"
+
+interface Visit {
+  readonly presence: Presence<Mark>
+  hasSet: boolean
+  list: ReadonlyArray<PresenceEntry<Mark>>
+  seesMember: boolean
+}
 
 interface Visitor {
   readonly page: Page
   readonly board: string
   /** The number of its last value. */
   count: number
+  /** When it has set each value. */
+  readonly times: Array<number>
   /** Its present visit. It has an entry once it `hasSet` a value. */
-  visit: { readonly presence: Presence<Mark>; hasSet: boolean; list: ReadonlyArray<PresenceEntry<Mark>> } | undefined
+  visit: Visit | undefined
   readonly leave: Effect.Latch
 }
 
@@ -37,6 +49,7 @@ export class Visitors {
       page,
       board: draws.chance(0.8) ? boards[0]! : draws.pick(boards),
       count: 0,
+      times: [],
       visit: undefined,
       leave: Effect.unsafeMakeLatch()
     }))
@@ -47,6 +60,14 @@ export class Visitors {
     const report = (defect: unknown) => Effect.sync(() => this.stage.violation("no defect", `${defect}`))
     return Effect.forEach(tasks, (task) => Effect.forkScoped(Effect.catchAllDefect(task, report)), { discard: true })
   })
+
+  get seeMember(): boolean {
+    return this.all.some(({ visit }) => visit?.seesMember)
+  }
+
+  timeOf({ count, visitor }: Mark): number {
+    return this.all[visitor]?.times[count - 1] ?? 0
+  }
 
   private readonly compare = Effect.suspend(() =>
     this.stage.eventually(finalLaw, Effect.delay(Effect.sync(() => this.difference()), 200))
@@ -77,12 +98,13 @@ export class Visitors {
     const { board, leave, page } = visitor
     return Effect.scoped(Effect.gen(this, function*() {
       const presence = yield* page.client.presence(page.release.exposed, board)
-      const visit: Visitor["visit"] = { presence, hasSet: false, list: [] }
+      const visit: Visit = { presence, hasSet: false, list: [], seesMember: false }
       visitor.visit = visit
       const read = Stream.runForEach(presence.entries, (list) =>
         Effect.sync(() => {
-          visit.list = list
-          this.judge(visitor, list)
+          visit.list = list.filter(({ value }) => value.visitor !== memberMark.visitor)
+          visit.seesMember = visit.list.length < list.length
+          this.judge(visitor, visit.list)
         }))
       const pause = Effect.suspend(() => (count("presence is refused"), Effect.sleep(tempo)))
       yield* Effect.forkScoped(Effect.forever(Effect.zipRight(Effect.ignore(read), pause)))
@@ -113,6 +135,7 @@ export class Visitors {
       const { visit } = visitor
       if (visit === undefined) return Effect.void
       visit.hasSet = true
+      visitor.times.push(this.stage.now())
       return Effect.orDie(visit.presence.set({ visitor: this.all.indexOf(visitor), count: ++visitor.count }))
     })
   }

@@ -43,7 +43,9 @@ export class Wire {
     private readonly process: Process | undefined,
     private readonly uplink: Uplink,
     /** The probability that a frame meets a fault. */
-    private readonly risk: number
+    private readonly risk: number,
+    /** Gets each frame that the gateway sends. */
+    private readonly onFrame: ((data: string) => void) | undefined
   ) {}
 
   /** The gateway has left. A machine that dies may say nothing. */
@@ -59,6 +61,7 @@ export class Wire {
   private send(to: End, data: string): void {
     const { risk, stage: { count, draws, isHealed, now, tell }, uplink } = this
     tell(`${this.name} ${to === this.page ? "<" : ">"} ${data}`)
+    if (to === this.page) this.onFrame?.(data)
     if (uplink.isOffline) return this.cut()
     if (data.includes(".fence")) count("a call asks for a fence")
     if (!isHealed() && !to.isDeaf && data.includes(`order":`) && draws.chance(2 * risk)) return this.holdBack(data)

@@ -30,7 +30,7 @@ const Mark = Schema.Struct({ visitor: Int, count: Int })
 /** What a visitor shows to the others. */
 export type Mark = typeof Mark.Type
 
-export const declare = (keptEvents: number, isOld: boolean) => {
+export const declare = (keptEvents: number, isOld: boolean, hasEvents: boolean) => {
   const type = DurableActor.make("Board", {
     messages: [Post, Clear, Whole, Loud],
     state: Log,
@@ -38,14 +38,15 @@ export const declare = (keptEvents: number, isOld: boolean) => {
     keptEvents,
     initial: () => []
   })
-  const exposed = DurableActor.expose(type, {
-    messages: [Post],
-    views: [Whole, Loud],
-    events: true,
-    presence: Mark,
-    apply: { Loud: (log, { _tag, entry }) => _tag === "Echoed" ? log : [...log, entry] }
-  })
-  return { exposed, isOld, type }
+  const expose = (events: boolean) =>
+    DurableActor.expose(type, {
+      messages: [Post],
+      views: [Whole, Loud],
+      events: events as true, // a page may ask for events that it does not get
+      presence: Mark,
+      apply: { Loud: (log, { _tag, entry }) => _tag === "Echoed" ? log : [...log, entry] }
+    })
+  return { exposed: expose(hasEvents), hasEvents, isOld, type, withEvents: expose(true) }
 }
 
 export type Release = ReturnType<typeof declare>

@@ -3,7 +3,9 @@
  *
  * - A list has each client once, with its true user and a value that it has set there.
  * - After the faults, each list has exactly those who are there, with their latest values.
- * - No list changes when a host without a gateway then stops or dies.
+ * - No list changes when each host without a gateway then stops, dies, pauses or loses the store, or when it returns.
+ * - A removed user learns nothing from later than `recheckAfter`. Without faults, its streams and its entry end within two
+ *   seconds of a `recheck`. The other users keep their lists, views and events.
  */
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
@@ -17,12 +19,15 @@ import { designOf, drawSetting } from "../joints/setting.js"
 import type { Stage } from "../Setting.js"
 import { SharedStore } from "../SharedStore.js"
 import { stagesOf } from "../stages.js"
+import { endLaw, Member, memberStreams, rareEvents as ofMember } from "./Member.js"
 import { Site } from "./Site.js"
 import { rareEvents as ofVisitors, visitorCount, Visitors } from "./Visitors.js"
 
-const failover = "visitors outlast a host"
+const losses = ["stop", "kill", "pause", "cut from the store"] as const
 
-export const rareEvents = [...ofVisitors, failover]
+const handover = "visitors outlast the return of a host"
+
+export const rareEvents = [...ofMember, ...ofVisitors, ...losses.map((loss) => `visitors outlast a ${loss}`), handover]
 
 /** By this time a gateway has given up the sockets that the faults have left, and an owner their groups. */
 const quietMillis = 35_000
@@ -47,17 +52,21 @@ export const presence = (draws: Draws, observations: Observations): Effect.Effec
     // a page that is limited to HTTP has no presence
     const without = own.chance(0.75) ? ["operator", "HTTP routes"] : ["operator"]
     const allows = (feature: string) => !without.includes(feature) && observations.allows(feature)
-    const site = new Site({ ...stageOf("site"), allows }, cluster, (node) => faults.onStep(node), visitorCount)
+    const otherStreams = visitorCount + memberStreams
+    const site = new Site({ ...stageOf("site"), allows }, cluster, (node) => faults.onStep(node), otherStreams)
     const visitors = new Visitors(stageOf("visitors"), site.pages, site.ids)
+    const member = new Member({ ...stageOf("member"), allows }, cluster, site, visitors)
     yield* cluster.start(store, ({ name }) =>
       hosts.includes(name)
         ? DurableActors.layer([site.behaviorOf(name)], options)
         : DurableActors.layerCaller([site.behaviorOf(name)], options))
     yield* site.open
     yield* visitors.open
+    yield* member.open
 
     const duration = tempo * own.between(15, 40)
     const load = yield* Effect.forkScoped(site.load(duration, 3))
+    const removals = yield* Effect.forkScoped(member.duringFaults)
     yield* faults.inject(duration)
     healing.at = observations.now()
     faults.heal()
@@ -66,19 +75,42 @@ export const presence = (draws: Draws, observations: Observations): Effect.Effec
     const end = stageOf("end")
     yield* end.eventually("calls end", Effect.as(Fibers.exitOf(load), undefined))
     yield* visitors.settle
+    yield* end.eventually(endLaw, Effect.as(Fibers.exitOf(removals), undefined))
 
-    const host = hosts.find((name) => !site.gateways.names.includes(name))
-    if (host === undefined || observations.violations.length > 0) return
-    yield* Effect.sleep(quietMillis)
-    yield* visitors.steadily(lose(end, cluster, host))
-    yield* visitors.settle
+    const spare = hosts.filter((name) => !site.gateways.names.includes(name))
+    const disturbances = own.shuffled([member.inCalm, ...spare.map((host) => lose(end, cluster, store, host))])
+    const phases = [
+      Effect.sleep(Math.max(0, healing.at + faults.lateMillis + quietMillis - observations.now())),
+      ...disturbances.map((one) => visitors.steadily(one)),
+      visitors.settle,
+      site.catchUp
+    ]
+    for (const phase of phases) if (observations.violations.length === 0) yield* phase
   })
 
-const lose = ({ count, draws, setting: { options }, tell }: Stage, cluster: Cluster, host: string) =>
+/** Moves the actors of a host to the others, and lets it take its share again. */
+const lose = (
+  { count, draws, setting: { options }, tell }: Stage,
+  cluster: Cluster,
+  store: SharedStore,
+  host: string
+) =>
   Effect.gen(function*() {
-    const node = cluster.nodes.get(host)!
-    count(failover)
-    tell(`the lists must outlast ${host}`)
-    yield* draws.chance(0.5) ? node.kill : Effect.asVoid(node.stop)
-    yield* Effect.sleep(2 * options.lostAfter + 8_000)
+    const [loss, machine] = [draws.pick(losses), cluster.machine(host)]
+    const move = Effect.sleep(2 * options.lostAfter + 8_000)
+    count(`visitors outlast a ${loss}`)
+    tell(`the lists must outlast a ${loss} of ${host}`)
+    if (loss === "stop") yield* machine.stop()
+    else if (loss === "kill") machine.kill()
+    else if (loss === "pause") machine.pause()
+    else store.cutOff.add(host)
+    yield* move
+
+    const epochs = store.epochs.join()
+    tell(`the lists must outlast the return of ${host}`)
+    store.cutOff.delete(host)
+    machine.resume()
+    cluster.revive(host)
+    yield* move
+    if (store.epochs.join() !== epochs) count(handover)
   })
