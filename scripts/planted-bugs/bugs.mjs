@@ -966,6 +966,62 @@ export const bugs = [
     law: "presence shows exactly who is there"
   },
   {
+    name: "gateway-forgets-entries-at-a-move",
+    file: "src/gateway/internal/presence/Others.ts",
+    at: "if («isSettled») {",
+    bug: "true",
+    scenario: "presence",
+    law: "a failover does not empty the room"
+  },
+  {
+    name: "gateway-ignores-a-recheck",
+    file: "src/gateway/internal/server/Follower.ts",
+    at: "return «this.doubt.count > this.confirmed»",
+    bug: "false",
+    scenario: "presence",
+    law: "a removed user's streams end"
+  },
+  {
+    name: "recheck-waits-for-the-next-poll",
+    file: "src/durable/internal/rechecks/Ring.ts",
+    at: "for (const gateway of «this.polls.keys()») this.release(gateway)",
+    bug: "[]",
+    scenario: "presence",
+    law: "a removed user's streams end"
+  },
+  {
+    name: "lost-recheck-leaves-access-open",
+    file: "src/gateway/internal/links/Pump.ts",
+    at: "if («this.isReviewing» || this.follower.dueAt",
+    bug: "true",
+    scenario: "presence",
+    law: "a removed user gets nothing new"
+  },
+  {
+    name: "recheck-ends-the-streams-of-all",
+    file: "src/gateway/internal/server/Follower.ts",
+    at: "Effect.map(«access.confirm(session, attempts)», ",
+    bug: "Effect.fail({ _tag: 'GatewayRefused', reason: 'Forbidden', detail: '' })",
+    scenario: "presence",
+    law: "a page's stream lasts"
+  },
+  {
+    name: "apply-opens-all-events",
+    file: "src/gateway/internal/server/Server.ts",
+    at: "if («exposed?.event» === undefined) return notExposed",
+    bug: "exposed?.appliedEvent",
+    scenario: "presence",
+    law: "a watcher gets no event from before its view"
+  },
+  {
+    name: "watcher-gets-earlier-events",
+    file: "src/gateway/internal/feeds/readers.ts",
+    at: "eventReader(feed, «position = view.number»)",
+    bug: "position",
+    scenario: "presence",
+    law: "a watcher gets no event from before its view"
+  },
+  {
     name: "batch-removed-before-its-commit",
     file: "src/durable/internal/inbox/relay.ts",
     at: "return «{ batch, unhandled }»",

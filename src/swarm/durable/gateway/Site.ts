@@ -96,9 +96,9 @@ export class Site {
 
   /** Starts the gateways, the pages and their streams. They run until the site has settled. */
   readonly open: Effect.Effect<void, never, Scope.Scope> = Effect.gen(this, function*() {
-    const { gateways, ids, pages, readers, stage, stage: { draws, setting: { tempo }, violation } } = this
+    const { gateways, pages, readers, stage: { draws, setting: { tempo }, violation } } = this
     const scope = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
-    const start = (task: Effect.Effect<void>) =>
+    const start = (task: Effect.Effect<never>) =>
       Effect.forkIn(
         Effect.catchAllDefect(task, (defect) => Effect.sync(() => violation("no defect", `${defect}`))),
         scope
@@ -107,8 +107,6 @@ export class Site {
     for (const name of gateways.names) yield* start(gateways.run(name, this.releaseOf(name)))
     for (const page of pages) yield* Scope.extend(page.open(gateways), scope)
     for (const { run } of readers) yield* start(Effect.delay(run, draws.size(1, 12 * tempo)))
-    if (this.ofHosts.hasEvents) return
-    yield* start(Effect.delay(askForEvents(stage, draws.pick(pages), ids[0]!), draws.between(1, 12 * tempo)))
   })
 
   /** Begins calls within a time, often several at once, and waits for them. */
@@ -164,7 +162,7 @@ export class Site {
         Effect.flatMap(operator, ({ resume }) => Effect.forEach(ids, (one) => resume({ type: "Board", id: one })))
       )
     }
-    yield* this.compare(readers)
+    yield* this.catchUp
     if (setting.options.sleepAfter !== undefined) yield* eventually(sleepLaw, this.unrest(id))
     const kind = draws.pick(["plain", "quiet"])
     yield* together(pages.map((page) => eventually("a page is answered", page.post(id, kind))))
@@ -177,8 +175,12 @@ export class Site {
     yield* eventually("pages close", Effect.as(this.close, undefined))
   })
 
-  /** Waits until each reader has all that its board has. */
-  readonly catchUp: Effect.Effect<void> = Effect.suspend(() => this.compare(this.readers))
+  /** Waits until each reader has all that its board has. A page then tries to read the events that are hidden. */
+  readonly catchUp: Effect.Effect<void> = Effect.gen(this, function*() {
+    const { ofHosts, pages, readers, stage, watchers } = this
+    yield* this.compare(readers)
+    if (!ofHosts.hasEvents) yield* askForEvents(stage, pages[0]!, watchers[0]!.board)
+  })
 
   private refTo(id: string) {
     return DurableActor.ref(this.ofHosts.type, id)

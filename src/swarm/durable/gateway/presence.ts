@@ -13,9 +13,10 @@ import * as DurableActors from "../../../durable/DurableActors.js"
 import * as Fibers from "../../../edition/Fibers.js"
 import type { Draws } from "../../Draws.js"
 import type { Observations } from "../../Observations.js"
+import { together } from "../../workloads/callers.js"
 import { Cluster } from "../Cluster.js"
 import { Faults } from "../Faults.js"
-import { designOf, drawSetting } from "../joints/setting.js"
+import { caller, designOf, drawSetting } from "../joints/setting.js"
 import type { Stage } from "../Setting.js"
 import { SharedStore } from "../SharedStore.js"
 import { stagesOf } from "../stages.js"
@@ -89,28 +90,35 @@ export const presence = (draws: Draws, observations: Observations): Effect.Effec
   })
 
 /** Moves the actors of a host to the others, and lets it take its share again. */
-const lose = (
-  { count, draws, setting: { options }, tell }: Stage,
-  cluster: Cluster,
-  store: SharedStore,
-  host: string
-) =>
+const lose = (stage: Stage, cluster: Cluster, store: SharedStore, host: string) =>
   Effect.gen(function*() {
+    const { count, draws, tell } = stage
     const [loss, machine] = [draws.pick(losses), cluster.machine(host)]
-    const move = Effect.sleep(2 * options.lostAfter + 8_000)
     count(`visitors outlast a ${loss}`)
     tell(`the lists must outlast a ${loss} of ${host}`)
-    if (loss === "stop") yield* machine.stop()
-    else if (loss === "kill") machine.kill()
-    else if (loss === "pause") machine.pause()
-    else store.cutOff.add(host)
-    yield* move
+    if (loss === "kill") machine.kill()
+    if (loss === "pause") machine.pause()
+    if (loss === "cut from the store") store.cutOff.add(host)
+    yield* together([move(stage, cluster), ...loss === "stop" ? [machine.stop()] : []])
 
     const epochs = store.epochs.join()
     tell(`the lists must outlast the return of ${host}`)
     store.cutOff.delete(host)
     machine.resume()
     cluster.revive(host)
-    yield* move
+    yield* move(stage, cluster)
     if (store.epochs.join() !== epochs) count(handover)
+  })
+
+/** Waits while actors move. One gateway may pause, so that the new owner answers the other before it has heard of both. */
+const move = ({ after, draws, setting: { options: { lostAfter } } }: Stage, cluster: Cluster): Effect.Effect<void> =>
+  Effect.suspend(() => {
+    const machine = cluster.machine(caller)
+    if (draws.chance(0.7)) {
+      after(draws.pick([0, draws.between(0, 1.5 * lostAfter)]), () => {
+        machine.pause()
+        after(draws.between(2_000, 3_000), () => machine.resume())
+      })
+    }
+    return Effect.sleep(2 * lostAfter + 8_000)
   })
