@@ -955,7 +955,7 @@ export const bugs = [
     at: "return «this.epoch.env.tasks.now() >= this.epoch.openedAt + settleMillis»",
     bug: "true",
     scenario: "presence",
-    law: "a failover does not empty the room"
+    law: "who stays is listed without a break"
   },
   {
     name: "reconnected-client-keeps-a-ghost",
@@ -971,7 +971,15 @@ export const bugs = [
     at: "if («isSettled») {",
     bug: "true",
     scenario: "presence",
-    law: "a failover does not empty the room"
+    law: "who stays is listed without a break"
+  },
+  {
+    name: "renewed-token-ends-the-entry",
+    file: "src/gateway/internal/presence/Rooms.ts",
+    at: "if («seat.graceMillis === 0») remove()",
+    bug: "true",
+    scenario: "presence",
+    law: "who stays is listed without a break"
   },
   {
     name: "gateway-ignores-a-recheck",

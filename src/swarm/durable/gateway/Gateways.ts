@@ -7,7 +7,7 @@ import type { App } from "../../../edition/Endpoints.js"
 import { makeRoutes } from "../../../gateway/internal/routes/routes.js"
 import { makeSockets, type Serve } from "../../../gateway/internal/rpc/sockets.js"
 import type { Rules } from "../../../gateway/internal/server/Access.js"
-import { type Limits, settingsOf } from "../../../gateway/internal/server/limits.js"
+import type { Limits } from "../../../gateway/internal/server/limits.js"
 import { makeServer } from "../../../gateway/internal/server/Server.js"
 import { serveHttp } from "../../../gateway/internal/simulated.js"
 import type { Process } from "../../../lab/testing/internal/Process.js"
@@ -24,10 +24,8 @@ export class Gateways {
   readonly names: ReadonlyArray<string>
   /** The users who have no access. */
   readonly removed = new Set<string>()
-  /** No gateway has a longer one. */
-  readonly recheckAfter: number
-  /** The time for which a stream may outlast its access. One slow check may end, and the next must ask three times. */
-  readonly longestAccess: number
+  /** The longest one that a gateway has had. */
+  recheckAfter = 0
   private readonly listening = new Map<Process | undefined, { readonly serve: Serve; readonly routes: App }>()
   private readonly risk: number
   private wires = 0
@@ -39,11 +37,15 @@ export class Gateways {
     private readonly otherStreams: number,
     private readonly hasEvents: boolean
   ) {
-    const { allows, draws, setting: { callers, hosts, tempo } } = stage
+    const { draws, setting: { callers, hosts } } = stage
     this.names = [...new Set([draws.pick(hosts), callers[0] ?? draws.pick(hosts)])]
     this.risk = draws.pick([0.005, 0.02, 0.04])
-    this.recheckAfter = allows("small gateways") ? 20 * tempo : settingsOf().recheckAfter
-    this.longestAccess = this.recheckAfter + (allows("slow access") ? 4 * 4 * tempo : 0)
+  }
+
+  /** The time for which a stream may outlast its access. After one slow rule, the next check asks up to three. */
+  get longestAccess(): number {
+    const { allows, setting: { tempo } } = this.stage
+    return this.recheckAfter + (allows("slow access") ? 4 * 4 * tempo : 0)
   }
 
   run(name: string, { exposed }: Release): Effect.Effect<never> {
@@ -51,6 +53,7 @@ export class Gateways {
     const listen = Effect.gen(this, function*() {
       const process = cluster.machine(name).process! // it runs this
       const server = yield* makeServer([exposed], { ...this.rulesOf(process), limits: this.drawLimits() })
+      this.recheckAfter = Math.max(this.recheckAfter, server.limits.recheckAfter)
       listening.set(process, { serve: yield* makeSockets(server), routes: makeRoutes([exposed], server) })
       return yield* Effect.never
     })
@@ -112,7 +115,7 @@ export class Gateways {
       maxUnauthenticated: draws.between(1, 2),
       maxBufferedBytes: draws.size(1, 1_000),
       accessTimeout: 2 * tempo,
-      recheckAfter: draws.size(4 * tempo, this.recheckAfter)
+      recheckAfter: draws.size(4 * tempo, 20 * tempo)
     }
   }
 }

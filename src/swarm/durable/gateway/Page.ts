@@ -20,6 +20,8 @@ export class Page {
   hasSocket = false
   /** All who have signed in. The last is the present user. */
   readonly users: Array<string>
+  /** When a token from after the faults expires. The next one lasts. */
+  lastExpiry = Infinity
   private expiresAt = 0
 
   constructor(
@@ -53,7 +55,8 @@ export class Page {
     const { stage: { allows, count, draws, isHealed, now, setting: { tempo } }, users } = this
     if (isRefused) count("a fresh token")
     if (isRefused || this.expiresAt === 0) {
-      this.expiresAt = allows("expiring tokens") && !isHealed() ? now() + draws.size(3 * tempo, 20 * tempo) : Infinity
+      if (!allows("expiring tokens") || now() >= this.lastExpiry) this.expiresAt = Infinity
+      else this.expiresAt = isHealed() ? this.lastExpiry : now() + draws.size(3 * tempo, 20 * tempo)
     }
     if (allows("changing users") && !isHealed() && draws.chance(0.2)) users.push(`${this.name}-${users.length}`)
     return `${users.at(-1)} ${this.expiresAt}`

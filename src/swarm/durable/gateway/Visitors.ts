@@ -16,7 +16,7 @@ export const visitorCount = 3
 export const memberMark: Mark = { visitor: -1, count: 0 }
 
 const truthLaw = "presence shows only what was set"
-const steadyLaw = "a failover does not empty the room"
+const steadyLaw = "who stays is listed without a break"
 const finalLaw = "presence shows exactly who is there"
 
 interface Visit {

@@ -3,7 +3,8 @@
  *
  * - A list has each client once, with its true user and a value that it has set there.
  * - After the faults, each list has exactly those who are there, with their latest values.
- * - No list changes when each host without a gateway then stops, dies, pauses or loses the store, or when it returns.
+ * - No list changes when the tokens of the pages are then renewed.
+ * - No list changes when each host without a gateway stops, dies, pauses or loses the store, or when it returns.
  * - A removed user learns nothing from later than `recheckAfter`. Without faults, its streams and its entry end within two
  *   seconds of a `recheck`. The other users keep their lists, views and events.
  */
@@ -32,6 +33,9 @@ export const rareEvents = [...ofMember, ...ofVisitors, ...losses.map((loss) => `
 
 /** By this time a gateway has given up the sockets that the faults have left, and an owner their groups. */
 const quietMillis = 35_000
+
+/** The time in which the last tokens expire, and their entries would end. */
+const renewalMillis = 8_000
 
 export const presence = (draws: Draws, observations: Observations): Effect.Effect<void, never, Scope.Scope> =>
   Effect.gen(function*() {
@@ -71,17 +75,22 @@ export const presence = (draws: Draws, observations: Observations): Effect.Effec
     yield* faults.inject(duration)
     healing.at = observations.now()
     faults.heal()
+    const quietAt = healing.at + faults.lateMillis + quietMillis
+    // a page that signs in as another user gets another entry
+    if (!allows("changing users")) { for (const page of site.pages) page.lastExpiry = quietAt + 1_000 }
     observations.tell("the faults have ended")
     yield* Effect.sleep(faults.lateMillis)
     const end = stageOf("end")
     yield* end.eventually("calls end", Effect.as(Fibers.exitOf(load), undefined))
     yield* visitors.settle
-    yield* end.eventually(endLaw, Effect.as(Fibers.exitOf(removals), undefined))
 
     const spare = hosts.filter((name) => !site.gateways.names.includes(name))
     const disturbances = own.shuffled([member.inCalm, ...spare.map((host) => lose(end, cluster, store, host))])
+    const until = (time: number) => Effect.suspend(() => Effect.sleep(Math.max(0, time - observations.now())))
     const phases = [
-      Effect.sleep(Math.max(0, healing.at + faults.lateMillis + quietMillis - observations.now())),
+      until(quietAt),
+      visitors.steadily(until(quietAt + renewalMillis)),
+      end.eventually(endLaw, Effect.as(Fibers.exitOf(removals), undefined)),
       ...disturbances.map((one) => visitors.steadily(one)),
       visitors.settle,
       site.catchUp
