@@ -1,5 +1,6 @@
 /** A user who is removed from a board and admitted again. Its page has a view, the events and a presence there. */
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as Fibers from "../../../edition/Fibers.js"
@@ -104,11 +105,8 @@ export class Member {
       const { board, cluster, page, stage: { draws, tell } } = this
       const node = draws.pick(cluster.names)
       tell(`${node} calls recheck`)
-      const call = Effect.either(recheck(page.release.exposed, board))
-      return Effect.map(
-        cluster.at(node, call),
-        (result) => result._tag === "Some" && result.value._tag === "Right" ? undefined : `it has failed at ${node}`
-      )
+      const call = Effect.match(recheck(page.release.exposed, board), { onSuccess: () => undefined, onFailure: String })
+      return Effect.map(cluster.at(node, call), Option.getOrElse(() => "its caller has ended"))
     })
   }
 
