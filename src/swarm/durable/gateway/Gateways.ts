@@ -15,9 +15,8 @@ import type { Cluster } from "../Cluster.js"
 import type { Stage } from "../Setting.js"
 import type { Boards } from "./Boards.js"
 import { Post, type Release } from "./declarations.js"
-import { onlyLaterEvents } from "./readers.js"
 import type { Uplink } from "./Uplink.js"
-import { Wire } from "./Wire.js"
+import { onlyLaterEvents, Wire } from "./Wire.js"
 
 export class Gateways {
   /** One is a host, and so has the new release. */

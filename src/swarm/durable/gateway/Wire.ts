@@ -115,3 +115,15 @@ export class Wire {
     after(to.dueAt - now(), () => to === this.page ? receive() : this.process?.enter(receive))
   }
 }
+
+/** Judges the frames of one connection, because a client would drop an early event. Its page has only one view. */
+export const onlyLaterEvents = ({ count, violation }: Stage, connection: string): (frame: string) => void => {
+  let position = Infinity
+  return (frame) => {
+    for (const [, view, after] of frame.matchAll(/"View","number":(\d+)|"Events","after":(\d+)/g)) {
+      if (view !== undefined) position = Number(view)
+      else if (Number(after) >= position) count("a view follows events that are not exposed")
+      else violation("a watcher gets no event from before its view", `${connection} carries ${frame}`)
+    }
+  }
+}
