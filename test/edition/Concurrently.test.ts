@@ -30,6 +30,12 @@ it.effect("a failure interrupts the others, and waits for them", () =>
     expect(ends).toBe(1)
   }))
 
+it.effect("an item that interrupts itself ends it", () =>
+  Effect.gen(function*() {
+    const exit = yield* Effect.exit(concurrently([Effect.never, Effect.interrupt], (one) => one, Infinity))
+    expect(exit._tag).toBe("Failure")
+  }))
+
 /** Computes until the present turn of the fiber has had this number of operations. Effect ends a turn after 2,048. */
 const computeUntil = (count: number): Effect.Effect<void> =>
   withFiber((fiber) => fiber.currentOpCount < count ? computeUntil(count) : Effect.void)

@@ -4,6 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import { isUndeclared } from "../../../codec/translation/edits.js"
+import { concurrently } from "../../../edition/Waits.js"
 import * as Durations from "../../../time/Durations.js"
 import type { Task } from "../activation/TaskItem.js"
 import { isRemoved, undeclaredIn } from "../collections/undeclared.js"
@@ -118,8 +119,8 @@ export class Conversion {
       const stale = rows.filter((row) =>
         (row.state !== undefined && !carriers.isCurrent(type, row.state)) || this.removedFrom(row).length > 0
       )
-      yield* Effect.forEach(stale, ({ id }) => this.actor(id, []), { concurrency: "unbounded", discard: true })
-      for (const count of yield* Effect.forEach(rows, (row) => pass.rows(row, true), { concurrency: 16 })) {
+      yield* concurrently(stale, ({ id }) => this.actor(id, []), Infinity)
+      for (const count of yield* concurrently(rows, (row) => pass.rows(row, true), 16)) {
         this.converted += count
       }
       return end
@@ -135,7 +136,7 @@ export class Conversion {
           keys.set(one.id, [...keys.get(one.id) ?? [], key])
         }
       }
-      yield* Effect.forEach(keys, (one) => this.actor(...one), { concurrency: "unbounded", discard: true })
+      yield* concurrently([...keys], (one) => this.actor(...one), Infinity)
     })
   }
 

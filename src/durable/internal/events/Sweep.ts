@@ -7,6 +7,7 @@
  */
 import * as Effect from "effect/Effect"
 import { type AnyFiber, interrupt } from "../../../actor/internal/fiber.js"
+import { concurrently } from "../../../edition/Waits.js"
 import * as Durations from "../../../time/Durations.js"
 import type { Epoch } from "../partition/Epoch.js"
 import { pageRows, Pass, type Site, type Work } from "../passes/Pass.js"
@@ -90,7 +91,7 @@ export class Sweep {
         .filter(hasOnlyNumbers)
         .map(({ id }) => id)
 
-      const steps = yield* Effect.forEach(ids, (id) => pass.step(id, { edit }), { concurrency: pageRows })
+      const steps = yield* concurrently(ids, (id) => pass.step(id, { edit }), pageRows)
       for (const id of ids) this.release(actorKey(type.name, id))
       if (steps.includes(false)) return false
 

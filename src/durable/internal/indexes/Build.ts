@@ -6,6 +6,7 @@
  */
 import * as Effect from "effect/Effect"
 import { interrupt } from "../../../actor/internal/fiber.js"
+import { concurrently } from "../../../edition/Waits.js"
 import * as Durations from "../../../time/Durations.js"
 import { documentOf, keepsJson } from "../partition/json.js"
 import { Pass, type Site, type Work } from "../passes/Pass.js"
@@ -250,7 +251,7 @@ export class Build {
         yield* pass.earlierSteps
         const { end, rows } = yield* pass.actors(after)
         const counts = yield* turns.withPermits(1)(
-          Effect.forEach(rows, (row) => pass.rows(row, false), { concurrency: 16 })
+          concurrently(rows, (row) => pass.rows(row, false), 16)
         )
         if (this.rowsObstacle !== undefined || counts.some((count) => count > 0)) this.reopenJson()
         after = end
@@ -303,7 +304,7 @@ export class Build {
         stale.push([row.id, isSameDerived(row, { ...derived, json: row.json }) ? this.jsonPass : pass])
       }
       const rewrite = ([id, one]: (typeof stale)[number]) => one.step(id, { edit: () => {}, rewrites: "derived" })
-      yield* Effect.forEach(stale, rewrite, { concurrency: "unbounded", discard: true })
+      yield* concurrently(stale, rewrite, Infinity)
     })
   }
 }

@@ -1,6 +1,7 @@
 /** A purge at the owner of its actor. The actor stays paused until the last commit, so no message meets a part of it. */
 import * as Effect from "effect/Effect"
 import * as Callers from "../../../edition/Callers.js"
+import { concurrently } from "../../../edition/Waits.js"
 import type { Table } from "../../../protocols/durable-actors/Rows.js"
 import * as Durations from "../../../time/Durations.js"
 import { TaskItem } from "../activation/TaskItem.js"
@@ -58,7 +59,7 @@ const eachRow = (
     const range = { table, partition: epoch.partition, before: prefix + afterAllKeys, limit: 256 }
     for (let after: string | undefined = prefix; after !== undefined;) {
       const { hasMore, rows }: Page = (yield* epoch.env.store.scan([{ ...range, after }]))[0]!
-      yield* Effect.forEach(rows, ([key, value]) => visit(key, value), { concurrency: range.limit, discard: true })
+      yield* concurrently(rows, ([key, value]) => visit(key, value), range.limit)
       yield* epoch.commit({})
       after = hasMore ? rows.at(-1)![0] : undefined
     }

@@ -2,6 +2,7 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import { Ring } from "../../../actor/internal/Ring.js"
+import { concurrently } from "../../../edition/Waits.js"
 import { ownedTables, sharedTables, type Table } from "../../../protocols/durable-actors/Rows.js"
 import * as Durations from "../../../time/Durations.js"
 import { textOf } from "../errors.js"
@@ -133,7 +134,7 @@ export class Reads {
         onFailure: (error) => void errors.push(error)
       })
     return Effect.flatMap(
-      Effect.forEach([...suspects.values()], finds, { concurrency: maxSuspects }),
+      concurrently([...suspects.values()], finds, maxSuspects),
       (found) =>
         errors.length > 1 && !found.includes(true) ? Effect.fail(errors[0]!) : Effect.sync(() => suspects.clear())
     )
