@@ -63,7 +63,8 @@ export const whenStalled = (course: Course, stop: Stop | undefined, isWorking: b
 
 /**
  * Decides how such a run waits. `isInOwnCode`: the body awaits something other than the engine, such as a promise. `isAsleep`: it
- * has a timer or a call that only this run can end. `mayWork`: a branch may be working beside a wait.
+ * has a timer or a call that only this run can end. `mayWork`: a branch may be working beside a wait. With "sleep" and "stay" the
+ * run remains in memory, and only "stay" tells the actor its waits. With "idle" it leaves after a while.
  */
 export const howToWait = (
   course: Course,
