@@ -93,15 +93,11 @@ const sameInBothEditions = {
 }
 
 /** The names by which code could learn that it runs in a check or on a TestClock. */
-const modeNames = new Set([
-  "isCheck",
-  "isOnTestClock",
-  "isTestClock",
-  "asTestClock",
-  "onTestClock",
-  "inModel",
-  "inReplay"
-])
+const modeNames = /^(isCheck|isOnTestClock|isTestClock|asTestClock|isManual|production|onTestClock|inModel|inReplay)$/
+
+/** Whether the parent of an expression compares it, or takes it for a condition. */
+const isTested = (node) =>
+  node.parent.test === node || ["BinaryExpression", "LogicalExpression", "UnaryExpression"].includes(node.parent.type)
 
 /** A feature of durable actors calls `Mode`, so that each difference between a test and production has one place. */
 const noAskingForMode = {
@@ -113,12 +109,11 @@ const noAskingForMode = {
       })
     return {
       Identifier(node) {
-        if (modeNames.has(node.name)) report(node)
+        const value = node.parent.property === node ? node.parent : node
+        if (modeNames.test(node.name) || (node.name === "controls" && isTested(value))) report(node)
       },
       BinaryExpression(node) {
-        const { left, operator, right } = node
-        const isCompared = [left, right].some((side) => nameOf(side) === "controls" || nameOf(side) === "production")
-        if (isCompared || (operator === "in" && left.value === "hosting")) report(node)
+        if (node.operator === "in" && /^(hosting|isManual)$/.test(node.left.value)) report(node)
       }
     }
   }

@@ -85,6 +85,10 @@ export const unlessStill = <A>(
 ): Effect.Effect<A> =>
   racing(wait, Effect.succeed(otherwise), (clock, onStill) => watch(clock, realMillis, onStill, isAwaited))
 
+/** Waits for the `ends` of interrupted fibers. One that cannot be interrupted may sleep on a TestClock, which nobody moves any more. */
+export const forFibers = (clock: Clock.Clock, ends: Effect.Effect<void>): Effect.Effect<void> =>
+  Clocks.asTestClock(clock) === undefined ? ends : shielded(unlessStill(ends, patienceMillis, undefined))
+
 /** Waits until `begin` calls its argument, or until a TestClock stands still. It is meant for finalizers. */
 export const untilDone = (begin: (done: () => void) => void): Effect.Effect<void> =>
   Effect.clockWith((clock) =>

@@ -5,7 +5,7 @@ import { DurableActors } from "synod"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { Client } from "synod/durable/internal/workflows/client"
 import { actorIdOf, initialOf } from "synod/durable/internal/workflows/execution/data"
-import { Read, Signal, Terminate, Write } from "synod/durable/internal/workflows/execution/declaration"
+import { Begin, Read, Rest, Signal, Terminate, Write } from "synod/durable/internal/workflows/execution/declaration"
 import { offerFirstRun, takeFirstRun } from "synod/durable/internal/workflows/execution/firstRuns"
 import { voidExit } from "synod/durable/internal/workflows/exits"
 import { expect } from "vitest"
@@ -207,6 +207,25 @@ story("a host that stops amid a series of activities repeats none", function*({ 
   expect(log.length).toBeLessThan(names.length)
   expect(yield* (yield* host("b", layer)).run(finish())).toBe("done")
   expect(log).toEqual(names)
+})
+
+story("each run fences the one before it", function*({ host, step }) {
+  const a = yield* host("a", Job.toLayer(() => step("one", Effect.sleep(5_000))))
+  yield* a.run(Effect.zipRight(start(), Effect.sleep(100)))
+  const [{ job, length, run }, client] = [yield* a.run(stateOf()), yield* clientOf(a)]
+  const next = yield* client.ask(new Begin({ job, incarnation: "" }))
+  const write = (by) => client.ask(new Write({ run: by, number: 9, from: length, entries: [], attempting: "" }))
+  expect([yield* write(run), yield* write(next.run)]).toMatchObject([null, { isExact: true }])
+})
+
+story("a run cannot leave before it has seen all entries", function*({ host, step }) {
+  const a = yield* host("a", Job.toLayer(() => step("one", Effect.sleep(5_000))))
+  yield* a.run(Effect.zipRight(start(), Effect.sleep(100)))
+  const [{ job, length, run }, client] = [yield* a.run(stateOf()), yield* clientOf(a)]
+  const fields = { run, status: "waiting", waits: ["deferred go"], failure: "", leaves: true, isActive: false } as const
+  yield* client.ask(new Signal({ name: "go", exit: voidExit }))
+  expect(yield* client.ask(new Rest({ ...fields, seen: length }))).toBe(false)
+  expect(yield* a.run(stateOf())).toMatchObject({ job, status: "running" })
 })
 
 story("a late write of an earlier execution with the same id is refused", function*({ host, step }) {

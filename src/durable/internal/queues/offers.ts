@@ -45,9 +45,9 @@ const sendFromBody = (node: Node, options: OfferOptions): Effect.Effect<boolean>
     const once = send(node, options, unique, { execution: actorId, deferred, isHeld })
     const withdraw = ask(targetOf(node, Queue, options.name), new Withdraw({ key: hashed(unique), id: options.id }))
     return Effect.gen(function*() {
-      // a wait that outlasts an interruption still needs its item. An interruption withdraws it by polling, which takes patience
-      if ((yield* isInterruptible) && within === undefined && run.isRunning && run.mode.patience(Infinity) > 0) {
-        run.items.set(key, Effect.orDie(persistently(withdraw, { report: place.report })))
+      // a wait that outlasts an interruption still needs its item
+      if ((yield* isInterruptible) && within === undefined && run.isRunning) {
+        run.mode.unseenWork(run.items)?.set(key, Effect.orDie(persistently(withdraw, { report: place.report })))
       }
       yield* nested(scene, run.ask(key, "write", run.turnOf(scene, instance), within))
       return history.results.has(key) || (yield* run.busy(Effect.orDie(persistently(once, { report: place.report }))))

@@ -1,6 +1,8 @@
 /**
  * What differs between production, a test on a TestClock and a model check. Features call this interface, and never ask where
  * they run. `docs/testing/actor-tests.md` lists the differences for users, so change that page with this file.
+ *
+ * Waits that also end when a TestClock stands still are in `time/Standstill.ts`, because plain actors have them too.
  */
 import * as Effect from "effect/Effect"
 import { constUndefined, identity } from "effect/Function"
@@ -14,6 +16,8 @@ export interface Mode {
 
   /** Returns how long to wait for something that may still happen by itself. */
   readonly patience: (millis: number) => number
+  /** Passes a reason to wait for work whose end only time shows: a branch beside a wait, or an item at a worker. */
+  readonly unseenWork: Optional
   /** Returns the time after which something expires, or is reviewed. */
   readonly lifetime: (millis: number) => number
   /** Reads a clock, for a value that is stored or that decides something. */
@@ -39,6 +43,8 @@ export interface Mode {
 
   /** Passes what only serves operators, such as a report, a metric or a span. */
   readonly forOperators: Optional
+  /** Passes what watches each operation of a workflow. It notices retries, so that an interruption can end them. */
+  readonly watcher: Optional
   /** Passes what a faster path needs. The caller must have a plain path with the same result. */
   readonly shortcut: Optional
   /** Passes a part of the host that runs the actor, such as its table of jobs. */
@@ -56,6 +62,7 @@ export const nextTurn: Effect.Effect<void> = Effect.async((resume) => void setIm
 
 export const production: Mode = {
   patience: identity,
+  unseenWork: identity,
   lifetime: identity,
   readTime: (clock) => clock(),
   pace: identity,
@@ -64,6 +71,7 @@ export const production: Mode = {
   settled: undefined,
   requireRest: () => Effect.void,
   forOperators: identity,
+  watcher: identity,
   shortcut: identity,
   ofHost: identity,
   outside: identity,
@@ -94,11 +102,13 @@ export const inModel: Mode = {
   ...production,
   // it has seen all that can happen
   patience: () => 0,
+  unseenWork: constUndefined,
   // any time can pass between two steps, so anything could expire before it is used
   lifetime: () => Infinity,
   // each value of these would be another state
   readTime: constUndefined,
   forOperators: constUndefined,
+  watcher: constUndefined,
   lastingKey: () => lastingMark,
   // it orders each message itself
   shortcut: constUndefined,

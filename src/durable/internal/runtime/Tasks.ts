@@ -8,7 +8,6 @@ import { safe, safeLines } from "../../../core/internal/safeText.js"
 import * as AsyncContext from "../../../edition/AsyncContext.js"
 import * as Clocks from "../../../edition/Clocks.js"
 import { poll } from "../../../edition/Fibers.js"
-import { shielded } from "../../../edition/Waits.js"
 import * as Durations from "../../../time/Durations.js"
 import * as Standstill from "../../../time/Standstill.js"
 import { textOf } from "../errors.js"
@@ -17,9 +16,6 @@ import { type Mode, nextTurn } from "./Mode.js"
 
 /** A warning is repeated after this time at the earliest. */
 const quietMillis = 10_000
-
-/** The real time that fibers get to end while a TestClock stands still. */
-const stillMillis = 1_000
 
 export class Tasks {
   isStopped = false
@@ -122,11 +118,7 @@ export class Tasks {
     return Effect.suspend(() => {
       this.isStopped = true
       const watcher = this.fork(watch)
-      const ends = interruptAll([...this.fibers])
-      // a fiber that cannot be interrupted may sleep on a TestClock, which nobody moves any more
-      const wait = Clocks.asTestClock(this.clock) === undefined
-        ? ends
-        : shielded(Standstill.unlessStill(ends, stillMillis, undefined))
+      const wait = Standstill.forFibers(this.clock, interruptAll([...this.fibers]))
       return Effect.zipRight(wait, interruptAll([watcher]))
     })
   }

@@ -49,7 +49,8 @@ export class TimeOfDay {
   }
 
   now(): number {
-    if (this.controls !== undefined) return this.controls.timeOfDay()
+    const chosen = this.controls?.timeOfDay()
+    if (chosen !== undefined) return chosen
     const [wall, monotonic] = [this.tasks.wallClock(), this.tasks.now()]
     if (Math.abs(wall - monotonic - this.offset) > maxStepMillis) return Math.floor(monotonic + this.offset)
     this.offset = wall - monotonic

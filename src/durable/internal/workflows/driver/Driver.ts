@@ -139,7 +139,7 @@ export class Driver {
       isInOwnCode: questions.isEmpty && !hasShortSleep && !awaitsStop,
       isLeaving: place.isLeaving,
       isMainWaiting: questions.ofMain !== undefined,
-      mayWork: mayWork && run.mode.patience(Infinity) > 0
+      mayWork: run.mode.unseenWork(mayWork) ?? false
     })
     if (how === "await body") return moves.pause()
     if (how === "move") return moveOn(moves)

@@ -106,7 +106,7 @@ export class Body {
         return Effect.onExit(whole, (exit) => this.beforeUnwinding(exit))
       })
       const plain = Effect.scoped(scoped)
-      return run.mode.forOperators(this)?.reported(decoded, plain) ?? plain
+      return run.mode.watcher(this)?.watched(decoded, plain) ?? plain
     })
     return this.fork(Effect.onExit(this.time.provide(main), (exit) =>
       Effect.sync(() => {
@@ -115,8 +115,8 @@ export class Body {
       })))
   }
 
-  /** Names the execution in the application's log lines, gives recorded activities no span, and watches its fibers. */
-  private reported<A, E, R>(payload: unknown, body: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+  /** Watches the fibers for retries and Scopes. It also names the execution in log lines, and gives recorded activities no span. */
+  private watched<A, E, R>(payload: unknown, body: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
     const { registration: { workflow }, run: { history, reports, retries, setup } } = this
     const { onOperation: watchRetries } = retries.watch
     const onFailure = (fiber: AnyFiber, cause: Cause.Cause<unknown>): void => {

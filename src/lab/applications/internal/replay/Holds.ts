@@ -122,11 +122,11 @@ export class Holds implements ControlsService {
     return Effect.withClock(effect, scene.clockOf((duration) => task.sleep(duration, false)))
   }
 
-  /** A step waits before it takes effect. */
   beforeRead(): Effect.Effect<void> {
     return Effect.void
   }
 
+  /** A step waits before it takes effect. */
   beforeCommit(): Effect.Effect<void> | undefined {
     const { commits } = this.scene.task
     return commits && Effect.async<void>((resume) => void commits.push(() => resume(Effect.void)))
