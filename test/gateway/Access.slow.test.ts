@@ -95,6 +95,33 @@ story("a recheck reaches the gateways through a new owner", function*(stage) {
   expect(brief(bob)).toEqual([0, "Forbidden"])
 })
 
+story("a recheck that a gateway has not fetched outlasts a clean stop of its owner", function*(stage) {
+  const { g1, host, rights, watch } = yield* club(stage)
+  const bob = yield* watch("bob")
+  yield* host.run(ActorGateway.recheck(Open, "other"))
+  yield* Effect.sleep(1_000)
+  // the gateway gets the first call, and polls again only after the second one and the stop
+  yield* g1.node.pause
+  yield* host.run(ActorGateway.recheck(Open, "other"))
+  rights.members = []
+  yield* host.run(recheck)
+  yield* host.stop
+  yield* stage.host("b", [TillLive])
+  yield* g1.node.resume
+  yield* Effect.sleep(2_000)
+  expect(brief(bob)).toEqual([0, "Forbidden"])
+})
+
+story("a new owner costs no checks if nobody calls recheck", function*(stage) {
+  const { host, rights, watch } = yield* club(stage)
+  yield* watch("bob")
+  const { checks } = rights
+  yield* host.stop
+  yield* stage.host("b", [TillLive])
+  yield* Effect.sleep(10_000)
+  expect(rights.checks).toBe(checks)
+})
+
 story("a handler cannot recheck", function*(stage) {
   const type = puppet("Remover", { remove: () => recheck })
   const host = yield* stage.host("a", [type])

@@ -8,7 +8,7 @@ export const pollMillis = 5_000
 /** A gateway that opens its first stream, or turns to a new owner, still gets the rechecks of this time. */
 const keptMillis = 30_000
 
-export const maxActors = 4_096
+const maxActors = 4_096
 const maxPolls = 4_096
 
 interface Poll {

@@ -47,7 +47,7 @@ export interface SharedPresence<A> extends PresenceStore<A> {
 interface Owner {
   /** Runs an Effect until the function that it returns is called. */
   readonly start: (task: Effect.Effect<void>, onError: (error: Error) => void) => () => void
-  /** Keeps a store, and so its value, from the garbage collector. */
+  /** Keeps a store, and so its value and whether it has opened, from the garbage collector. */
   readonly keep: (store: object) => void
 }
 
@@ -82,6 +82,7 @@ export const presenceStoreOf = (attendance: Attendance, { keep, start }: Owner):
   const cell: Cell<PresenceSnapshot<unknown>> = new Cell<PresenceSnapshot<unknown>>(nobody, () => {
     const remove = attendance.roll.subscribe(show)
     hasOpened = true
+    keep(store)
     attend()
     return () => {
       stop?.()

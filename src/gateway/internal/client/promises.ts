@@ -19,7 +19,7 @@ import { encode } from "./values.js"
 
 const empty: Snapshot = {}
 
-/** A client remembers the last `set` of this many actors, even if the page has dropped their stores. */
+/** A client keeps the stores of presence of this many actors, even if the page has dropped them. */
 const maxKept = 1_000
 
 export const promisesOf = (make: Effect.Effect<Client, never, Scope.Scope>): PromiseClient => {

@@ -7,9 +7,6 @@ import { awaitRechecks, digestOf, type News, partition } from "../../../durable/
 import * as Durations from "../../../time/Durations.js"
 import type { Source } from "../feeds/types.js"
 
-/** The pause after news, which merges a burst of rechecks. */
-const mergeMillis = 100
-
 const retryMillis = 500
 
 /** How often the access of one stream has been called into doubt. */
@@ -69,10 +66,13 @@ export class Doubts {
     if (epoch === this.olderEpoch) return Durations.sleep(retryMillis)
     return Effect.matchEffect(awaitRechecks(node, this.name ??= unique(), this.known), {
       onSuccess: (news) => {
+        const { known } = this
+        // the former owner may have got a recheck between two polls. One that has never had any costs no checks
+        const mayHaveMissed = known !== undefined && known.ring !== news.ring && known.last > 0
+        const actors = mayHaveMissed ? undefined : news.actors
         this.known = news
-        if (news.actors?.length === 0) return Effect.void
-        for (const actor of news.actors ?? [...this.all.keys()]) this.raise(actor)
-        return Durations.sleep(mergeMillis)
+        for (const actor of actors ?? [...this.all.keys()]) this.raise(actor)
+        return Effect.void
       },
       onFailure: ({ reason }) => {
         if (reason === "Unsupported") this.olderEpoch = epoch
