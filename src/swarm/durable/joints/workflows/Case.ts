@@ -95,8 +95,10 @@ export class Case {
 
   // ---- For bodies
 
+  /** The call of a run that is being abandoned may fail just before the run ends. Any other failure is a defect. */
   write(line: string) {
-    return Effect.asVoid(Effect.orDie(append(this.kind.name, line)))
+    const dieLater = (error: unknown) => Effect.delay(Effect.die(error), this.run.design.tempo >> 2)
+    return Effect.asVoid(Effect.catchAll(append(this.kind.name, line), dieLater))
   }
 
   /** An activity that writes its name into the ledger. */
