@@ -187,6 +187,17 @@ describe("an innocent message", () => {
     )
   }
 
+  story("does not become a suspect through epochs that end at a living host", function*(stage) {
+    const { Shop, a } = yield* begin(stage)
+    yield* a.run(call(Shop, "x", "job hang"))
+    const { env } = yield* a.run(DurableActors.DurableActors)
+    for (const _ of range(3)) {
+      yield* Effect.delay(a.run(Effect.sync(() => env.driver.abort(0))), 500)
+    }
+    yield* Effect.sleep(500)
+    expect(stage.logged(/when its host was lost/)).toEqual([])
+  }, { partitions: 1 })
+
   story("that runs for long outlives the deaths that another one causes", function*(stage) {
     const { Shop, a } = yield* begin(stage)
     yield* a.run(call(Shop, "long", "job hang"))

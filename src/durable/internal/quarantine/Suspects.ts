@@ -35,6 +35,8 @@ interface Alone {
 interface Outlived {
   readonly epoch: number
   readonly losses: Map<string, number>
+  /** The keys of the suspects that a lost host had left to that epoch. */
+  readonly suspected: ReadonlySet<string>
   /** The suspect that ran alone, if that was too brief to have blocked the process. */
   readonly innocent: string | undefined
 }
@@ -56,11 +58,12 @@ export class Suspects {
     const suspects = this.suspects.of(epoch)
     const last = this.outlived.get(epoch.partition)
     this.outlived.delete(epoch.partition)
+    const isContinued = last?.epoch === epoch.epoch - 1
     for (const [key, value] of epoch.inheritance.notes) {
       if (!key.startsWith(prefix)) continue
       const { trustedUntil = 0, ...counts } = readMark(value)
       // a full store also ends an epoch. That is no loss, unless another host has taken over
-      const losses = last?.epoch === epoch.epoch - 1
+      const losses = isContinued
         ? last.losses.get(key)
         // the hosts in between may have been lost to it
         : last?.innocent === key
@@ -71,14 +74,19 @@ export class Suspects {
         storeMark(epoch, key, counts)
       }
       // the host that took over from a lost one may have handed the partition on, so a clean handover proves nothing
-      const isMarkedOnly = !epoch.inheritance.isTakeover && epoch.epoch <= trustedUntil
+      const isHandedOver = !epoch.inheritance.isTakeover && epoch.epoch <= trustedUntil
+      const isMarkedOnly = isHandedOver || (isContinued && !last.suspected.has(key))
       suspects.set(key, { epoch, key, status: isMarkedOnly ? "new" : "inherited", ...counts, ticket: 0 })
     }
+    const inherited = [...suspects.values()]
+    const suspected = new Set(inherited.filter(({ status }) => status === "inherited").map(({ key }) => key))
     if (suspects.size === 0) {
-      epoch.onClose.add(() => this.trials.close(epoch))
+      epoch.onClose.add(() => {
+        this.outlived.set(epoch.partition, { epoch: epoch.epoch, losses: new Map(), suspected, innocent: undefined })
+        this.trials.close(epoch)
+      })
       return
     }
-    const inherited = [...suspects.values()]
     const timer = epoch.run(Durations.sleep(markLifetimeMillis), () => {
       for (const suspect of inherited) {
         const { key, losses, status, timeouts } = suspect
@@ -102,7 +110,7 @@ export class Suspects {
       const alone = this.alone ?? this.trials.runsAlone
       const { beganAt = Infinity, suspect } = alone?.suspect.epoch === epoch ? alone : {}
       const innocent = tasks.now() - beganAt < settings.lostAfter / 2 ? suspect?.key : undefined
-      this.outlived.set(epoch.partition, { epoch: epoch.epoch, losses, innocent })
+      this.outlived.set(epoch.partition, { epoch: epoch.epoch, losses, suspected, innocent })
       this.trials.close(epoch)
       if (suspect !== undefined) this.release(suspect)
     })
