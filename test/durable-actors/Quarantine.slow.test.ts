@@ -189,12 +189,15 @@ describe("an innocent message", () => {
 
   story("does not become a suspect through epochs that end at a living host", function*(stage) {
     const { Shop, a } = yield* begin(stage)
+    // for a while after a real loss, each new epoch marks its jobs
+    yield* Effect.all([a.restart(), Effect.sleep(2_000)])
     yield* a.run(call(Shop, "x", "job hang"))
     const { env } = yield* a.run(DurableActors.DurableActors)
     for (const _ of range(3)) {
-      yield* Effect.delay(a.run(Effect.sync(() => env.driver.abort(0))), 500)
+      yield* a.run(Effect.sync(() => env.driver.abort(0)))
+      while (env.driver.state.owned[0]?.phase !== "active") yield* Effect.sleep(10)
+      yield* Effect.sleep(70)
     }
-    yield* Effect.sleep(500)
     expect(stage.logged(/when its host was lost/)).toEqual([])
   }, { partitions: 1 })
 
