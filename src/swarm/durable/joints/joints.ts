@@ -62,12 +62,14 @@ export const joints = (
       at: Infinity
     }]
     observations.tell(`the joints of durable actors on ${JSON.stringify({ ...design, ...setting })}`)
+    // a round may have three rollouts of two hosts, and while the store is full, each stop may take all of its time
+    const stopsMillis = design.hasBusyHandover ? 6 * setting.options.handoverTimeout : 0
     return {
       design,
       focus,
       healing,
       reach: observations.reach,
-      stageOf: stagesOf(own, observations, setting, healing, 20_000 + 80 * design.tempo)
+      stageOf: stagesOf(own, observations, setting, healing, 20_000 + 80 * design.tempo + stopsMillis)
     }
   }
   observations.used("joints")
