@@ -63,6 +63,8 @@ const withoutIdleSleeps = (notes: ReadonlyArray<Note>, body: Part): ReadonlyArra
 export const withoutLostResults = (notes: ReadonlyArray<Note>, results: Results): ReadonlyArray<Note> => {
   const lost = notes.filter(({ kind, pass, position, subject, value }) =>
     kind === "recalls" && results.mayBeLost(value) &&
+    // a run that has not started the activity has its result from the store
+    notes.some((one) => one.pass === pass && one.kind === "starts" && one.subject === subject) &&
     notes.some((one) => one.pass !== pass && one.kind === "starts" && one.subject === subject) &&
     !notes.some((one) =>
       one.pass === pass ? one.position > position && (isVisible(one) || one.kind === "recalls") : one.value === value
