@@ -44,7 +44,6 @@ export const Show = DurableActor.make("Show", {
 
 export const Shows = DurableActor.expose(Show, {
   views: [Vacancies, SeatMap],
-  events: true,
   apply: {
     SeatMap: (map, { seats, status }, { section }) =>
       map.map((before, at) => seats.includes(section * hall.seatsInSection + at) ? status : before)

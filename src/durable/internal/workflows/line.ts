@@ -105,12 +105,9 @@ export const lineOf = (client: Client, epoch: Epoch, patience: Patience): JobLin
         // ended executions would fill the heap, which slows the running ones
         if (request._tag === "End") node.hosting.retire(epoch, key)
         const outcome = bytes && records.outcome.decode(bytes)
-        resume(
-          outcome?._tag === "Success"
-            ? Effect.succeed(type.read("success", outcome.value, undefined) as Success<Q>) // its Schema has decoded it
-            // an epoch that is lost interrupts its jobs before they can call
-            : Effect.zipRight(Effect.yieldNow(), otherwise())
-        )
+        // an epoch that is lost interrupts its jobs before they can call
+        if (outcome?._tag !== "Success") return resume(Effect.zipRight(Effect.yieldNow(), otherwise()))
+        resume(Effect.succeed(type.read("success", outcome.value, undefined) as Success<Q>)) // its Schema has decoded it
       }
       const item = new RequestItem(epoch, message, request, span && Spans.toTrace(span), onEnd)
       epoch.onClose.add(onEnd)

@@ -193,9 +193,8 @@ export const workflowEngineOf = (engine: Engine): WorkflowEngine => {
     poll: (workflow, id) => Effect.flatMap(askOf(workflow, id, new Look()), (summary) => resultOf(workflow, summary)),
     awaitComplete: (workflow, executionId) => {
       const actorId = actorIdOf(nameOf(workflow), executionId)
-      return Effect.asVoid(
-        Effect.flatMap(ask(engine, actorId, new Look()), (first) => follow(engine, actorId, first, false))
-      )
+      const first = ask(engine, actorId, new Look())
+      return Effect.asVoid(Effect.flatMap(first, (summary) => follow(engine, actorId, summary, false)))
     },
     interrupt: (workflow, executionId, isUnsafe) =>
       located((scene) => {

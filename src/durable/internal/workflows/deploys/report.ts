@@ -91,7 +91,9 @@ export class Tally {
   get report(): CheckReport {
     const { blocked, diverted, passed, unchecked } = this.counts
     const counts = { open: passed + blocked + diverted + unchecked, ...this.counts }
-    const [versions, patches, gaps] = [this.versions.sorted, this.patches.sorted, [...this.gaps]]
+    const gaps = [...this.gaps]
+    const versions = this.versions.sorted
+    const patches = this.patches.sorted
     const activities = this.activities.sorted
     const findings = kinds.flatMap((kind) => this.findings.filter((one) => one.kind === kind))
     const _tag = blocked + diverted > 0 ? "Unsafe" : unchecked + gaps.length > 0 ? "Incomplete" : "Safe"

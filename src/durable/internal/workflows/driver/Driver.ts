@@ -45,12 +45,13 @@ export class Driver {
     yield* this.body.start
     for (;;) {
       if (settled !== undefined) yield* settled
-      let [rounds, futileYields] = [0, 0]
+      let rounds = 0
+      let futileYields = 0
       while (tasks.pending > 0 && rounds < maxRounds && futileYields < maxFutileYields) {
         const { begun } = tasks
         yield* settled ?? Effect.yieldNow()
-        if (tasks.begun === begun) futileYields++
-        else [rounds, futileYields] = [rounds + 1, 0]
+        futileYields = tasks.begun === begun ? futileYields + 1 : 0
+        if (futileYields === 0) rounds++
       }
       run.isDirty = false
       const verdict = yield* this.next()

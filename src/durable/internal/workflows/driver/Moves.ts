@@ -76,7 +76,9 @@ export class Moves {
       this.watcher = undefined
       this.run.wake()
     })
-    return Effect.map(Effect.fork(once), (fiber) => void (this.watcher = fiber))
+    return Effect.map(Effect.fork(once), (fiber) => {
+      this.watcher = fiber
+    })
   }
 
   /** Writes the queued entries, or else reads new ones. Returns undefined if there are neither. */
@@ -91,7 +93,9 @@ export class Moves {
     const { run } = this
     run.warnIfNearlyFull()
     this.announced = undefined
-    return Effect.map(run.setup.link.write(this.attempting, run.reports.key), () => void (run.isActive = true))
+    return Effect.map(run.setup.link.write(this.attempting, run.reports.key), () => {
+      run.isActive = true
+    })
   }
 
   /** The keys whose results must wake the execution. */
@@ -104,7 +108,9 @@ export class Moves {
   announce(): Move | undefined {
     const { waits } = this
     if (this.announced === waits.join()) return undefined
-    const remember = Effect.sync(() => void (this.announced = waits.join()))
+    const remember = Effect.sync(() => {
+      this.announced = waits.join()
+    })
     return this.rest({ status: "waiting", waits, failure: "", leaves: false }, remember)
   }
 

@@ -20,7 +20,9 @@ export const beginWork = (moves: Moves): Move | undefined => {
   const isFull = shortage !== undefined
   const isInterrupted = course === "interrupted"
   const block = () =>
-    Effect.sync(() => void (run.stop = { _tag: "Block", cause: shortage!, isInterruptible: !isInterrupted }))
+    Effect.sync(() => {
+      run.stop = { _tag: "Block", cause: shortage!, isInterruptible: !isInterrupted }
+    })
 
   const arrived = questions.takeUnclaimed(run.isAllowed)
   const hasDueSleep = time.hasDue

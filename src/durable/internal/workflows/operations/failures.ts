@@ -67,13 +67,10 @@ export const failedExecutions: Source = {
   scan: (env, partition, maxDeclared) => {
     const type = typeOf(Execution.declared)
     const index = type.indexes.find(({ name }) => name === "started")!
-    const all = (category: string) =>
-      find<ReadonlyArray<string>>(env, type, index.name, {
-        prefix: [category],
-        limit: category === "failed" ? maxDeclared : undefined
-      }, [
-        partition
-      ])
+    const all = (category: string) => {
+      const limit = category === "failed" ? maxDeclared : undefined
+      return find<ReadonlyArray<string>>(env, type, index.name, { prefix: [category], limit }, [partition])
+    }
     // the first query has checked the index, so one read can show which of the others would find nothing
     const ranges = laterCategories.map((category) => {
       const bounds: Range<ReadonlyArray<string>> = { prefix: [category] }

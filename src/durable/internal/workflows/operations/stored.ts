@@ -167,7 +167,8 @@ export const valuesOf = <Name extends keyof Rows>(
         const [page] = yield* items.length === 0 ? scan : Effect.retry(scan, { times: 2 })
         for (const [key, value] of page!.rows) {
           const map = yield* readValue(node, type, "collection", { ...collectionRow.decode(value), tag }, id)
-          const [[position, item], next] = [entryOf(map), (from ?? 0) + items.length]
+          const [position, item] = entryOf(map)
+          const next = (from ?? 0) + items.length
           if (tag === "history" && position !== next) throw new Error(`its history lacks entry ${next} of ${length}`)
           items.push(item as Rows[Name]) // its Schema has decoded it
           bytes += value.length

@@ -135,11 +135,8 @@ export class Body {
     const key = reports.key ??= this.keyOf(payload)
     setup.place.onKey(key)
     const hasSpan = (name: string, attempt: number) => !history.results.has(keys.activity(name, attempt))
-    return Effect.annotateLogs(observed(body, { hasSpan, onFailure, onOperation }), {
-      workflow: nameOf(workflow),
-      executionId,
-      ...key !== undefined && { idempotencyKey: key }
-    })
+    const annotations = { workflow: nameOf(workflow), executionId, ...key !== undefined && { idempotencyKey: key } }
+    return Effect.annotateLogs(observed(body, { hasSpan, onFailure, onOperation }), annotations)
   }
 
   /** The application's function may be random, or may have changed since the start. */
