@@ -96,9 +96,12 @@ export class Case {
   // ---- For bodies
 
   /** The call of a run that is being abandoned may fail just before the run ends. Any other failure is a defect. */
+  orDieLater<A, E, R>(call: Effect.Effect<A, E, R>): Effect.Effect<A, never, R> {
+    return Effect.catchAll(call, (error) => Effect.delay(Effect.die(error), this.run.design.tempo >> 2))
+  }
+
   write(line: string) {
-    const dieLater = (error: unknown) => Effect.delay(Effect.die(error), this.run.design.tempo >> 2)
-    return Effect.asVoid(Effect.catchAll(append(this.kind.name, line), dieLater))
+    return Effect.asVoid(this.orDieLater(append(this.kind.name, line)))
   }
 
   /** An activity that writes its name into the ledger. */

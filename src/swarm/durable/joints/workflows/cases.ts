@@ -85,7 +85,8 @@ const rate: Kind = {
     const algorithm = self.run.stage.draws.pick(["fixed-window", "token-bucket"] as const)
     const execute = Effect.gen(function*() {
       const limiter = yield* RateLimiter.RateLimiter
-      const { remaining } = yield* Effect.orDie(limiter.consume({ algorithm, key: "key", limit: 9, window: "9 days" }))
+      const consume = limiter.consume({ algorithm, key: "key", limit: 9, window: "9 days" })
+      const { remaining } = yield* self.orDieLater(consume)
       // a suspension makes the activity begin again
       yield* nap(self)
       yield* self.write(`${remaining}`)
