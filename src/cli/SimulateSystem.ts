@@ -116,15 +116,17 @@ export const simulateSystem = (profile: ProfileName) =>
 
 /** Prints the line about the search, and then each failure with its replay command. */
 const printOutcome = (profile: ProfileName, strategy: string, report: Report): void => {
-  const { events, failedSeeds, features, seeds, violations } = report
+  const { cells = [], events, failedSeeds, features, seeds, violations } = report
   const tried = `${plural(seeds, "seed")} of the strategy ${strategy}`
   const faults = describeFaults(
     Object.fromEntries(profiles[profile].faults().map((name) => [name, features[name] ?? 0]))
   )
+  const disturbances = new Set(cells.filter((cell) => cell.seeds > 0).map((cell) => cell.disturbance))
+  const others = disturbances.size === 0 ? "" : `; disturbances without the nemesis: ${[...disturbances].join(", ")}`
   printLine(
     failedSeeds > 0
       ? `${failedSeeds} of ${tried} failed`
-      : `${tried} passed, with ${plural(events, "event")}; seeds with faults of the nemesis: ${faults}`
+      : `${tried} passed, with ${plural(events, "event")}; seeds with faults of the nemesis: ${faults}${others}`
   )
   for (const { atMillis, detail, property, replay, seed } of violations) {
     printLine(`seed ${seed}: ${property} at ${atMillis} ms: ${detail}`)

@@ -46,6 +46,7 @@ describe("synod simulate durable", () => {
     const words = ["simulate", "durable", "--scenario", "joints", "--seeds", "1", "--strategy", "random"]
     const { stdout } = await synod(words, { timeout: 60_000 })
     expect(stdout).toMatch(/^1 seed of the strategy random passed, .*never happened: .*\n$/)
+    expect(stdout).toMatch(/; disturbances without the nemesis: \w/)
     const covered = (await synod([...words, "--coverage"], { timeout: 60_000 })).stdout
     expect(covered).toContain("cells were reached")
     expect(covered.endsWith(stdout)).toBe(true)
