@@ -62,18 +62,20 @@ describe("a cron task", () => {
     const deploy = (node) => Effect.all([Effect.sleep("5 seconds"), node.stop, node.restart({ layer: later() })])
     const reported = Effect.map(
       nodes.b.run(Effect.flatMap(operator, (one) => one.overview())),
-      ({ hosts }) => hosts.flatMap(({ report }) => report?.unserved ?? [])
+      ({ hosts }) => hosts.flatMap(({ report }) => report?.unserved ?? []).toSorted()
     )
     yield* Effect.zipRight(deploy(nodes.a), Effect.sleep("20 seconds"))
     expect(yield* reported).toEqual([])
 
     yield* Effect.sleep("60 seconds")
-    const idle = names.filter((name) => !ran.has(name))
+    // the layers of the tasks are built concurrently, so the problems have no fixed order
+    const idle = names.filter((name) => !ran.has(name)).toSorted()
     const texts = idle.map((name) => expect.stringContaining(`the cron task "${name}" does not run`))
     expect(idle).not.toEqual([])
     expect(yield* reported).toEqual(texts)
-    expect(yield* nodes.a.run(DurableActors.health)).toMatchObject({ isReady: true, problems: texts })
-    expect(warnings.filter((line) => line.includes("does not run"))).toEqual(texts)
+    const { isReady, problems } = yield* nodes.a.run(DurableActors.health)
+    expect([isReady, problems.toSorted()]).toEqual([true, texts])
+    expect(warnings.filter((line) => line.includes("does not run")).toSorted()).toEqual(texts)
 
     yield* Effect.all([deploy(nodes.b), deploy(nodes.c), Effect.sleep("30 seconds")])
     expect([ran.size, yield* reported]).toEqual([names.length, []])

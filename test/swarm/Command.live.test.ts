@@ -21,7 +21,8 @@ describe("synod simulate system", () => {
 })
 
 describe("synod simulate durable", () => {
-  const seeds = scaled(4, 8)
+  // seed 7 is the first that draws the joints, which have the cells
+  const seeds = scaled(8)
 
   it("finds no violation, with the same runs on two threads", { timeout: 120_000 * seeds }, async () => {
     const run = async (workers: number) => {
