@@ -24,7 +24,7 @@ import { frameworks } from "./verify/frameworks.mjs"
 import { examples, firstPages, scheduler, shop } from "./verify/manual.mjs"
 import { verifyOn } from "./verify/otherEffect.mjs"
 import { runParts } from "./verify/parts.mjs"
-import { node, stopAll } from "./verify/processes.mjs"
+import { node, run, stopAll } from "./verify/processes.mjs"
 import { releasedData } from "./verify/released.mjs"
 import { otherRuntimes } from "./verify/runtimes.mjs"
 import { isLive, omissionsIn, selection, testFiles } from "./verify/tests.mjs"
@@ -77,13 +77,14 @@ process.env.NODE_COMPILE_CACHE = join(temporary, "compiled")
 
 const scale = Number(process.env.SYNOD_SCALE ?? 1)
 
-const edition = (...args) => node([join(root, "scripts", "effect4.mjs"), ...args], root, 7_200_000 * scale)
+const edition = (args, env) =>
+  run(process.execPath, [join(root, "scripts", "effect4.mjs"), ...args], root, env, 7_200_000 * scale)
 
 const chosenFiles = () => testFiles().filter((file) => file.startsWith(values.only))
 
 /** Returns the totals of vitest. */
-const vitest = async (files) =>
-  files.length === 0 ? "no files" : (await edition("test", "--reporter=dot", ...files)).match(/Tests .*/)[0]
+const vitest = async (files, env) =>
+  files.length === 0 ? "no files" : (await edition(["test", "--reporter=dot", ...files], env)).match(/Tests .*/)[0]
 
 /** Leaves out the workloads that run the server of the command and Effect Cluster, which stay on Effect 3. */
 const withoutServer = {
@@ -131,13 +132,14 @@ const once = (make) => {
   return () => made ??= make()
 }
 
-const tarball = once(async () => resolve(values.tarball ?? (await edition("pack")).trim().split("\n").at(-1)))
+const tarball = once(async () => resolve(values.tarball ?? (await edition(["pack"])).trim().split("\n").at(-1)))
 
 /** These tests use the built packages of both editions. */
 const liveTests = async () => {
   const files = chosenFiles().filter(isLive)
   if (files.length > 0) await applications()
-  return vitest(files)
+  // the test of an example runs npm, which may need the extra certificates of this environment
+  return vitest(files, process.env)
 }
 
 /** The folder of an application for each major version of Effect. */
@@ -147,7 +149,7 @@ const applications = once(async () => ({
 }))
 
 const parts = {
-  types: () => edition("check"),
+  types: () => edition(["check"]),
   selection: () => vitest(selection()),
   runtime: () => vitest(chosenFiles().filter((file) => !isLive(file))),
   swarm: () => swarm(scale > 1 ? 10 * scale : 3),
