@@ -11,12 +11,12 @@ import { showProgress } from "../scripts/progress.mjs"
 
 const here = fileURLToPath(new URL(".", import.meta.url))
 
-/** The suites import some files of the harness of the package by their paths. */
-const shared = join(here, "..", "src", "lab", "benchmark", "internal")
+/** The suites import some private files of these folders by their paths. */
+const shared = ["src/lab/benchmark/internal", "src/core", "src/protocols/sort"].map((folder) => join(here, "..", folder))
 
 const pathsIn = (folder) => ["", ...readdirSync(folder, { recursive: true })].map((name) => join(folder, name))
 
-const inputs = () => [here, shared].flatMap(pathsIn)
+const inputs = () => [here, ...shared].flatMap(pathsIn)
 
 /** Whether `out` was compiled after the last change. Folders count too, because they change when a file is deleted. */
 const isCurrent = (out) => {

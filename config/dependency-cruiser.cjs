@@ -413,7 +413,7 @@ module.exports = {
       comment: "synod/lab and synod/testing do not load the catalogue, also not through another index module.",
       severity: "error",
       from: { path: "^src/(lab|testing)\\.ts$" },
-      to: { path: "^src/(catalogue/|(catalogue|deprecated|index)\\.ts$)" }
+      to: { path: "^src/(catalogue/|(catalogue|index)\\.ts$)" }
     },
     {
       name: "optional-peers",

@@ -19,7 +19,7 @@ const node = (args, options) =>
 const check = (paths, sources) => {
   const isChosen = (file) => paths.length === 0 || paths.some((path) => file.startsWith(path))
   const files = paths.length === 0
-    ? modules().map((name) => `src/${name}.ts`)
+    ? modules().map(({ source }) => `src/${source}.ts`)
     : [...sources].filter(([file, origin]) => file.endsWith(".ts") && isChosen(origin)).map(([file]) => file)
   const compilerOptions = { types: ["node"], composite: false, noEmit: true, declarationMap: false }
   write("tsconfig.check.json", JSON.stringify({ extends: "./config/tsconfig.base.json", files, compilerOptions }))

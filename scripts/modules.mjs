@@ -1,16 +1,15 @@
-// The modules that users can import. docs/reference/modules.md lists the supported ones, and test/released/modules.txt
-// the released ones. As a program, this file checks that every other public module is described by a page.
+// The modules that users can import. docs/reference/modules.md lists them. As a program, this file checks that the page
+// and the exports of package.json agree.
 // usage: node scripts/modules.mjs
 import { readFileSync } from "node:fs"
 import { posix } from "node:path"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
-import { manifest, namesIn, root } from "./package/manifest.mjs"
-import { listed } from "./released/fixtures.mjs"
+import { manifest, publicModules, root } from "./package/manifest.mjs"
 
 const read = (file) => readFileSync(`${root}${file}`, "utf8")
 
-/** Returns the supported modules in the order of the page. `path` is the file below `src`, without its extension. */
+/** Returns the supported modules in the order of the page. `path` is what follows `synod/` in an import. */
 export const supportedModules = (page = read("docs/reference/modules.md")) =>
   page.split(/^## /m).find((section) => section.startsWith("Supported modules")).split(/^### /m).slice(1)
     .flatMap((section) => {
@@ -21,60 +20,39 @@ export const supportedModules = (page = read("docs/reference/modules.md")) =>
       })
     })
 
-/** Returns the module to which the `exports` of a package lead. Node.js takes the longest pattern that matches. */
-const targetOf = (exports, path) => {
-  const matches = (key) => key.endsWith("*") ? `./${path}`.startsWith(key.slice(0, -1)) : key === `./${path}`
-  const [key] = Object.keys(exports).filter(matches).toSorted((a, b) => b.length - a.length)
-  return exports[key]?.default?.replace("*", path.slice(key.length - "./*".length)).replaceAll(/^\.\/dist\/|\.js$/g, "")
-}
-
-/** Returns the paths that users can import. */
-export const importableIn = (paths, exports = manifest.exports) =>
-  paths.filter((path) => targetOf(exports, path) !== undefined)
-
-/** Returns the module that an entry point exports under a name. */
-const exportedAs = (sources, from, name) => {
+/** Returns the source of the module that an entry point exports under a name. */
+const exportedAs = (textOf, from, name) => {
   const entry = from === "synod" ? "index" : from.replace(/^synod\//, "")
-  const [, target] = new RegExp(`^export \\* as ${name} from "(.+)\\.js"`, "m").exec(sources(entry)) ?? []
+  const [, target] = new RegExp(`^export \\* as ${name} from "\\./(.+)\\.js"`, "m").exec(textOf(entry)) ?? []
   // a file `onDemand` stands for the public module that it loads
-  return target && posix.join(posix.dirname(entry), target.replace("internal/onDemand", name))
+  return target && posix.normalize(target.replace("internal/onDemand", name))
 }
 
-/** Returns what is wrong with the public interface, as sentences. `sources` returns the text of a module. */
-export const problems = ({ exports, modules, pages, released, sources, supported }) => {
-  const importable = new Set(importableIn(modules, exports))
-  const described = new Set([...pages.matchAll(/["`]synod\/([\w/-]+)["`]/g)].map(([, path]) => path))
+/** Returns what is wrong with the public interface, as sentences. `textOf` returns the text of a source. */
+export const problems = ({ exports, page, textOf }) => {
+  const patterns = Object.keys(exports).filter((key) => key.includes("*") && exports[key].default !== undefined)
+  if (patterns.length > 0) return patterns.map((key) => `${key} is a wildcard. List each path in package.json.`)
+
+  const sources = new Map(publicModules(exports).map(({ path, source }) => [path, source]))
+  const shown = ["index", ...Array.from(page.matchAll(/`synod\/([\w/-]+)`/g), ([, path]) => path)]
+  const unlisted = [...sources.keys()].filter((path) => !shown.includes(path))
+  const closed = shown.filter((path) => !sources.has(path))
+  const misplaced = supportedModules(page).filter(({ from, name, path }) =>
+    from !== undefined && exportedAs(textOf, from, name) !== sources.get(path)
+  )
   return [
-    ...[...importable].filter((path) => !released.includes(path) && !described.has(path)).map((path) =>
-      `src/${path}.ts is a new public module. Move it into a folder that the exports of package.json close, ` +
-      `such as internal, or describe \`synod/${path}\` on a page.`
-    ),
-    ...released.filter((path) => !importable.has(targetOf(exports, path))).map((path) =>
-      `synod/${path} was released, and users can no longer import it.`
-    ),
-    ...supported.flatMap(({ from, name, path }) =>
-      !importable.has(path)
-        ? [`docs/reference/modules.md lists synod/${path}, which users cannot import.`]
-        : from !== undefined && exportedAs(sources, from, name) !== path
-        ? [`docs/reference/modules.md says that ${from} exports synod/${path} as ${name}, but it does not.`]
-        : []
+    ...unlisted.map((path) => `Users can import synod/${path}, and the page does not list it.`),
+    ...closed.map((path) => `The page lists synod/${path}, which users cannot import.`),
+    ...misplaced.map(({ from, name, path }) =>
+      `The page says that ${from} exports synod/${path} as ${name}, but it does not.`
     )
   ]
 }
 
-const main = () => {
-  const supported = supportedModules()
-  const found = problems({
-    exports: JSON.parse(read("package.json")).exports,
-    modules: namesIn(`${root}src`, ".ts").filter((name) => !/\.(d|e4)$/.test(name)),
-    pages: namesIn(`${root}docs`, ".md").map((page) => read(`docs/${page}.md`)).join("\n"),
-    released: listed("modules.txt").map(([path]) => path),
-    sources: (path) => read(`src/${path}.ts`),
-    supported
-  })
+if (process.argv[1] === fileURLToPath(import.meta.url)) {
+  const page = "docs/reference/modules.md"
+  const found = problems({ exports: manifest.exports, page: read(page), textOf: (source) => read(`src/${source}.ts`) })
   for (const problem of found) console.error(problem)
-  console.log(`${supported.length} supported modules, ${found.length} problems`)
+  console.log(`${page}: ${publicModules().length} paths, ${found.length} problems`)
   process.exitCode = found.length > 0 ? 1 : 0
 }
-
-if (process.argv[1] === fileURLToPath(import.meta.url)) main()

@@ -3,34 +3,28 @@ import assert from "node:assert/strict"
 import { problems, supportedModules } from "./modules.mjs"
 
 const page = `## Supported modules
-### Actors
+### Consensus
 | module | from | path | purpose |
 |---|---|---|---|
-| \`Actor\` | \`synod\` | \`synod/actor/Actor\` | defines actors |
+| \`Raft\` | \`synod\` | \`synod/services/Raft\` | orders commands |
 ## Advanced modules
-| \`synod/core/*\` | the rest |`
+| \`Heap\` | the rest |`
 
-const supported = supportedModules(page)
-assert.deepEqual(supported, [{ group: "Actors", name: "Actor", from: "synod", path: "actor/Actor" }])
+assert.deepEqual(supportedModules(page), [{ group: "Consensus", name: "Raft", from: "synod", path: "services/Raft" }])
 
-const released = ["actor/Actor", "core/Heap"]
+const entry = (path, source = path) => ({ module: `./dist/modules/${source}.js`, default: `./dist/${path}.js` })
 const sound = {
-  exports: { "./actor/internal/*": { types: "./*.d.ts" }, "./*": { default: "./dist/*.js" } },
-  modules: [...released, "actor/internal/Cell"],
-  pages: page,
-  released,
-  sources: () => `export * as Actor from "./actor/Actor.js"`,
-  supported
+  exports: { ".": entry("index"), "./services/Raft": entry("services/Raft", "services/consensus/Raft") },
+  page,
+  textOf: () => `export * as Raft from "./services/consensus/Raft.js"`
 }
 const check = (change) => problems({ ...sound, ...change }).join("\n")
-const adding = (path) => ({ modules: [...sound.modules, path] })
+const adding = (path) => ({ exports: { ...sound.exports, [`./${path}`]: entry(path) } })
 
 assert.equal(check({}), "")
-assert.match(check(adding("core/Ring")), /core\/Ring.ts is a new public module/)
-assert.match(check(adding("core/internal/Ring")), /is a new public module/) // the exports leave this folder open
-assert.match(check({ ...adding("core/Ring"), pages: "`synod/core/RingBuffer`" }), /is a new public module/)
-assert.equal(check({ ...adding("core/Ring"), pages: "Import `synod/core/Ring`." }), "")
-assert.match(check({ modules: ["actor/Actor"] }), /core\/Heap was released/)
-assert.match(check({ exports: { ...sound.exports, "./core/*": null } }), /core\/Heap was released/)
-assert.match(check({ modules: ["core/Heap"] }), /lists synod\/actor\/Actor, which users cannot import/)
-assert.match(check({ sources: () => "" }), /exports synod\/actor\/Actor as Actor, but it does not/)
+assert.match(check(adding("core/Ring")), /can import synod\/core\/Ring, and the page does not list it/)
+assert.match(check({ ...adding("core/Ring"), page: `${page} \`synod/core/RingBuffer\`` }), /does not list it/)
+assert.equal(check({ ...adding("core/Ring"), page: `${page} Import \`synod/core/Ring\`.` }), "")
+assert.match(check(adding("core/*")), /is a wildcard/)
+assert.match(check({ exports: { ".": entry("index") } }), /lists synod\/services\/Raft, which users cannot import/)
+assert.match(check({ textOf: () => "" }), /exports synod\/services\/Raft as Raft, but it does not/)

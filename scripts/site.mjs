@@ -18,6 +18,7 @@ import {
 } from "typedoc"
 import { catalogueLists } from "./catalogue-lists.mjs"
 import { supportedModules } from "./modules.mjs"
+import { sourceOf } from "./package/manifest.mjs"
 
 const root = fileURLToPath(new URL("..", import.meta.url))
 const out = join(root, "build", "site")
@@ -38,7 +39,7 @@ const pages = [{ group: listed[0].group, title: "Index by task", file: index }, 
 const modules = supportedModules().map((module) => ({
   ...module,
   group: `API: ${module.group}`,
-  file: join(root, "src", `${module.path}.ts`)
+  file: join(root, "src", `${sourceOf(module.path)}.ts`)
 }))
 
 const lists = new Map(Object.entries(await catalogueLists()).map(([page, text]) => [join(root, "docs", page), text]))

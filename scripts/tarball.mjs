@@ -30,7 +30,7 @@ import { pathToFileURL } from "node:url"
 import { supportedModules } from "./modules.mjs"
 import { translated } from "./package/effect3.mjs"
 import { checkLoads } from "./package/loads.mjs"
-import { isPublic, manifest, namesIn, root } from "./package/manifest.mjs"
+import { manifest, namesIn, publicModules, root, sourceOf } from "./package/manifest.mjs"
 
 const maxBytes = 28_000_000
 
@@ -95,8 +95,8 @@ const differences = (installed, names) => {
       isModule(value) ? Object.fromEntries(Object.entries(value).map(([name, part]) => [name, outline(part)]))
       : typeof value === "function" && /^class\\b/.test(Function.prototype.toString.call(value)) ? value.name
       : typeof value
-    for (const name of ${JSON.stringify(names)}) {
-      assert.deepStrictEqual(outline(await load(name)), outline(await load("modules/" + name)))
+    for (const [name, source] of ${JSON.stringify(names.map((name) => [name, sourceOf(name)]))}) {
+      assert.deepStrictEqual(outline(await load(name)), outline(await load("modules/" + source)))
     }
     const [{ Actor, KeyValue }, byPath] = await Promise.all([import("synod"), import("synod/services/KeyValue")])
     assert.deepStrictEqual({ ...KeyValue }, { ...byPath })
@@ -178,7 +178,7 @@ const optional = [...Object.keys(manifest.peerDependenciesMeta), ...Object.keys(
 
 /** The modules that are made for an optional package. */
 const integrations =
-  /(^|\/)(Postgres\w+|Actor(Entity|Gateway|Client|Workflows|Queues|RateLimits)|Cluster\w+|SqlInbox|[Rr]eact|testing|Vitest)$/
+  /(^|\/)(Postgres\w+|Actor(Entity|Gateway|Client|Workflows|Queues|RateLimits)|Cluster\w+|SqlInbox|[Rr]eact|testing)$/
 
 /** Bundles the modules where no optional package is installed. Throws if a module needs one. */
 const bundleWithoutOptional = (specifiers) => {
@@ -211,40 +211,24 @@ try {
   if (!existsSync(join(root, "dist"))) throw new Error("dist is missing: run npm run build first")
   const tarball = pack()
   const installed = install(tarball)
-  const modules = namesIn(join(installed, "dist"), ".js")
-  const hidden = modules.filter((name) => !isPublic(name))
-  const open = modules.filter(isPublic)
+  const open = publicModules().map(({ path }) => path)
+  const hidden = namesIn(join(installed, "dist"), ".js").filter((name) => !open.includes(name))
   const specifier = (name) => name === "index" ? manifest.name : `${manifest.name}/${name}`
-  // the names of the modules, and other paths that a user might try
-  const refused = hidden.flatMap((
-    name
-  ) => [
-    specifier(name),
-    `${specifier(name)}.js`,
-    `${manifest.name}/dist/${name}.js`,
-    `${manifest.name}/src/${name}.ts`
-  ])
+  const refused = hidden.flatMap((name) => [name, `types/${name}`, `dist/${name}.js`].map(specifier))
 
-  if (hidden.length === 0 || !open.includes("index")) {
-    failures.push(
-      `the tarball has ${hidden.length} internal modules and ${open.length} public ones, expected some of both`
-    )
-  }
+  if (hidden.length === 0) failures.push("the tarball has no private module")
   const outcomes = importAll([...refused, ...open.map(specifier)])
-  for (const name of refused) {
-    const isShut = outcomes[name] === "ERR_PACKAGE_PATH_NOT_EXPORTED" ||
-      // the exports map these paths to files that do not exist, such as dist/dist/... and dist/x.js.js
-      (outcomes[name] === "ERR_MODULE_NOT_FOUND" && !hidden.map(specifier).includes(name))
-    if (!isShut) failures.push(`${name} can be imported, although it is internal: ${outcomes[name]}`)
+  for (const name of refused.filter((name) => outcomes[name] !== "ERR_PACKAGE_PATH_NOT_EXPORTED")) {
+    failures.push(`${name} can be imported, although it is private: ${outcomes[name]}`)
   }
   for (const name of open.map(specifier)) {
-    const isForVitest = name.endsWith("/testing") || name.endsWith("/testing/Vitest") // vitest can only be imported in its own workers
+    const isForVitest = name.endsWith("/testing") // vitest can only be imported in its own workers
     if (isForVitest && outcomes[name].includes("Vitest failed to access its internal state")) continue
     if (outcomes[name] !== "imports") failures.push(`${name} cannot be imported: ${outcomes[name]}`)
   }
   console.log(`imports: ${hidden.length} internal modules refused, ${open.length} public ones imported`)
 
-  const single = open.filter((name) => hidden.includes(`modules/${name}`) && outcomes[specifier(name)] === "imports")
+  const single = open.filter((name) => outcomes[specifier(name)] === "imports")
   const different = differences(installed, single)
   if (different !== undefined) failures.push(`the joined modules differ from the single ones:\n${different}`)
   for (const options of [{ platform: "node" }, { platform: "browser", conditions: [] }]) {
@@ -307,8 +291,8 @@ try {
   if (errors !== "") failures.push(`the declarations of a library that uses the package are wrong:\n${errors}`)
 
   lint("publint", installed, "--strict", "--pack", "false")
-  // attw creates several programs for each module; these are one for each form of an entry in the exports
-  lint("attw", tarball, "--profile", "esm-only", "--entrypoints", "./core/Prng", "./model/packs/Pack")
+  // attw creates several programs for each module; the source of the second one has another path
+  lint("attw", tarball, "--profile", "esm-only", "--entrypoints", "./core/Protocol", "./services/LockError")
 
   const links = brokenLinks(installed)
   if (links.length > 0) failures.push(`links that lead nowhere in the package:\n${links.join("\n")}`)

@@ -59,6 +59,8 @@ export * as Prng from "./core/Prng.js"
 export * as Protocol from "./core/Protocol.js"
 /** @since 0.1.0 */
 export * as Quorum from "./core/Quorum.js"
+/** @since 0.9.0 */
+export * as Recorder from "./core/Recorder.js"
 /** @since 0.1.0 */
 export * as Tape from "./core/Tape.js"
 /** @since 0.1.0 */
@@ -205,6 +207,3 @@ export * as MemoryDisk from "./storage/MemoryDisk.js"
 export * as Storage from "./storage/Storage.js"
 /** @since 0.1.0 */
 export * as StorageError from "./storage/StorageError.js"
-
-/** @since 0.1.0 */
-export * from "./deprecated.js"

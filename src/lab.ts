@@ -11,6 +11,8 @@ export * as ActorCheck from "./lab/applications/ActorCheck.js"
 export * as Benchmark from "./lab/benchmark/Benchmark.js"
 /** @since 0.2.0 */
 export * as Checker from "./lab/checker/Checker.js"
+/** @since 0.9.0 */
+export * as Checkpoint from "./lab/checker/Checkpoint.js"
 /** @since 0.2.0 */
 export * as Verifier from "./lab/checker/Verifier.js"
 /** @since 0.2.0 */
@@ -29,6 +31,8 @@ export * as Consistency from "./lab/consistency/Consistency.js"
 export * as Eventual from "./lab/consistency/Eventual.js"
 /** @since 0.2.0 */
 export * as History from "./lab/consistency/History.js"
+/** @since 0.9.0 */
+export * as HistoryImport from "./lab/consistency/Import.js"
 /** @since 0.2.0 */
 export * as Linearizability from "./lab/consistency/Linearizability.js"
 /** @since 0.2.0 */

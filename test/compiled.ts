@@ -10,6 +10,7 @@ import { fileURLToPath } from "node:url"
 import type { Plugin } from "vitest/config"
 import type { TestProject } from "vitest/node"
 import { bundleName, bundleSource } from "../scripts/package/inspector.mjs"
+import { sourceOf } from "../scripts/package/manifest.mjs"
 
 const src = fileURLToPath(new URL("../src/", import.meta.url))
 /** scripts/planted-bugs/byTest.mjs names a folder of its own, in which it plants bugs. */
@@ -70,7 +71,7 @@ export const compiledSource: Plugin = {
   enforce: "pre",
   resolveId: (id, importer) => {
     if (id === "synod") return `${folder}index.js`
-    if (id.startsWith("synod/")) return `${folder}${id.slice("synod/".length)}.js`
+    if (id.startsWith("synod/")) return `${folder}${sourceOf(id.slice("synod/".length))}.js`
     if (!id.startsWith(".") || importer === undefined) return undefined
     const file = path.resolve(path.dirname(importer), id)
     if (!file.startsWith(src) || needsVitest(file)) return undefined

@@ -4,7 +4,6 @@ import { buildSync } from "esbuild"
 import { cpSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { filesIn } from "../package/effect3.mjs"
-import { forward } from "../package/forward.mjs"
 import { writeLibrary } from "../package/library.mjs"
 import { root } from "../package/manifest.mjs"
 import { edition, modules } from "./manifest.mjs"
@@ -25,7 +24,6 @@ const inputs = ["effect4/build/src", "scripts/package", "scripts/effect4"].flatM
 if (inputs.some((file) => changedAt(join(root, file)) >= changedAt(stamp))) {
   rmSync(dist, { recursive: true, force: true })
   await writeLibrary(staged, modules(), 4)
-  forward(staged)
   writeFileSync(stamp, "")
 }
 

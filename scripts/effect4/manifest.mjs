@@ -6,7 +6,7 @@ import { home, readJson } from "./stage.mjs"
 /** The bridge to Effect Cluster, whose successor in Effect 4 is unstable. */
 const absent = ["durable/ActorEntity", "services/ClusterStorage"]
 
-export const modules = () => publicModules().filter((name) => !absent.includes(name))
+export const modules = () => publicModules().filter(({ path }) => !absent.includes(path))
 
 const tested = readJson(join(home, "package.json")).devDependencies
 

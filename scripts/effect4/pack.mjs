@@ -10,7 +10,6 @@ import { isCurrent } from "../build.mjs"
 import { writeCommandLine } from "../package/commandLine.mjs"
 import { writeDeclarations } from "../package/declarations.mjs"
 import { filesIn } from "../package/effect3.mjs"
-import { forward } from "../package/forward.mjs"
 import { writeLibrary } from "../package/library.mjs"
 import { manifest, root } from "../package/manifest.mjs"
 import { edition, modules } from "./manifest.mjs"
@@ -59,7 +58,7 @@ const writeTypes = async () => {
     "config/tsconfig.build.json",
     JSON.stringify({
       extends: "./tsconfig.base.json",
-      files: modules().map((name) => `../src/${name}.ts`),
+      files: modules().map(({ source }) => `../src/${source}.ts`),
       compilerOptions: {
         ...compilerOptions,
         composite: false,
@@ -77,7 +76,6 @@ const writeDist = async () => {
   rmSync(join(staged, "dist"), { recursive: true, force: true })
   const [imports] = await Promise.all([writeLibrary(staged, modules(), 4), writeTypes(), copyOrWriteCommandLine()])
   assertDeclared(imports)
-  forward(staged)
 }
 
 /** Returns the path of the tarball. */

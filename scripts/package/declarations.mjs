@@ -29,7 +29,7 @@ export const writeDeclarations = async (home, modules, rewrite = (text) => text)
     "close"
   )
   if (status !== 0) throw new Error("the compiler could not write the declarations")
-  const names = new Set(modules)
+  const names = new Set(modules.map(({ source }) => source))
   for (const name of names) {
     const text = withDocumentedOverloads(rewrite(readFileSync(join(all, `${name}.d.ts`), "utf8")))
     const code = text.replaceAll(/^\s*\/?\*.*$/gm, "") // examples have imports too

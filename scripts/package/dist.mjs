@@ -4,7 +4,6 @@ import process from "node:process"
 import { writeCommandLine } from "./commandLine.mjs"
 import { writeDeclarations } from "./declarations.mjs"
 import { docstringsForEffect3 } from "./effect3.mjs"
-import { forward } from "./forward.mjs"
 import { writeLibrary } from "./library.mjs"
 import { publicModules, root } from "./manifest.mjs"
 
@@ -15,5 +14,4 @@ const outcomes = await Promise.allSettled([
 ])
 const errors = outcomes.filter(({ status }) => status === "rejected").map(({ reason }) => reason.message)
 for (const error of errors) console.error(error)
-if (errors.length === 0) forward(root)
-else process.exitCode = 1
+if (errors.length > 0) process.exitCode = 1

@@ -109,7 +109,7 @@ const byLines = ({ file, mappings, sources, version }, code, compacted) => {
 export const writeLibrary = async (home, modules, major) => {
   const build = await rollup({
     input: {
-      ...Object.fromEntries(modules.map((name) => [name, fileOf(home, name)])),
+      ...Object.fromEntries(modules.map(({ path, source }) => [path, fileOf(home, source)])),
       // the inspector is only text, so both forms of the library and the command line share one file
       [`modules/${bundleName}`]: fileOf(home, bundleName)
     },

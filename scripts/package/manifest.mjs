@@ -15,15 +15,16 @@ export const namesIn = (folder, extension) =>
     .toSorted()
 
 /**
- * The folders that the exports exclude. Some of them have only `types`, because TypeScript names their files in the
- * declarations of a user's library.
+ * Returns the modules that users can import. `synod/PATH` is the file dist/PATH.js, and has the names of src/SOURCE.ts.
+ * The two differ where a module lies in the folder of its feature, as `services/KeyValue` does.
  */
-const closed = Object.entries(manifest.exports)
-  .filter(([path, to]) => path.endsWith("*") && to?.default === undefined)
-  .map(([path]) => path.slice(2, -1))
+export const publicModules = (exports = manifest.exports) =>
+  Object.values(exports).filter((to) => to.default !== undefined).map((to) => ({
+    path: to.default.slice("./dist/".length, -".js".length),
+    source: to.module.slice("./dist/modules/".length, -".js".length)
+  }))
 
-/** Whether users may import a module. `name.e4` is the source of `name` in the edition for Effect 4. */
-export const isPublic = (name) =>
-  !name.endsWith(".e4") && !name.split("/").includes("internal") && !closed.some((folder) => name.startsWith(folder))
+/** Returns the source of `synod/PATH`. Tests also name private modules in this way, and these are their own source. */
+export const sourceOf = (path) => sources.get(path) ?? path
 
-export const publicModules = () => namesIn(join(root, "src"), ".ts").filter(isPublic)
+const sources = new Map(publicModules().map(({ path, source }) => [path, source]))

@@ -45,7 +45,7 @@ const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true })
  *
  * @example
  * ```ts
- * import { Reader, Writer } from "synod/network/Bytes"
+ * import { Reader, Writer } from "synod/network/Codec"
  *
  * const writer = new Writer()
  * writer.string("Ada")

@@ -24,7 +24,7 @@ import { digested } from "./internal/trieDigest.js"
  *
  * @example
  * ```ts
- * import { PersistentMap } from "synod/core/PersistentMap"
+ * import { PersistentMap } from "synod"
  *
  * const map = PersistentMap.empty<number>().set("a", 1)
  * map.set("a", 2).get("a") // 2
@@ -112,7 +112,7 @@ export class PersistentMap<out V> {
    *
    * @example
    * ```ts
-   * import { PersistentMap } from "synod/core/PersistentMap"
+   * import { PersistentMap } from "synod"
    *
    * const before = PersistentMap.from([["a", 1], ["b", 1]])
    * const changes = [...before.set("b", 2).delete("a").changesSince(before)] // [["b", 2]]
@@ -130,7 +130,7 @@ export class PersistentMap<out V> {
    * @example
    * ```ts
    * import { Canonical } from "synod"
-   * import { PersistentMap } from "synod/core/PersistentMap"
+   * import { PersistentMap } from "synod"
    *
    * const add = (value: number, into: Canonical.Digest): void => void into.number(value)
    * const digest = new Canonical.Digest()

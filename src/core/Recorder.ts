@@ -57,12 +57,11 @@ class Sink<P extends Vocabulary> implements Immediate<P> {
  *
  * @example
  * ```ts
- * import { Protocol } from "synod"
- * import { Recorder } from "synod/core/Recorder"
+ * import { type Protocol, Recorder } from "synod"
  *
  * type Ping = Protocol.Types<{ state: number; message: "ping" | "pong" }>
  * const step = (ping: Protocol.Protocol<Ping>, from: Parameters<typeof ping.onMessage>[1]) => {
- *   const out = new Recorder<Ping>(() => 0) // every choice is the benign one
+ *   const out = new Recorder.Recorder<Ping>(() => 0) // every choice is the benign one
  *   const state = ping.onMessage(0, from, "ping", out)
  *   return { state, effects: out.effects } // what a driver would do
  * }
@@ -117,17 +116,16 @@ export class Recorder<P extends Vocabulary> extends Sink<P> implements Outbox<P>
  *
  * @example
  * ```ts
- * import type { Protocol } from "synod"
- * import { perform, Recorder } from "synod/core/Recorder"
+ * import { type Protocol, Recorder } from "synod"
  *
  * // a node that handles messages and sends none
  * const mute = <P extends Protocol.Vocabulary>(inner: Protocol.Protocol<P>): Protocol.Protocol<P> => ({
  *   ...inner,
  *   onMessage: (state, from, message, out) => {
- *     const recorder = new Recorder<P>((n, label) => out.choose(n, label))
+ *     const recorder = new Recorder.Recorder<P>((n, label) => out.choose(n, label))
  *     const next = inner.onMessage(state, from, message, recorder)
  *     for (const record of recorder.records) out.persist(record)
- *     for (const effect of recorder.effects) if (effect._tag !== "Send") perform(effect, out)
+ *     for (const effect of recorder.effects) if (effect._tag !== "Send") Recorder.perform(effect, out)
  *     return next
  *   }
  * })

@@ -73,7 +73,7 @@ export const bytes: Codec<Uint8Array> = {
  * ```ts
  * import { Schema } from "effect"
  * import { Codec, ReplicatedStateMachine } from "synod"
- * import { PersistentMap } from "synod/core/PersistentMap"
+ * import { PersistentMap } from "synod"
  *
  * class Stock extends ReplicatedStateMachine.Tag<Stock>()("Stock", {
  *   command: Schema.Struct({ item: Schema.String, count: Schema.Int }),
@@ -102,7 +102,7 @@ export const persistentMap = <V>(
  * ```ts
  * import { Schema } from "effect"
  * import { Codec } from "synod"
- * import type { PersistentMap } from "synod/core/PersistentMap"
+ * import type { PersistentMap } from "synod"
  *
  * interface Shop {
  *   readonly name: string

@@ -19,26 +19,6 @@ const pieceBytes = 65_536
  * A codec with `paged` divides the value. Any other value is written whole, as a sequence of pages of 64 KiB. A codec
  * with neither `paged` nor `steps` encodes the value at once. Throws `CodecError` for a value that has no encoding.
  *
- * @example
- * ```ts
- * import { Effect, Schema } from "effect"
- * import { Codec, NodeId, Storage } from "synod"
- * import { PersistentMap } from "synod/core/PersistentMap"
- * import { fromPages, toPages } from "synod/network/Paging"
- *
- * const codec = Codec.persistentMap(Codec.fromSchema(Schema.Int))
- * const program = Effect.gen(function*() {
- *   const storage = yield* Storage.Storage
- *   const journal = yield* storage.open({ node: NodeId.make("a"), cluster: "example" })
- *   const pages = yield* journal.pages!
- *   const writing = toPages(codec, PersistentMap.from([["apples", 3]]), pages)
- *   let step = writing.next()
- *   while (step.done !== true) step = writing.next() // other work can run between two steps
- *   yield* pages.flush
- *   return fromPages(codec, step.value, pages).get("apples") // 3
- * })
- * ```
- *
  * @since 0.2.0
  * @category encoding
  */
@@ -52,17 +32,6 @@ export function* toPages<A>(codec: Codec<A>, value: A, pages: PageWriter): Gener
  * Reads a value from its root page. Parts of a value whose codec has `paged` may be read later, when they are needed.
  * Throws `PageLost` for a page that is missing, damaged, or not written by this codec.
  *
- * @example
- * ```ts
- * import { Schema } from "effect"
- * import { Codec } from "synod"
- * import type { PageName, PageReader } from "synod/core/Pages"
- * import { fromPages } from "synod/network/Paging"
- *
- * const stock = Codec.persistentMap(Codec.fromSchema(Schema.Int))
- * const applesIn = (root: PageName, pages: PageReader) => fromPages(stock, root, pages).get("apples")
- * ```
- *
  * @since 0.2.0
  * @category decoding
  */
@@ -72,28 +41,6 @@ export const fromPages = <A>(codec: Codec<A>, root: PageName, pages: PageReader)
 /**
  * Returns how a codec divides its values into pages. If it does not say so itself, values are written whole, in pages
  * of 64 KiB. Use it for the parts of a value with a `paged` of its own.
- *
- * @example
- * ```ts
- * import { Schema } from "effect"
- * import { Codec } from "synod"
- * import type { PersistentMap } from "synod/core/PersistentMap"
- * import { pagedBy } from "synod/network/Paging"
- *
- * interface Shop {
- *   readonly name: string
- *   readonly stock: PersistentMap<number>
- * }
- *
- * const stocks = pagedBy(Codec.persistentMap(Codec.fromSchema(Schema.Int)))
- * const shops: Codec.Paged<Shop> = {
- *   *write({ name, stock }, writer, pages) {
- *     writer.string(name)
- *     return yield* stocks.write(stock, writer, pages)
- *   },
- *   read: (reader, pages) => ({ name: reader.string(), stock: stocks.read(reader, pages) })
- * }
- * ```
  *
  * @since 0.2.0
  * @category combinators

@@ -26,7 +26,7 @@ export type { DiskMap, DiskMapVersion, Range, ReadonlyDiskMap } from "./internal
  * @example
  * ```ts
  * import { Schema } from "effect"
- * import * as DiskMap from "synod/services/DiskMap"
+ * import { DiskMap } from "synod"
  * import * as DiskState from "synod/services/DiskState"
  *
  * class Visits extends DiskState.Tag<Visits>()("Visits", {

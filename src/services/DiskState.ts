@@ -11,7 +11,7 @@
  * @example
  * ```ts
  * import { Effect, Schema } from "effect"
- * import * as DiskMap from "synod/services/DiskMap"
+ * import { DiskMap } from "synod"
  * import * as DiskState from "synod/services/DiskState"
  *
  * class Accounts extends DiskState.Tag<Accounts>()("Accounts", {
@@ -79,7 +79,7 @@ export interface TagClass<Self, Name extends string, T, C, R> extends Context.Ta
  * @example
  * ```ts
  * import { Schema } from "effect"
- * import * as DiskMap from "synod/services/DiskMap"
+ * import { DiskMap } from "synod"
  * import * as DiskState from "synod/services/DiskState"
  *
  * // version 2 also counts the names; it is in force once every voter knows it
@@ -121,8 +121,7 @@ export const Tag =
  * @example
  * ```ts
  * import { Effect, Schema } from "effect"
- * import { ReplicatedStateMachine } from "synod"
- * import * as DiskMap from "synod/services/DiskMap"
+ * import { DiskMap, ReplicatedStateMachine } from "synod"
  * import * as DiskState from "synod/services/DiskState"
  *
  * // one machine for each tenant, whose names are known at run time

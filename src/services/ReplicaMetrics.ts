@@ -11,8 +11,7 @@
  * @example
  * ```ts
  * import { Effect, Layer } from "effect"
- * import { KeyValue, Network, Raft, Storage } from "synod"
- * import * as ReplicaMetrics from "synod/services/ReplicaMetrics"
+ * import { KeyValue, Network, Raft, ReplicaMetrics, Storage } from "synod"
  *
  * const metrics = ReplicaMetrics.layer(Effect.map(KeyValue.KeyValue, ({ replica }) => replica))
  * const store = Layer.provideMerge(metrics, KeyValue.layer).pipe(

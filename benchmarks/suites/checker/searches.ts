@@ -1,5 +1,5 @@
 /** Whole searches by the checker, with the counts that each must have. */
-import * as Catalog from "synod/catalogue/Catalog"
+import { Catalog } from "synod/catalogue"
 import type { Report } from "synod/lab/checker/Checker"
 import { check, checkSystem } from "synod/lab/checker/Checker"
 import type { Started } from "../../harness/Suite.js"

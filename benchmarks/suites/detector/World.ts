@@ -2,15 +2,15 @@
  * Nodes on virtual time, with faults that the simulator does not have: delays with any distribution, and paused
  * processes. Like a real event loop, a process fires its timers after a pause before it reads its sockets.
  */
-import { Heap } from "synod/core/Heap"
-import type { NodeId } from "synod/core/NodeId"
+import type { NodeId } from "synod"
 import type { Protocol, Vocabulary } from "synod/core/Protocol"
-import { Recorder } from "synod/core/Recorder"
+import { Heap } from "../../../src/core/Heap.js"
+import { Recorder } from "../../../src/core/Recorder.js"
 
 /** All times in milliseconds. */
 export interface Conditions {
   /** How long a message takes, or `undefined` if it is lost. */
-  readonly travel: (from: NodeId, to: NodeId, now: number) => number | undefined
+  readonly travel: (from: NodeId.NodeId, to: NodeId.NodeId, now: number) => number | undefined
   /** The only randomness of the protocol. */
   readonly choose: (n: number, label: string) => number
 }
@@ -23,7 +23,7 @@ interface Item {
 
 /** A node that is down has no state; its durable part waits. */
 interface Host<P extends Vocabulary> {
-  readonly id: NodeId
+  readonly id: NodeId.NodeId
   readonly protocol: Protocol<P>
   state: P["state"] | undefined
   durable: P["durable"]
@@ -41,15 +41,15 @@ export class World<P extends Vocabulary> {
   sent = 0
   private order = 0
   private readonly agenda = new Heap<Item>((a, b) => a.at < b.at || (a.at === b.at && a.order < b.order))
-  private readonly hosts: ReadonlyMap<NodeId, Host<P>>
+  private readonly hosts: ReadonlyMap<NodeId.NodeId, Host<P>>
   private readonly out: Recorder<P>
 
   constructor(
-    readonly nodes: ReadonlyArray<NodeId>,
+    readonly nodes: ReadonlyArray<NodeId.NodeId>,
     /** `clock` is the wall's: only a detector that is wrong about time asks for it. */
     protocol: (clock: () => number) => Protocol<P>,
     readonly conditions: Conditions,
-    private readonly onEvent: (node: NodeId, event: P["event"]) => void
+    private readonly onEvent: (node: NodeId.NodeId, event: P["event"]) => void
   ) {
     this.out = new Recorder(conditions.choose)
     const shared = protocol(() => this.now)
@@ -80,17 +80,17 @@ export class World<P extends Vocabulary> {
     this.now = until
   }
 
-  state(node: NodeId): P["state"] | undefined {
+  state(node: NodeId.NodeId): P["state"] | undefined {
     return this.hosts.get(node)?.state
   }
 
-  boot(node: NodeId): void {
+  boot(node: NodeId.NodeId): void {
     const host = this.hosts.get(node)!
     host.life++
     this.step(host, (out) => host.protocol.start({ id: node, nodes: this.nodes }, host.durable, out))
   }
 
-  crash(node: NodeId): void {
+  crash(node: NodeId.NodeId): void {
     const host = this.hosts.get(node)!
     host.life++
     host.state = undefined
@@ -101,7 +101,7 @@ export class World<P extends Vocabulary> {
   }
 
   /** Stands still: neither timers nor messages reach it before it wakes. */
-  pause(node: NodeId, millis: number): void {
+  pause(node: NodeId.NodeId, millis: number): void {
     const host = this.hosts.get(node)!
     if (host.state === undefined) return
     host.wakesAt = Math.max(host.wakesAt, this.now + millis)
@@ -130,7 +130,7 @@ export class World<P extends Vocabulary> {
     this.at(at, fire)
   }
 
-  private receive(host: Host<P>, from: NodeId, message: P["message"]): void {
+  private receive(host: Host<P>, from: NodeId.NodeId, message: P["message"]): void {
     const { life } = host
     const read = (): void => {
       if (host.life !== life || host.state === undefined) return

@@ -2,9 +2,7 @@
  * The quality of failure detectors, in virtual time. An operation is an hour of five nodes with random faults, which
  * differ in each round. The results do not depend on the machine.
  */
-import * as Heartbeat from "synod/protocols/failure-detector/Heartbeat"
-import * as Patience from "synod/protocols/failure-detector/Patience"
-import * as Swim from "synod/protocols/failure-detector/Swim"
+import { FailureDetectorProtocol } from "synod"
 import type { Group, Implementation, Role, Started } from "../../harness/Suite.js"
 import type { Suite } from "../../harness/Suite.js"
 import type { Quality } from "./quality.js"
@@ -12,6 +10,8 @@ import { crashesIn, measure } from "./quality.js"
 import type { Regime } from "./regimes.js"
 import { regimes } from "./regimes.js"
 import { simpleTimeout } from "./simpleTimeout.js"
+
+const { Heartbeat, Patience, Swim } = FailureDetectorProtocol
 
 const usual = Heartbeat.usual(1_000)
 

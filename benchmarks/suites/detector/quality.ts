@@ -2,11 +2,8 @@
  * How good a detector is in a regime, by the measures of Chen, Toueg and Aguilera, "On the quality of service of
  * failure detectors", IEEE ToC 51(5), 2002.
  */
-import * as NodeIds from "synod/core/NodeId"
-import type { NodeId } from "synod/core/NodeId"
-import * as Prng from "synod/core/Prng"
+import { FailureDetectorProtocol, NodeId, Prng } from "synod"
 import type { Protocol } from "synod/core/Protocol"
-import type { DetectorWords } from "synod/protocols/failure-detector/Detector"
 import type { Regime } from "./regimes.js"
 import { World } from "./World.js"
 
@@ -24,7 +21,7 @@ export interface Quality {
   readonly detected: number
 }
 
-const nodes = ["a", "b", "c", "d", "e"].map(NodeIds.make)
+const nodes = ["a", "b", "c", "d", "e"].map(NodeId.make)
 
 /** A crash every two minutes; the node is down for a third of that. */
 const crashEvery = 120_000
@@ -33,7 +30,7 @@ const downFor = 40_000
 export const crashesIn = (hours: number): number => Math.floor(hours * 3_600_000 / crashEvery) - 1
 
 /** Measures a detector on five nodes for a number of virtual hours. */
-export const measure = <P extends DetectorWords>(
+export const measure = <P extends FailureDetectorProtocol.Detector.DetectorWords>(
   protocol: (clock: () => number) => Protocol<P>,
   regime: Regime,
   hours: number,
@@ -42,7 +39,7 @@ export const measure = <P extends DetectorWords>(
   const faults = Prng.make(seed, "faults")
   const links = Prng.make(seed, "links")
   const choices = Prng.make(seed, "choices")
-  let down: NodeId | undefined
+  let down: NodeId.NodeId | undefined
   let downSince = 0
   let mistakes = 0
   let mistaken = 0

@@ -2,7 +2,7 @@
  * What a detector suffers in an hour: the four regimes of the table, with what is drawn in them. Integers and tables
  * alone, so that equal seeds give equal hours everywhere.
  */
-import * as Prng from "synod/core/Prng"
+import { Prng } from "synod"
 
 export interface Regime {
   readonly name: string

@@ -2,9 +2,8 @@
  * A simple failure detector, as a baseline. It compares a timeout with the system clock every 250 ms, and suspects a
  * node after `threshold` consecutive timeouts.
  */
-import type { NodeId } from "synod/core/NodeId"
+import type { FailureDetectorProtocol, NodeId } from "synod"
 import type { Protocol, Types } from "synod/core/Protocol"
-import type { Event } from "synod/protocols/failure-detector/Detector"
 
 interface Peer {
   readonly heardAt: number
@@ -12,10 +11,10 @@ interface Peer {
 }
 
 export type Words = Types<{
-  state: { readonly peers: ReadonlyMap<NodeId, Peer> }
+  state: { readonly peers: ReadonlyMap<NodeId.NodeId, Peer> }
   message: "beat"
   timer: "beat" | "check"
-  event: Event
+  event: FailureDetectorProtocol.Detector.Event
 }>
 
 export const simpleTimeout = (timeout: number, threshold: number) => (clock: () => number): Protocol<Words> => ({
@@ -35,7 +34,7 @@ export const simpleTimeout = (timeout: number, threshold: number) => (clock: () 
       out.setTimer("beat", 1_000)
       return state
     }
-    const peers = new Map<NodeId, Peer>()
+    const peers = new Map<NodeId.NodeId, Peer>()
     for (const [node, peer] of state.peers) {
       const late = clock() - peer.heardAt > timeout ? peer.late + 1 : 0
       if (late === threshold) out.emit({ _tag: "Suspect", node })

@@ -4,18 +4,17 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Scope from "effect/Scope"
+import { GraphProtocol } from "synod"
 import * as Network from "synod/network/Network"
-import { breadthFirstSearch } from "synod/protocols/graph/BreadthFirstSearch"
-import { run } from "synod/protocols/graph/Computation"
-import type { Graph } from "synod/protocols/graph/Graph"
-import { cut } from "synod/protocols/graph/Partition"
 import * as DistributedGraph from "synod/services/DistributedGraph"
 import * as Storage from "synod/storage/Storage"
 import type { Started } from "../../harness/Suite.js"
 import { checksumOf, graphOf, plainSearch, sourcesOf, summary } from "./workload.js"
 
+const { BreadthFirstSearch, Computation, Partition } = GraphProtocol
+
 /** `n` edges are a whole number of searches. */
-const started = (graph: Graph, search: (source: number) => Int32Array): Started => {
+const started = (graph: GraphProtocol.Graph.Graph, search: (source: number) => Int32Array): Started => {
   const sources = sourcesOf(graph)
   return {
     run: (n) => ({
@@ -32,8 +31,11 @@ export const plain = (scale: number): Started => {
 
 export const kernel = (scale: number): Started => {
   const graph = graphOf(scale)
-  const [whole] = cut(graph, 1)
-  return started(graph, (source) => run([breadthFirstSearch(whole!, source)])[0]!["distances"] as Int32Array) // as the search has them
+  const [whole] = Partition.cut(graph, 1)
+  return started(
+    graph,
+    (source) => Computation.run([BreadthFirstSearch.breadthFirstSearch(whole!, source)])[0]!["distances"] as Int32Array
+  ) // as the search has them
 }
 
 export const graphology = async (scale: number): Promise<Started> => {

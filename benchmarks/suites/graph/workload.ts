@@ -2,14 +2,16 @@
  * Searches that any implementation can do, and what they must find: the graph, where they begin, and a plain search to
  * compare with.
  */
-import { rMat } from "synod/protocols/graph/Generators"
-import type { Graph } from "synod/protocols/graph/Graph"
+import { GraphProtocol } from "synod"
 
 /** As the table of Graph500: 16 edges a vertex, symmetric, without loops and parallel edges. */
-export const graphOf = (scale: number): Graph => rMat({ scale, seed: 1 })
+export const graphOf = (scale: number): GraphProtocol.Graph.Graph => GraphProtocol.Generators.rMat({ scale, seed: 1 })
 
 /** The first vertices with edges. */
-export const sourcesOf = ({ leaving: { begins, ends } }: Graph, count = 4): ReadonlyArray<number> => {
+export const sourcesOf = (
+  { leaving: { begins, ends } }: GraphProtocol.Graph.Graph,
+  count = 4
+): ReadonlyArray<number> => {
   const sources: Array<number> = []
   for (let v = 0; sources.length < count; v++) if (ends[v]! > begins[v]!) sources.push(v)
   return sources
@@ -40,7 +42,10 @@ export const checksumOf = (searches: number, found: (turn: number) => readonly [
 }
 
 /** A queue and rows of typed arrays, downwards only: what plain code does. */
-export const plainSearch = ({ leaving: { begins, ends, targets }, vertices }: Graph, source: number): Int32Array => {
+export const plainSearch = (
+  { leaving: { begins, ends, targets }, vertices }: GraphProtocol.Graph.Graph,
+  source: number
+): Int32Array => {
   const distances = new Int32Array(vertices).fill(-1)
   const queue = new Uint32Array(vertices)
   distances[source] = 0

@@ -11,7 +11,7 @@ import * as TestClock from "effect/TestClock"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
-import * as Deterministic from "synod/lab/testing/Deterministic"
+import { Deterministic } from "synod/lab"
 import type { Round } from "../../harness/Suite.js"
 
 class Join extends Actor.Message("Join", { others: Schema.Array(Schema.Any) }) {}

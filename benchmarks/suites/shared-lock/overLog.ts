@@ -8,14 +8,13 @@ import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Schedule from "effect/Schedule"
 import * as Scope from "effect/Scope"
+import type { SharedLog, SharedLogError } from "synod"
 import * as Network from "synod/network/Network"
 import type { LockOptions } from "synod/services/DistributedLock"
 import { DistributedLock } from "synod/services/DistributedLock"
 import * as EtcdLog from "synod/services/EtcdLog"
 import * as LogConsensus from "synod/services/LogConsensus"
 import * as PostgresLog from "synod/services/PostgresLog"
-import type { SharedLog } from "synod/services/SharedLog"
-import type { LogError } from "synod/services/SharedLogError"
 import { start } from "../commit/postgres.js"
 import type { Client } from "../lock/Client.js"
 import { startMembers } from "../replicated/etcd.js"
@@ -35,7 +34,7 @@ export const connectPostgres = async (fairness?: Fairness): Promise<Client> => {
 }
 
 const connect = async (
-  engine: Layer.Layer<SharedLog, LogError>,
+  engine: Layer.Layer<SharedLog.SharedLog, SharedLogError.LogError>,
   stop: () => Promise<void> | void,
   fairness: Fairness
 ): Promise<Client> => {

@@ -10,11 +10,9 @@ import * as Layer from "effect/Layer"
 import * as Schedule from "effect/Schedule"
 import * as Scope from "effect/Scope"
 import { Buffer } from "node:buffer"
-import { KeyValue, LogConsensus } from "synod"
+import { KeyValue, LogConsensus, SharedLog, SharedLogError } from "synod"
 import * as EtcdLog from "synod/services/EtcdLog"
 import * as PostgresLog from "synod/services/PostgresLog"
-import type { SharedLog } from "synod/services/SharedLog"
-import type { LogError } from "synod/services/SharedLogError"
 import { start } from "../commit/postgres.js"
 import type { Client } from "../replicated/Client.js"
 import { call, field, start as startEtcd, startMembers } from "../replicated/etcd.js"
@@ -32,7 +30,7 @@ export const connectOverEtcd = async (): Promise<Client> => {
 }
 
 const connectOver = async (
-  engine: Layer.Layer<SharedLog, LogError>,
+  engine: Layer.Layer<SharedLog.SharedLog, SharedLogError.LogError>,
   stop: () => Promise<void> | void
 ): Promise<Client> => {
   const scope = await Effect.runPromise(Scope.make())

@@ -3,7 +3,7 @@
  * GNU sort, and two nodes compared with one.
  */
 import process from "node:process"
-import * as Radix from "synod/protocols/sort/Radix"
+import * as Radix from "../../../src/protocols/sort/Radix.js"
 import { versionOf } from "../../harness/Checkout.js"
 import type { Group, Suite } from "../../harness/Suite.js"
 import { start as startNodes } from "./nodes.js"

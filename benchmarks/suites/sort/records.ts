@@ -4,7 +4,7 @@
 import { spawnSync } from "node:child_process"
 import { readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import * as Records from "synod/protocols/sort/Records"
+import * as Records from "../../../src/protocols/sort/Records.js"
 import { temporaryFolder } from "../../harness/Machine.js"
 import type { Started } from "../../harness/Suite.js"
 

@@ -98,7 +98,7 @@ const onPostgres = async (runtime, folder, { port, username }, schema) => {
 const refusesSimulations = async ([command, ...args], folder) => {
   const program = `
     import { Effect } from "effect"
-    import * as Deterministic from "synod/lab/testing/Deterministic"
+    import { Deterministic } from "synod/lab"
     const simulate = () => Effect.runPromise(Deterministic.run(Effect.void, { seed: 1 })).catch(String)
     console.log(await simulate(), await simulate())`
   writeFileSync(join(folder, "simulation.mjs"), program)

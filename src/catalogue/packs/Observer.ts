@@ -23,14 +23,12 @@ export type Told<A> = { readonly [node: string]: ReadonlyArray<A> }
  *
  * @example
  * ```ts
- * import { Packs } from "synod/catalogue"
- * import { raft } from "synod/catalogue/checked/Raft"
- * import type { Words } from "synod/catalogue/checked/Raft"
+ * import { Packs, RaftModel } from "synod/catalogue"
  *
  * // the terms in which each node was elected, as the history of a model of Raft
  * const model = {
- *   ...raft({ nodes: 3, elections: 2 }),
- *   history: Packs.Observer.told((event: Words["event"]) => event._tag === "LeaderElected" ? event.term : undefined),
+ *   ...RaftModel.raft({ nodes: 3, elections: 2 }),
+ *   history: Packs.Observer.told((event: RaftModel.Words["event"]) => event._tag === "LeaderElected" ? event.term : undefined),
  *   properties: []
  * }
  * ```
@@ -70,11 +68,10 @@ export const by = <A>(history: Told<A>, node: string): ReadonlyArray<A> => histo
  *
  * @example
  * ```ts
- * import { Packs } from "synod/catalogue"
- * import { paxos } from "synod/catalogue/checked/Paxos"
+ * import { Packs, PaxosModel } from "synod/catalogue"
  * import { Transitions } from "synod/lab"
  *
- * const model = paxos({ nodes: 3, proposers: 1 })
+ * const model = PaxosModel.paxos({ nodes: 3, proposers: 1 })
  * const isUp = Packs.Observer.isUp(model.nodes) // the member `isUp` of an observation
  * Transitions.initial(model).every((system) => isUp(system, "n1")) // true
  * ```

@@ -13,12 +13,11 @@ import type { System, SystemModel } from "../../lab/model/SystemModel.js"
  *
  * @example
  * ```ts
- * import { Packs } from "synod/catalogue"
- * import { exchange } from "synod/catalogue/theory/Exchange"
+ * import { ExchangeModel, Packs } from "synod/catalogue"
  * import { Verifier } from "synod/lab"
  *
  * // two nodes that decide the smaller of their values, without faults
- * const model = exchange({ proposals: [0, 1], enough: 2 })
+ * const model = ExchangeModel.exchange({ proposals: [0, 1], enough: 2 })
  * const row = Packs.Rows.system(
  *   model,
  *   Packs.Consensus.claims({

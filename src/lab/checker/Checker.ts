@@ -74,10 +74,10 @@ export const check = <V extends { readonly [name: string]: unknown }>(
  *
  * @example
  * ```ts
- * import { paxos } from "synod/catalogue/checked/Paxos"
+ * import { PaxosModel } from "synod/catalogue"
  * import { Checker } from "synod/lab"
  *
- * const { properties } = Checker.checkSystem(paxos({ nodes: 2, proposers: 2 }))
+ * const { properties } = Checker.checkSystem(PaxosModel.paxos({ nodes: 2, proposers: 2 }))
  * for (const { name, verdict } of properties) console.log(name, verdict)
  * ```
  *
@@ -130,10 +130,10 @@ export const start = <V extends { readonly [name: string]: unknown }>(
  *
  * @example
  * ```ts
- * import { paxos } from "synod/catalogue/checked/Paxos"
+ * import { PaxosModel } from "synod/catalogue"
  * import { Checker } from "synod/lab"
  *
- * const exploration = Checker.startSystem(paxos({ nodes: 2, proposers: 2 }))
+ * const exploration = Checker.startSystem(PaxosModel.paxos({ nodes: 2, proposers: 2 }))
  * const first = exploration.run({ maxStates: 1_000 })
  * const report = first.complete ? first : exploration.run() // continues the search
  * ```

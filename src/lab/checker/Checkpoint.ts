@@ -56,13 +56,12 @@ const notSaved = new Set(["space", "judge", "vector", "batch"])
  * ```ts
  * import { writeFileSync } from "node:fs"
  * import { serialize } from "node:v8"
- * import { twoPhaseCommit } from "synod/catalogue/published/TwoPhaseCommit"
- * import { Checker } from "synod/lab"
- * import { save } from "synod/lab/checker/Checkpoint"
+ * import { PaxosModel } from "synod/catalogue"
+ * import { Checker, Checkpoint } from "synod/lab"
  *
- * const exploration = Checker.start(twoPhaseCommit(4))
+ * const exploration = Checker.startSystem(PaxosModel.paxos({ nodes: 3, proposers: 2 }))
  * exploration.run({ maxStates: 1_000 })
- * writeFileSync("search.bin", serialize(save(exploration)))
+ * writeFileSync("search.bin", serialize(Checkpoint.save(exploration)))
  * ```
  *
  * @since 0.2.0
@@ -100,12 +99,11 @@ export const save = <S>(exploration: Exploration<S>): Checkpoint => {
  * ```ts
  * import { readFileSync } from "node:fs"
  * import { deserialize } from "node:v8"
- * import { twoPhaseCommit } from "synod/catalogue/published/TwoPhaseCommit"
- * import { Checker } from "synod/lab"
- * import { load } from "synod/lab/checker/Checkpoint"
+ * import { PaxosModel } from "synod/catalogue"
+ * import { Checker, Checkpoint } from "synod/lab"
  *
- * const exploration = Checker.start(twoPhaseCommit(4))
- * load(exploration, deserialize(readFileSync("search.bin")))
+ * const exploration = Checker.startSystem(PaxosModel.paxos({ nodes: 3, proposers: 2 }))
+ * Checkpoint.load(exploration, deserialize(readFileSync("search.bin")))
  * const report = exploration.run() // continues the search of the other process
  * ```
  *

@@ -111,10 +111,10 @@ export interface Verification {
  *
  * @example
  * ```ts
- * import { subjects } from "synod/catalogue/verified/index"
+ * import { Verified } from "synod/catalogue"
  * import { Verifier } from "synod/lab"
  *
- * const table = Verifier.verify(subjects.find(({ name }) => name === "peterson")!)
+ * const table = Verifier.verify(Verified.subjects.find(({ name }) => name === "peterson")!)
  * for (const { faults, results } of table.rows) {
  *   for (const { property, verdict } of results) console.log(faults, property, verdict)
  * }
@@ -137,10 +137,10 @@ export const verify = (subject: Subject, mutant?: string, limits: Limits = {}): 
  *
  * @example
  * ```ts
- * import { subjects } from "synod/catalogue/verified/index"
+ * import { Verified } from "synod/catalogue"
  * import { Verifier } from "synod/lab"
  *
- * for (const { faults, start } of Verifier.begin(subjects.find(({ name }) => name === "peterson")!)) {
+ * for (const { faults, start } of Verifier.begin(Verified.subjects.find(({ name }) => name === "peterson")!)) {
  *   console.log(faults, start().run({ maxStates: 10_000 }).end)
  * }
  * ```
@@ -173,10 +173,10 @@ export const begin = (subject: Subject, mutant?: string): ReadonlyArray<Verifica
  *
  * @example
  * ```ts
- * import { subjects } from "synod/catalogue/verified/index"
+ * import { Verified } from "synod/catalogue"
  * import { Verifier } from "synod/lab"
  *
- * const subject = subjects.find(({ name }) => name === "reliable-broadcast")!
+ * const subject = Verified.subjects.find(({ name }) => name === "reliable-broadcast")!
  * Verifier.isAsDocumented(Verifier.verify(subject)) // true
  * Verifier.isAsDocumented(Verifier.verify(subject, "no-relay")) // false: the mutant violates a property
  * ```

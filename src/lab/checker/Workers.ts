@@ -88,11 +88,11 @@ export interface Sharing extends Limits {
  * @example
  * ```ts
  * import { Worker } from "node:worker_threads"
- * import { paxos } from "synod/catalogue/checked/Paxos"
+ * import { PaxosModel } from "synod/catalogue"
  * import { Checker, CheckWorkers } from "synod/lab"
  *
  * const begin = () => new Worker(new URL("./worker.js", import.meta.url)) // its module calls `serve`
- * const exploration = Checker.startSystem(paxos({ nodes: 3, proposers: 2 }))
+ * const exploration = Checker.startSystem(PaxosModel.paxos({ nodes: 3, proposers: 2 }))
  * const running = CheckWorkers.explore(exploration, [begin, begin], { maxStates: 1_000_000 })
  * process.once("SIGINT", running.stop)
  * const { end } = await running.report
@@ -145,10 +145,10 @@ export const explore = <S>(
  * @example
  * ```ts
  * import { parentPort } from "node:worker_threads"
- * import { paxos } from "synod/catalogue/checked/Paxos"
+ * import { PaxosModel } from "synod/catalogue"
  * import { Checker, CheckWorkers } from "synod/lab"
  *
- * if (parentPort !== null) CheckWorkers.serve(Checker.startSystem(paxos({ nodes: 3, proposers: 2 })), parentPort)
+ * if (parentPort !== null) CheckWorkers.serve(Checker.startSystem(PaxosModel.paxos({ nodes: 3, proposers: 2 })), parentPort)
  * ```
  *
  * @since 0.1.0

@@ -43,10 +43,10 @@ export const formats: ReadonlyArray<Format> = [
  * @example
  * ```ts
  * import { readFileSync } from "node:fs"
- * import * as Import from "synod/lab/consistency/Import"
+ * import { HistoryImport } from "synod/lab"
  *
- * const imported = Import.parse(readFileSync("history.edn", "utf8"), "jepsen-edn")
- * if (imported instanceof Import.ImportError) console.error(imported.message)
+ * const imported = HistoryImport.parse(readFileSync("history.edn", "utf8"), "jepsen-edn")
+ * if (imported instanceof HistoryImport.ImportError) console.error(imported.message)
  * ```
  *
  * @since 0.1.0
@@ -88,11 +88,11 @@ const importers: {
  * @example
  * ```ts
  * import { readFileSync, writeFileSync } from "node:fs"
- * import * as Import from "synod/lab/consistency/Import"
+ * import { HistoryImport } from "synod/lab"
  *
- * const imported = Import.parse(readFileSync("history.edn", "utf8"), "jepsen-edn")
- * if (imported instanceof Import.ImportError) throw imported
- * writeFileSync("history.jsonl", Import.toSynod(imported.history))
+ * const imported = HistoryImport.parse(readFileSync("history.edn", "utf8"), "jepsen-edn")
+ * if (imported instanceof HistoryImport.ImportError) throw imported
+ * writeFileSync("history.jsonl", HistoryImport.toSynod(imported.history))
  * ```
  *
  * @since 0.1.0

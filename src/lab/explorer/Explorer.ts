@@ -90,10 +90,10 @@ interface Successor<S, E> {
  *
  * @example
  * ```ts
- * import { singleCopyRegister } from "synod/catalogue/published/SingleCopyRegister"
+ * import { RegisterModel } from "synod/catalogue"
  * import { Explorer, NetworkModel } from "synod/lab"
  *
- * const model = singleCopyRegister({ servers: 1, clients: 2, network: NetworkModel.unordered() })
+ * const model = RegisterModel.singleCopyRegister({ servers: 1, clients: 2, network: NetworkModel.unordered() })
  * const place = Explorer.ofSystem(model).visit([0]) // the first initial state
  * if (typeof place !== "string") console.log(place.next.map(({ label }) => label))
  * ```

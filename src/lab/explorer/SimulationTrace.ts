@@ -33,10 +33,10 @@ export interface Options {
  * @example
  * ```ts
  * import { writeFileSync } from "node:fs"
- * import * as RaftKeyValue from "synod/catalogue/scenarios/RaftKeyValue"
+ * import { RaftScenario } from "synod/catalogue"
  * import { Simulation, SimulationTrace, TraceHtml } from "synod/lab"
  *
- * const scenario = RaftKeyValue.make({ nodes: 3, clients: 2 })
+ * const scenario = RaftScenario.make({ nodes: 3, clients: 2 })
  * const { recording } = Simulation.run(scenario, { seed: 7, faults: "crash", duration: 5_000, calm: 5_000 })
  * const { trace } = SimulationTrace.make(scenario, recording, { steps: 100 }) // the last 100 steps
  * writeFileSync("run.html", TraceHtml.toHtml(trace))

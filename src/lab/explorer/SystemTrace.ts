@@ -25,11 +25,11 @@ import * as Value from "./Value.js"
  *
  * @example
  * ```ts
- * import { singleCopyRegister } from "synod/catalogue/published/SingleCopyRegister"
+ * import { RegisterModel } from "synod/catalogue"
  * import { Checker, NetworkModel, SystemTrace, TraceText } from "synod/lab"
  *
  * // two servers that do not copy from each other
- * const model = singleCopyRegister({ servers: 2, clients: 2, network: NetworkModel.unordered() })
+ * const model = RegisterModel.singleCopyRegister({ servers: 2, clients: 2, network: NetworkModel.unordered() })
  * const violated = Checker.checkSystem(model).properties.find(({ verdict }) => verdict === "violated")
  * const trace = SystemTrace.make(model, { steps: violated?.trace ?? [], finding: `${violated?.name} is violated` })
  * console.log(TraceText.toText(trace))

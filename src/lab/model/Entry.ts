@@ -144,7 +144,7 @@ export const actionEntry = <
  *
  * @example
  * ```ts
- * import { singleCopyRegister } from "synod/catalogue/published/SingleCopyRegister"
+ * import { RegisterModel } from "synod/catalogue"
  * import { ModelEntry, NetworkModel } from "synod/lab"
  *
  * // the file register.ts, for `synod check ./register.ts --clients 3`
@@ -153,7 +153,7 @@ export const actionEntry = <
  *   summary: "a server that keeps a register",
  *   parameters: { clients: ModelEntry.whole("number of clients", 2, 1, 4) },
  *   mutants: {}
- * }, ({ clients }) => singleCopyRegister({ servers: 1, clients, network: NetworkModel.unordered() }))
+ * }, ({ clients }) => RegisterModel.singleCopyRegister({ servers: 1, clients, network: NetworkModel.unordered() }))
  * ```
  *
  * @since 0.1.0
@@ -222,7 +222,7 @@ export const mutantOf = (entry: Entry, name: string): string => {
  *
  * @example
  * ```ts
- * import * as Catalog from "synod/catalogue/Catalog"
+ * import { Catalog } from "synod/catalogue"
  * import { Checker, ModelEntry } from "synod/lab"
  *
  * const entry = Catalog.find("two-phase-commit")!

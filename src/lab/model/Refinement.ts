@@ -35,7 +35,7 @@ export interface Refinement<S, V extends Values, R> extends Pick<Claim<R>, "read
  *
  * @example
  * ```ts
- * import { singleCopyRegister } from "synod/catalogue/published/SingleCopyRegister"
+ * import { RegisterModel } from "synod/catalogue"
  * import { ActionModel, Checker, NetworkModel, Refinement } from "synod/lab"
  *
  * // a register that never becomes empty again
@@ -45,7 +45,7 @@ export interface Refinement<S, V extends Values, R> extends Pick<Claim<R>, "read
  *   actions: [{ name: "write", reads: [], step: () => [{ isEmpty: false }] }],
  *   properties: []
  * })
- * const model = singleCopyRegister({ servers: 1, clients: 2, network: NetworkModel.unordered() })
+ * const model = RegisterModel.singleCopyRegister({ servers: 1, clients: 2, network: NetworkModel.unordered() })
  * const refined = Refinement.ofSystem(model, {
  *   by: simple,
  *   view: ({ nodes }) => ({ isEmpty: nodes[0]?.state === "" })

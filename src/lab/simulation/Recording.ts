@@ -62,10 +62,10 @@ const version = 1
  * @example
  * ```ts
  * import { writeFileSync } from "node:fs"
- * import * as RaftKeyValue from "synod/catalogue/scenarios/RaftKeyValue"
+ * import { RaftScenario } from "synod/catalogue"
  * import { Recording, Simulation } from "synod/lab"
  *
- * const scenario = RaftKeyValue.make({ nodes: 3, clients: 2 })
+ * const scenario = RaftScenario.make({ nodes: 3, clients: 2 })
  * const { recording } = Simulation.run(scenario, { seed: 7, faults: "crash", duration: 5_000, calm: 5_000 })
  * writeFileSync("raft-7.json", Recording.encode(recording)) // for `synod replay`
  * ```

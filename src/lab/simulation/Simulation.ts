@@ -111,10 +111,10 @@ export interface Report {
  *
  * @example
  * ```ts
- * import * as RaftKeyValue from "synod/catalogue/scenarios/RaftKeyValue"
+ * import { RaftScenario } from "synod/catalogue"
  * import { Simulation } from "synod/lab"
  *
- * const report = Simulation.run(RaftKeyValue.make({ nodes: 3, clients: 3 }), {
+ * const report = Simulation.run(RaftScenario.make({ nodes: 3, clients: 3 }), {
  *   seed: 7,
  *   faults: "all",
  *   duration: 10_000, // virtual milliseconds with faults
@@ -148,13 +148,13 @@ export const run = <P extends Vocabulary>(scenario: Scenario<P>, options: Option
  * @example
  * ```ts
  * import { readFileSync } from "node:fs"
- * import * as RaftKeyValue from "synod/catalogue/scenarios/RaftKeyValue"
+ * import { RaftScenario } from "synod/catalogue"
  * import { Recording, Simulation } from "synod/lab"
  *
  * // a tape that `synod simulate raft` has written for a failed run
  * const recording = Recording.decode(readFileSync("raft-7.json", "utf8"))
  * if (!(recording instanceof Error)) {
- *   const scenario = RaftKeyValue.fromParameters(recording.parameters)
+ *   const scenario = RaftScenario.fromParameters(recording.parameters)
  *   if (typeof scenario !== "string") console.log(Simulation.replay(scenario, recording).violations)
  * }
  * ```
@@ -355,10 +355,10 @@ export interface Summary {
  *
  * @example
  * ```ts
- * import * as RaftKeyValue from "synod/catalogue/scenarios/RaftKeyValue"
+ * import { RaftScenario } from "synod/catalogue"
  * import { Simulation } from "synod/lab"
  *
- * const scenario = RaftKeyValue.make({ nodes: 3, clients: 3 })
+ * const scenario = RaftScenario.make({ nodes: 3, clients: 3 })
  * const { failures } = Simulation.runSeeds(scenario, 1, 100, { faults: "all", duration: 10_000, calm: 10_000 })
  * for (const { seed, violations } of failures) console.log(seed, violations)
  * ```

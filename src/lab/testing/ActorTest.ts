@@ -62,7 +62,7 @@ const readyIn = (nodes: ReadonlyArray<ActorSystem.TreeNode>): ReadonlyArray<stri
  * ```ts
  * import { Effect, Schema } from "effect"
  * import { Actor, ActorRef, ActorSystem, Supervision } from "synod"
- * import * as ActorTest from "synod/lab/testing/ActorTest"
+ * import { ActorTest } from "synod/testing"
  *
  * class Add extends Actor.Request("Add", { success: Schema.Int }) {}
  * const Counter = Actor.make("Counter", { messages: [Add], initial: () => 0 }).on({
@@ -145,7 +145,7 @@ type MessageClass = (abstract new(...args: never) => Tagged) & { readonly _tag: 
  * ```ts
  * import { Actor, ActorRef, ActorSystem } from "synod"
  * import { Effect, Schema } from "effect"
- * import * as ActorTest from "synod/lab/testing/ActorTest"
+ * import { ActorTest } from "synod/testing"
  *
  * class Greeting extends Actor.Message("Greeting", { text: Schema.String }) {}
  *

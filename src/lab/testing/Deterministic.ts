@@ -14,7 +14,7 @@
  * @example
  * ```ts
  * import { Effect, Ref } from "effect"
- * import * as Deterministic from "synod/lab/testing/Deterministic"
+ * import { Deterministic } from "synod/lab"
  *
  * const program = Effect.gen(function*() {
  *   const balance = yield* Ref.make(0)
@@ -134,7 +134,7 @@ const setupOf = (options: RunOptions, choice: Choice): Setup => ({
  * @example
  * ```ts
  * import { Effect } from "effect"
- * import * as Deterministic from "synod/lab/testing/Deterministic"
+ * import { Deterministic } from "synod/lab"
  *
  * const report = Deterministic.run(Effect.sleep("1 hour"), { seed: 14 })
  * const program = Effect.map(report, ({ millis }) => millis) // 3600000, at once
@@ -239,7 +239,7 @@ const doubled = 20
  * @example
  * ```ts
  * import { Effect } from "effect"
- * import * as Deterministic from "synod/lab/testing/Deterministic"
+ * import { Deterministic } from "synod/lab"
  *
  * const program = Effect.gen(function*() {
  *   const order: Array<string> = []
@@ -296,7 +296,7 @@ export const check = <A, E>(
  * ```ts
  * import { Effect } from "effect"
  * import { writeFileSync } from "node:fs"
- * import * as Deterministic from "synod/lab/testing/Deterministic"
+ * import { Deterministic } from "synod/lab"
  *
  * export const verdict = Deterministic.check(Effect.fail("no money")).pipe(
  *   Effect.tapErrorTag("Counterexample", (found) => Effect.sync(() => writeFileSync("run.html", Deterministic.toHtml(found))))

@@ -13,7 +13,7 @@
  * ```ts
  * import { Effect, Layer } from "effect"
  * import { KeyValue, Raft } from "synod"
- * import * as Deterministic from "synod/lab/testing/Deterministic"
+ * import { Deterministic } from "synod/lab"
  * import * as Nodes from "synod/lab/testing/Nodes"
  *
  * const store = (node: string) => Layer.provide(KeyValue.layer, Raft.layer({ node, nodes: ["a", "b", "c"] }))

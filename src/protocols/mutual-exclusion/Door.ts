@@ -84,7 +84,7 @@ const outside: Door = { _tag: "Outside" }
  * @example
  * ```ts
  * import { MutualExclusionProtocol } from "synod"
- * import { exclusion } from "synod/catalogue/checked/MutualExclusion"
+ * import { MutualExclusionModel } from "synod/catalogue"
  * import { Checker, NetworkModel } from "synod/lab"
  *
  * // a wrong algorithm: every node admits its client at once
@@ -96,7 +96,7 @@ const outside: Door = { _tag: "Outside" }
  *   leave: (state) => state,
  *   onMessage: (state) => state
  * })
- * const model = exclusion({ name: "selfish", protocol, nodes: 2, entries: 1, network: NetworkModel.ordered() })
+ * const model = MutualExclusionModel.exclusion({ name: "selfish", protocol, nodes: 2, entries: 1, network: NetworkModel.ordered() })
  * Checker.checkSystem(model).properties.find(({ verdict }) => verdict === "violated")?.name // "exclusion"
  * ```
  *

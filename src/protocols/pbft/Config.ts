@@ -114,11 +114,10 @@ export interface Config<S, C, R> extends Options<S, C, R> {
  *
  * @example
  * ```ts
- * import { NodeId, PbftProtocol } from "synod"
- * import { inJson } from "synod/protocols/replication/JsonImage"
+ * import { NodeId, PbftProtocol, Replication } from "synod"
  *
  * const nodes = ["a", "b", "c", "d"].map(NodeId.make)
- * const register = inJson({
+ * const register = Replication.JsonImage.inJson({
  *   initial: 0,
  *   apply: (old: number, next: number) => [next, old],
  *   restore: (value: number) => value

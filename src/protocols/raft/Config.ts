@@ -50,10 +50,9 @@ export interface Config<S, C, R> extends Limits.Limits<C> {
  *
  * @example
  * ```ts
- * import { RaftProtocol } from "synod"
- * import { inJson } from "synod/protocols/replication/JsonImage"
+ * import { RaftProtocol, Replication } from "synod"
  *
- * const counter = inJson({
+ * const counter = Replication.JsonImage.inJson({
  *   initial: 0,
  *   apply: (total: number, by: number) => [total + by, total + by],
  *   restore: (total: number) => total

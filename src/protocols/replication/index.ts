@@ -6,6 +6,7 @@
  */
 export { Execution } from "./Execution.js"
 export * as Images from "./Images.js"
+export * as JsonImage from "./JsonImage.js"
 export * as Limits from "./Limits.js"
 export * as Requests from "./Requests.js"
 export * as Sessions from "./Sessions.js"

@@ -32,15 +32,6 @@ interface Access extends ReadOrWrite {
 /**
  * Parses one file. Empty lines are skipped. Any other line that is not an access is an error.
  *
- * @example
- * ```ts
- * import * as Isovista from "synod/lab/consistency/importers/Isovista"
- *
- * // session 1 writes 5 to key 0, and session 2 reads it
- * const imported = Isovista.parse("w(0,5,1,1)\nr(0,5,2,2)")
- * if (!(imported instanceof Error)) console.log(imported.transactions)
- * ```
- *
  * @since 0.1.0
  * @category importing
  */

@@ -29,15 +29,6 @@ type JepsenInput = RegisterInput | KeyValueInput | OpenTransaction
 /**
  * Parses one history. An error names the line of the entry.
  *
- * @example
- * ```ts
- * import { readFileSync } from "node:fs"
- * import * as JepsenEdn from "synod/lab/consistency/importers/JepsenEdn"
- *
- * const imported = JepsenEdn.parse(readFileSync("store/latest/history.edn", "utf8"))
- * if (!(imported instanceof Error)) console.log(imported.history.operations.length)
- * ```
- *
  * @since 0.1.0
  * @category importing
  */

@@ -19,16 +19,6 @@ const EXPECTED = "INFO jepsen.util - PROCESS :invoke|:ok|:fail|:info :read|:writ
 /**
  * Parses one log. Empty lines are skipped. Any other line that is not an event is an error.
  *
- * @example
- * ```ts
- * import { Linearizability, Specification } from "synod/lab"
- * import * as PorcupineEtcd from "synod/lab/consistency/importers/PorcupineEtcd"
- *
- * const imported = PorcupineEtcd.parse(`INFO jepsen.util - 0 :invoke :write 3
- * INFO jepsen.util - 0 :ok :write 3`)
- * if (!(imported instanceof Error)) Linearizability.check(Specification.casRegister(), imported.history)
- * ```
- *
  * @since 0.1.0
  * @category importing
  */

@@ -12,17 +12,6 @@ import { excerpt, type Imported, ImportError, type Poll } from "./Source.js"
 /**
  * Parses one log. An error names the line of the entry.
  *
- * @example
- * ```ts
- * import { Linearizability, Specification } from "synod/lab"
- * import * as PorcupineKv from "synod/lab/consistency/importers/PorcupineKv"
- *
- * const imported = PorcupineKv.parse(`{:process 0, :type :invoke, :f :put, :key "a", :value "x"}
- * {:process 0, :type :ok, :f :put, :key "a", :value "x"}`)
- * const specification = Specification.keyValue({ initial: "" })
- * if (!(imported instanceof Error)) Linearizability.check(specification, imported.history)
- * ```
- *
  * @since 0.1.0
  * @category importing
  */

@@ -49,16 +49,6 @@ import { collect, excerpt, type Imported, ImportError, type Input, type Poll } f
 /**
  * Parses one file, or returns an `ImportError` with the line of the first mistake.
  *
- * @example
- * ```ts
- * import { readFileSync } from "node:fs"
- * import * as Synod from "synod/lab/consistency/importers/Synod"
- *
- * const imported = Synod.parse(readFileSync("history.jsonl", "utf8"))
- * if (imported instanceof Error) console.log(imported.message) // names the line
- * else console.log(imported.history.operations.length)
- * ```
- *
  * @since 0.1.0
  * @category importing
  */
@@ -74,18 +64,6 @@ export const parse = (text: string, poll: Poll = () => {}): Imported | ImportErr
 /**
  * Formats a history as text that `parse` accepts. The text ends with a newline, unless it is empty. Throws a RangeError
  * for a value that JSON cannot represent (NaN or an infinity).
- *
- * @example
- * ```ts
- * import { writeFileSync } from "node:fs"
- * import { History, type Specification } from "synod/lab"
- * import * as Synod from "synod/lab/consistency/importers/Synod"
- *
- * const recorder = History.makeRecorder<Specification.KeyValueInput, Specification.Value>()
- * recorder.invoke("a", { _tag: "Put", key: "colour", value: "blue" })
- * recorder.ok("a", null)
- * writeFileSync("history.jsonl", Synod.format(recorder.history()))
- * ```
  *
  * @since 0.1.0
  * @category exporting
