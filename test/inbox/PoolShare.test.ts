@@ -41,6 +41,32 @@ story("no permit is lost to a failure or an interruption", function*(stage) {
   expect(stage.logged(/wait for a connection/)).toEqual([])
 })
 
+story("work that has a permit never waits for a second one", function*(stage) {
+  const { begun, fork, use } = yield* shareOf(stage, 2)
+  const other = yield* shareOf(stage, 1)
+  const holder = yield* fork(other.use("holder", Effect.never))
+  const forked = Effect.flatMap(Effect.fork(use("forked", use("inner", Effect.void))), Fiber.join)
+  yield* fork(use("outer", Effect.all([use("nested", Effect.void), forked, other.use("other pool", Effect.void)])))
+  yield* fork(use("next", Effect.void))
+  yield* Effect.sleep(100)
+  expect(begun).toEqual(["outer", "nested", "forked", "inner", "next"])
+  expect(other.begun).toEqual(["holder", "other pool"])
+  yield* Fiber.interrupt(holder)
+})
+
+story("a fiber that outlives its permit is limited again", function*(stage) {
+  const { begun, fork, use } = yield* shareOf(stage, 2)
+  const child = Effect.zipRight(use("within", Effect.sleep(200)), use("afterwards", Effect.void))
+  yield* fork(use("parent", Effect.zipRight(Effect.forkDaemon(child), Effect.sleep(100))))
+  yield* fork(use("waiter", Effect.sleep(500)))
+  yield* Effect.sleep(150)
+  expect(begun).toEqual(["parent", "within"])
+  yield* Effect.sleep(150)
+  expect(begun).toEqual(["parent", "within", "waiter"])
+  yield* Effect.sleep(500)
+  expect(begun).toEqual(["parent", "within", "waiter", "afterwards"])
+})
+
 story("changes that hang get one spare permit, never the last connection, and are logged", function*(stage) {
   for (const [poolSize, most] of [[1, 1], [2, 1], [3, 2], [10, 6]]) {
     const { begun, fork, use } = yield* shareOf(stage, poolSize)

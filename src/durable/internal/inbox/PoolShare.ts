@@ -3,11 +3,17 @@
  * the pool has connections. Without it, each running activity would wait in the pool's own queue, ahead of the next request.
  *
  * Permits are given in the order of arrival. Effect's semaphore would let a job that makes changes in a loop overtake all others.
+ *
+ * Work that has a permit never waits for a second one, because all holders might do so at once. It gets that permit above the
+ * limit. This applies to a callback of `sql.afterCommit`, and to a forked fiber until the permit of its parent ends.
  */
+import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import { interruptAll } from "../../../actor/internal/fiber.js"
+import * as Option from "effect/Option"
+import { type AnyFiber, interruptAll, withFiber } from "../../../actor/internal/fiber.js"
+import * as Fibers from "../../../edition/Fibers.js"
 import * as Durations from "../../../time/Durations.js"
 import type { Environment } from "../partition/Environment.js"
 import { secondsOf } from "../runtime/Waits.js"
@@ -17,6 +23,17 @@ const slowMillis = 2_000
 
 /** Stands for one transaction or statement, and is completed when that gets its permit. */
 type Ticket = Deferred.Deferred<void>
+
+/** The permits, of any pool, within which a fiber runs or was forked. Each function tells whether its permit is still held. */
+class EnclosingPermits extends Context.Tag("synod/SqlInbox/EnclosingPermits")<
+  EnclosingPermits,
+  ReadonlyArray<() => boolean>
+>() {}
+
+const heldPermitsOf = (fiber: AnyFiber): ReadonlyArray<() => boolean> => {
+  const enclosing = Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), EnclosingPermits)) ?? []
+  return enclosing.filter((isHeld) => isHeld())
+}
 
 /** Calls `onLate` if the effect takes longer than `millis`. The timer has the clock of the node, which an activity may lack. */
 const watched = <A, E, R>({ tasks }: Environment, effect: Effect.Effect<A, E, R>, millis: number, onLate: () => void) =>
@@ -38,14 +55,19 @@ export class PoolShare {
 
   /** Waits for a permit, and holds it until the transaction has ended. */
   withPermit<A, E, R>(env: Environment, transaction: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
-    const use = (ticket: Ticket) => {
-      this.waiting.add(ticket)
-      this.admit()
-      const admitted = this.holding.has(ticket)
-        ? Effect.void
-        : watched(env, Deferred.await(ticket), env.settings.warnAfter, () => this.warn(env))
-      return Effect.zipRight(admitted, watched(env, transaction, slowMillis, () => this.noteSlow(ticket)))
-    }
+    const use = (ticket: Ticket) =>
+      withFiber((fiber) => {
+        const held = heldPermitsOf(fiber)
+        if (held.length > 0) this.holding.add(ticket)
+        else this.waiting.add(ticket)
+        this.admit()
+
+        const admitted = this.holding.has(ticket)
+          ? Effect.void
+          : watched(env, Deferred.await(ticket), env.settings.warnAfter, () => this.warn(env))
+        const work = Effect.provideService(transaction, EnclosingPermits, [...held, () => this.holding.has(ticket)])
+        return Effect.zipRight(admitted, watched(env, work, slowMillis, () => this.noteSlow(ticket)))
+      })
     return Effect.acquireUseRelease(Deferred.make<void>(), use, (ticket) => Effect.sync(() => this.leave(ticket)))
   }
 
