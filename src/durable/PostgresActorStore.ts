@@ -8,8 +8,8 @@
  *
  * Rights: the first start creates the schema, its tables and its routines, which needs `CREATE` on the database. Later
  * starts need `USAGE` on the schema, `SELECT`, `INSERT`, `UPDATE` and `DELETE` on its tables, and `EXECUTE` on its
- * routines. The first start after a rename or a copy of the schema needs the rights of the owner. An administrator can
- * create the tables before with `migrate`. The first start of a type with the option `sql` creates further tables, which
+ * routines. The first start after a rename or a copy of the schema, or with a new version of the tables, needs the rights
+ * of the owner. An administrator can run `migrate` before. The first start of a type with the option `sql` creates further tables, which
  * needs the rights of the owner, or `migrate({ sql: true })`.
  *
  * Connections: the store opens its own, with the configuration of the `PgClient`. Statements run alone, on any of them,
@@ -60,7 +60,7 @@ import { assertKnown } from "./internal/stores/options.js"
 import { prepareJson } from "./internal/stores/postgres/json.js"
 import { creationIn, findCreation } from "./internal/stores/postgres/markers.js"
 import { callsOf, failure } from "./internal/stores/postgres/store.js"
-import { allowReplicas, prepare, prepareForeign, reindex, startFailure } from "./internal/stores/postgres/tables.js"
+import { prepare, startFailure } from "./internal/stores/postgres/tables.js"
 import type { ActorStoreError } from "./internal/stores/types.js"
 import { ActorStore } from "./internal/stores/types.js"
 
@@ -95,7 +95,8 @@ export interface Options {
 /**
  * Provides the store. Creates the tables if they are missing, and brings them to the version of this release. Fails if
  * the server cannot be reached within `startTimeout`, is too old or refuses the login, if the user lacks a right, or if
- * the store has another number of partitions. It also fails if a table is unlogged, incomplete, or has lost its rows.
+ * the store has another number of partitions. It also fails if a table is unlogged, incomplete, or has lost its rows,
+ * and if the tables need a migration while nodes of an earlier release still use them.
  * Throws a `RangeError` for an invalid option.
  *
  * @example
@@ -123,7 +124,7 @@ export const layer = (options: Options): Layer.Layer<ActorStore, ActorStoreError
     Effect.gen(function*() {
       yield* checkUntestedEffect
       const [client, network] = [yield* PgClient, yield* Network]
-      const { creation, found, partitions, takesForeign, trustedMillis } = yield* Effect.mapError(
+      const { creation, found, partitions, trustedMillis } = yield* Effect.mapError(
         beforeJoining(network, awaitDatabase(open(client, schema, wanted), startMillis)),
         startFailure
       )
@@ -141,7 +142,7 @@ export const layer = (options: Options): Layer.Layer<ActorStore, ActorStoreError
         node,
         network,
         readsLatest: true,
-        takesForeignWrites: () => takesForeign,
+        takesForeignWrites: () => true,
         prepareJson: prepareJson(client.withoutTransforms(), schema),
         ...callsOf(runner, { creation, partitions, schema, timeoutMillis, now, apart, reserved })
       }
@@ -161,7 +162,7 @@ const open = (client: SqlClient, schema: string, wanted: number | undefined) =>
       (rows) => integer(onlyRow(rows), "setting")
     )
     const creation = yield* reading(sql.unsafe<Row>(findCreation(identifier(schema))), creationIn)
-    return { creation, found, partitions, takesForeign: yield* prepareForeign(sql, schema), trustedMillis }
+    return { creation, found, partitions, trustedMillis }
   })
 
 /**
@@ -229,11 +230,7 @@ export const layerConnectConfig = (
 /**
  * Creates the tables, or brings them to the version of this release, and does nothing else. For an administrator whose
  * applications must not create tables. `sql: true` adds the tables and views for types with the option `sql`.
- * It also replaces the constraints of 0.4.0 that stop logical replication, and adds the routine that commits a
- * transaction in one statement.
- *
- * `reindex: true` gives a store that 0.3.0 has created the indexes and routines of a new one, so that `pg_dump` no longer
- * slows its commits down. The actors wait while PostgreSQL builds the indexes.
+ * It fails without a change while nodes of an earlier release use the tables.
  *
  * @example
  * ```ts
@@ -249,19 +246,13 @@ export const layerConnectConfig = (
  * @category effects
  */
 export const migrate = (
-  options: Pick<Options, "partitions" | "schema"> & {
-    readonly sql?: boolean | undefined
-    readonly reindex?: boolean | undefined
-  } = {}
+  options: Pick<Options, "partitions" | "schema"> & { readonly sql?: boolean | undefined } = {}
 ): Effect.Effect<void, ActorStoreError, PgClient> => {
-  const { partitions, schema } = checked(options, "sql", "reindex")
+  const { partitions, schema } = checked(options, "sql")
   return Effect.gen(function*() {
     yield* Effect.mapError(checkClient(yield* PgClient), failure)
     const client = (yield* PgClient).withoutTransforms()
     yield* Effect.mapError(prepare(client, schema, partitions), startFailure)
-    yield* Effect.mapError(allowReplicas(client, schema), failure)
-    yield* Effect.mapError(prepareForeign(client, schema), failure)
-    if (options.reindex === true) yield* reindex(client, schema)
     if (options.sql === true) yield* prepareJson(client, schema)
   })
 }

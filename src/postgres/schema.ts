@@ -131,7 +131,7 @@ const unfinished = ({ schema }: Layout, sign: string): Refusal =>
   })
 
 /** Refuses tables that a restore has not completed, and those that a crash of the server would empty. */
-const checkTables = (sql: SqlClient.SqlClient, layout: Layout) =>
+export const checkTables = (sql: SqlClient.SqlClient, layout: Layout): Effect.Effect<void, Refusal | SqlError> =>
   Effect.gen(function*() {
     const found = yield* findTables(sql, layout)
     const missing = allTablesOf(layout).find((table) => found.every(({ name }) => name !== table))
@@ -191,15 +191,21 @@ const migrate = (sql: SqlClient.SqlClient, layout: Layout) =>
       const [found] = yield* sql.unsafe("SELECT 1 FROM pg_namespace WHERE nspname = $1", [layout.schema])
       if (found === undefined) yield* sql.unsafe(`CREATE SCHEMA ${schema}`)
       yield* sql.unsafe(`CREATE TABLE IF NOT EXISTS ${layout.version} (version int PRIMARY KEY)`)
-      const first = yield* reading(sql.unsafe<Row>(`SELECT max(version) AS version FROM ${layout.version}`), versionIn)
-      const isUpgrade = first > 0 && first < layout.migrations.length
-      if (isUpgrade && layout.beforeMigration !== undefined) yield* layout.beforeMigration(sql)
-      for (let version = first; version < layout.migrations.length; version++) {
-        for (const statement of layout.migrations[version]!) yield* sql.unsafe(statement)
-        yield* sql.unsafe(`INSERT INTO ${layout.version} VALUES (${version + 1})`)
-      }
+      yield* runMigrations(sql, layout)
     })
   )
+
+/** Runs the migrations that the table of versions does not record. Call it within `exclusively`. */
+export const runMigrations = (sql: SqlClient.SqlClient, layout: Layout): Effect.Effect<void, Refusal | SqlError> =>
+  Effect.gen(function*() {
+    const first = yield* reading(sql.unsafe<Row>(`SELECT max(version) AS version FROM ${layout.version}`), versionIn)
+    const isUpgrade = first > 0 && first < layout.migrations.length
+    if (isUpgrade && layout.beforeMigration !== undefined) yield* layout.beforeMigration(sql)
+    for (let version = first; version < layout.migrations.length; version++) {
+      for (const statement of layout.migrations[version]!) yield* sql.unsafe(statement)
+      yield* sql.unsafe(`INSERT INTO ${layout.version} VALUES (${version + 1})`)
+    }
+  })
 
 /** Changes a schema in one transaction, while no other node does. */
 export const exclusively = <E>(
@@ -212,6 +218,8 @@ export const exclusively = <E>(
     yield* sql.unsafe("SET TRANSACTION ISOLATION LEVEL READ COMMITTED")
     // a node that is paused here must not keep the others from starting
     yield* sql.unsafe("SET LOCAL idle_in_transaction_session_timeout = '10s'")
+    // the migration of another node may watch for running nodes, or build indexes
+    yield* sql.unsafe("SET LOCAL statement_timeout = 0")
     yield* sql.unsafe("SELECT pg_advisory_xact_lock(hashtext($1))", [`synod ${identifier(schema)}`])
     yield* change
   })).pipe(

@@ -138,26 +138,14 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
       yield* Fiber.join(copy)
     }))
 
-  it.scopedLive("only the owner installs the routine for foreign writes, and it follows a rename", () =>
+  it.scopedLive("the routine for foreign writes follows a rename", () =>
     Effect.gen(function*() {
       const admin = yield* connect
-      const migrate = (schema: string) =>
-        quiet(Effect.provideService(PostgresActorStore.migrate({ schema }), PgClient, admin))
-      yield* migrate("early")
-      yield* runScript(
-        admin,
-        `DROP PROCEDURE early.commit_foreign; CREATE ROLE teller LOGIN;
-        GRANT ALL ON SCHEMA early TO teller; GRANT ALL ON ALL TABLES IN SCHEMA early TO teller`
-      )
-      const teller = yield* clientOf("own", server.port, { username: "teller" })
-      const takes = (schema: string) => Effect.map(open(teller, schema), (store) => store.takesForeignWrites!())
-      expect([yield* takes("early"), yield* Effect.zipRight(migrate("early"), takes("early"))]).toEqual([false, true])
-      yield* Effect.zipRight(admin.unsafe("ALTER SCHEMA early RENAME TO late"), migrate("late"))
-      const store = yield* open(teller, "late")
+      yield* Effect.scoped(open(admin, "early"))
+      yield* admin.unsafe("ALTER SCHEMA early RENAME TO late")
+      const store = yield* open(admin, "late")
       yield* store.commit([carrying(batch(0, 0, 1), part(1, 0, put("actors", "k", "x")))])
       expect(yield* read(store, "actors", 1, "k")).toBe("x")
-      yield* admin.unsafe("REVOKE EXECUTE ON PROCEDURE late.commit_foreign FROM PUBLIC")
-      expect(yield* takes("late")).toBe(false)
     }))
 
   it.scopedLive("seals a store that has lost a commit with only foreign writes", () =>

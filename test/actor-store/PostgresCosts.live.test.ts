@@ -151,7 +151,7 @@ describe.skipIf(binaries() === undefined)("the costs of PostgreSQL", { concurren
       expect(yield* query("UPDATE moved.actors SET value = 'edited' WHERE partition = 0 RETURNING 1")).toEqual([1, 1])
     }))
 
-  it.scopedLive("a store of 0.3.0 works under another name, and is level after migrate has reindexed it", () =>
+  it.scopedLive("a store of 0.3.0 is migrated under another name once no dump runs, and is then level", () =>
     Effect.gen(function*() {
       const query = yield* connect
       const folder = mkdtempSync(join(tmpdir(), "synod-released-"))
@@ -159,15 +159,14 @@ describe.skipIf(binaries() === undefined)("the costs of PostgreSQL", { concurren
       unpackData("6cd13a3", folder, "formats.json.br")
       execFileSync(join(binaries()!, "psql"), ["-Xq1", "-f", join(folder, "actors-postgres.sql"), url()])
       yield* query("ALTER SCHEMA synod_actors RENAME TO released")
-      expect(yield* growthIn("released")).toBeGreaterThan(1.5)
 
       const rows = query("SELECT partition, key, value FROM released.actors ORDER BY 1, 2")
-      const reindex = migrate({ schema: "released", reindex: true })
+      const migration = migrate({ schema: "released" })
       yield* query("BEGIN")
       const before = yield* rows
-      expect((yield* Effect.flip(reindex)).detail).toContain("has locked the tables")
+      expect((yield* Effect.flip(migration)).detail).toContain("has locked the tables")
       yield* query("COMMIT")
-      yield* Effect.all([reindex, reindex], { concurrency: 2 })
+      yield* Effect.all([migration, migration], { concurrency: 2 })
       expect(yield* rows).toEqual(before)
       expect(yield* growthIn("released")).toBeLessThan(1.2)
     }))

@@ -9,12 +9,10 @@ import { ActorStore } from "synod/durable/ActorStore"
 import { recoverDatabase } from "synod/durable/internal/actor-node/recovery"
 import * as PostgresActorStore from "synod/durable/PostgresActorStore"
 import * as Network from "synod/network/Network"
-import { importerOf, moved, rolledBack } from "synod/protocols/durable-actors/Imports"
 import { ownedTables, sharedTables } from "synod/protocols/durable-actors/Rows"
 import * as PostgresLog from "synod/services/PostgresLog"
 import { SharedLog } from "synod/services/SharedLog"
 import { binaries, type Server, start } from "../../benchmarks/suites/commit/postgres.js"
-import { printable } from "../../src/postgres/sql.js"
 import { batch, claim, put, read, whole } from "../actor-store/conformance.js"
 import { quiet } from "../services/support.js"
 import { startOf, storeOf } from "./support.js"
@@ -118,57 +116,16 @@ describe.skipIf(binaries() === undefined)("the tables in PostgreSQL", { concurre
       expect(found).toContain(`lost the rows of "idle".jobs,`)
     }))
 
-  const truncate = (schema: string) => query(`TRUNCATE ${tables.map((table) => `${schema}.${table}`)}`)
-  /** Leaves the store as it is when its owner has never opened it with this release. */
-  const forgetMarkers = (schema: string) => query(`COMMENT ON COLUMN ${schema}.store_version.version IS NULL`)
-
   it.live("what running hosts write after a TRUNCATE of all tables does not hide the loss", () =>
     Effect.gen(function*() {
       yield* Effect.scoped(bank("refilled"))
-      yield* Effect.zipRight(forgetMarkers("refilled"), truncate("refilled"))
+      yield* query(`TRUNCATE ${tables.map((table) => `refilled.${table}`)}`)
       yield* query(`INSERT INTO refilled.members VALUES (0, 'a', ''); INSERT INTO refilled.actors VALUES (0, 'bob', '');
-        INSERT INTO refilled.schemas VALUES (0, 'served/Account/1', '')`)
+        INSERT INTO refilled.schemas VALUES (0, 'format/1', ''), (0, 'release/1', '')`)
       const message = yield* startOf(storeOf(login(), "refilled"))
       expect(message).toContain(`lost the rows of "refilled".actors,`)
       yield* query(statementIn(message))
       expect(yield* startOf(storeOf(login(), "refilled"))).toBe("started")
-    }))
-
-  it.live("a host of 0.4.0 that starts after a TRUNCATE does not hide the loss, once the owner has opened the store", () =>
-    Effect.gen(function*() {
-      for (const [schema, isRecordedLater] of [["at_once", false], ["later", true]] as const) {
-        yield* Effect.scoped(bank(schema))
-        if (isRecordedLater) yield* Effect.zipRight(forgetMarkers(schema), migrate(schema))
-        yield* truncate(schema)
-        yield* query(`INSERT INTO ${schema}.schemas VALUES (0, 'format/1', ''), (0, 'release/1', '')`)
-        expect(yield* startOf(storeOf(login(), schema))).toContain(`lost the rows of "${schema}".actors,`)
-      }
-    }))
-
-  it.live("an import that an earlier release has left unfinished is no loss, but a seal hides none", () =>
-    Effect.gen(function*() {
-      yield* Effect.all([migrate("begun"), forgetMarkers("begun"), truncate("begun")])
-      const startWith = (owner: string) =>
-        Effect.zipRight(
-          query(`UPDATE begun.partitions SET epoch = 2, owner = '${printable(owner)}'`),
-          startOf(storeOf(login(), "begun"))
-        )
-      for (const seal of [moved, rolledBack]) expect(yield* startWith(seal)).toContain("lost the rows")
-      expect(yield* startWith(importerOf(7))).toBe("started")
-    }))
-
-  it.live("a store without markers gets them from a role with the documented rights, and can get its views", () =>
-    Effect.gen(function*() {
-      yield* Effect.scoped(bank("old"))
-      for (const table of tables) yield* query(`DELETE FROM old.${table} WHERE partition < 0`)
-      yield* Effect.zipRight(forgetMarkers("old"), query("INSERT INTO old.schemas VALUES (0, 'format/1', '')"))
-      yield* query(`CREATE USER app; GRANT USAGE ON SCHEMA old TO app; GRANT SELECT ON old.store_version TO app;
-        GRANT SELECT, INSERT, UPDATE, DELETE ON old.partitions, ${tables.map((table) => `old.${table}`)} TO app`)
-      const begin = startOf(storeOf(login("app"), "old"))
-      expect(yield* Effect.all([begin, begin], { concurrency: 2 })).toEqual(["started", "started"])
-      yield* migrate("old")
-      yield* query("DELETE FROM old.actors")
-      expect(yield* begin).toContain(`lost the rows of "old".actors,`)
     }))
 
   it.live("an incomplete restore is refused by a start and by recover", () =>

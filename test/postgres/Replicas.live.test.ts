@@ -92,7 +92,7 @@ describe.skipIf(binaries() === undefined)("a logical replica", { concurrent: fal
         psql(to, `CREATE SUBSCRIPTION ${to} CONNECTION '${url(from)}' PUBLICATION p WITH (create_slot = false)`)
         yield* until(() => psql(to, "SELECT bool_and(srsubstate IN ('r', 's')) FROM pg_subscription_rel") === "t")
         // the next update of these rows begins an era
-        if (version !== "6cd13a3") psql(from, "UPDATE synod_actors.actors SET page = -1")
+        psql(from, "UPDATE synod_actors.actors SET page = -1")
         for (const n of [2, 3]) yield* setBalance(store, epoch, n, 100 + n)
         yield* log.append([Uint8Array.of(1)])
         const expected = contents(from)

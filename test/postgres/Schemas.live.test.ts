@@ -88,7 +88,9 @@ describe.skipIf(binaries() === undefined)("schemas in PostgreSQL", { concurrent:
       schema,
       "actors answers counters dead_letters events expiry jobs keys members outbox partitions reminders schemas"
     ),
-    ...["coordinate", "commit_batches", "get_rows", "scan_rows"].map((name) => `EXECUTE ON ROUTINE ${schema}.${name}`)
+    ...["coordinate", "commit_batches", "commit_foreign", "get_rows", "scan_rows"].map((name) =>
+      `EXECUTE ON ROUTINE ${schema}.${name}`
+    )
   ]
   const grant = (rights: Array<string>) => query(rights.map((right) => `GRANT ${right} TO app`).join(";"))
   const needsEach = <A>(rights: Array<string>, layer: Layer.Layer<A, Error>) =>
@@ -125,18 +127,6 @@ describe.skipIf(binaries() === undefined)("schemas in PostgreSQL", { concurrent:
       yield* needsEach(rights, log)
     }))
 
-  it.live("a host works without the exact views, which only their owner or a superuser adds", () =>
-    Effect.gen(function*() {
-      yield* migrate("inexact")
-      yield* grant([...rightsOnStore("inexact"), "CREATE ON SCHEMA inexact"])
-      const owners = query("SELECT viewowner FROM pg_views WHERE schemaname = 'inexact' AND viewname LIKE '%exact'")
-      for (const repair of [migrate("inexact"), add("inexact", 0, "synod")]) {
-        yield* query("DROP VIEW inexact.actor_states_exact, inexact.actor_rows_exact")
-        expect([yield* add("inexact", 0, "app"), yield* owners]).toEqual([0, []])
-        expect(yield* Effect.zipRight(repair, owners)).toEqual(["owner", "owner"])
-      }
-    }))
-
   it.live("a network needs only CONNECT, and a participant also the rights of its work", () =>
     Effect.gen(function*() {
       yield* query(`CREATE USER guest; GRANT CONNECT ON DATABASE postgres TO guest`)
@@ -166,7 +156,7 @@ describe.skipIf(binaries() === undefined)("schemas in PostgreSQL", { concurrent:
         const [from, to] = [identifier(live), identifier(aside)]
         yield* add(live, 1)
         yield* grant(rightsOnStore(from))
-        if (isOld) yield* query(`COMMENT ON TABLE ${from}.store_version IS NULL`) // as 0.3.0 leaves it
+        if (isOld) yield* query(`COMMENT ON TABLE ${from}.store_version IS NULL`) // as a dump without comments
         expect(yield* add(live, 0, "app")).toBe(1)
         yield* query(`ALTER SCHEMA ${from} RENAME TO ${to}`)
         yield* add(live, 20)

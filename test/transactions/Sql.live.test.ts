@@ -5,6 +5,7 @@ import { Client } from "pg"
 import { ActorStore, DurableActors, Network } from "synod"
 import { ActorNode } from "synod/durable"
 import * as PostgresActorStore from "synod/durable/PostgresActorStore"
+import { vi } from "vitest"
 import { binaries, type Server, start } from "../../benchmarks/suites/commit/postgres.js"
 import { run, shelf, step } from "../collections/shelf.js"
 import { outcomeOf, range } from "../durable-actors/stage.js"
@@ -139,14 +140,7 @@ describe.skipIf(binaries() === undefined)("the exact views", { concurrent: false
     async (way) => {
       const hasLocks = way === "stored locks"
       await reader.query("DROP SCHEMA IF EXISTS synod_actors CASCADE")
-      if (hasLocks) {
-        await Effect.runPromise(
-          quiet(Effect.provide(PostgresActorStore.migrate({ partitions: 32, sql: true }), client(server)))
-        )
-        await reader.query(`DROP PROCEDURE synod_actors.commit_foreign; CREATE ROLE clerk LOGIN;
-        GRANT USAGE ON SCHEMA synod_actors TO clerk; GRANT ALL ON ALL TABLES IN SCHEMA synod_actors TO clerk`)
-      }
-      const postgresUrl = `postgres://${hasLocks ? "clerk" : server.username}@127.0.0.1:${server.port}/postgres`
+      const postgresUrl = `postgres://${server.username}@127.0.0.1:${server.port}/postgres`
       // the hosts have random names, so with few partitions one of them could get none
       const options = { postgresUrl, secret: "shared", listen: "127.0.0.1:0", partitions: 32, ...patient }
       const hosts = range(2).map(() => ManagedRuntime.make(ActorNode.layer([Wallet, Shelf], options)))
@@ -162,7 +156,11 @@ describe.skipIf(binaries() === undefined)("the exact views", { concurrent: false
         ]))
       const found = new Set<string>()
       try {
-        for (const host of hosts) await host.runPromise(DurableActors.ready)
+        for (const host of hosts) {
+          await host.runPromise(DurableActors.ready)
+          const { env } = await host.runPromise(DurableActors.DurableActors)
+          if (hasLocks) vi.spyOn(env.store, "takesForeignWrites").mockReturnValue(false)
+        }
         await hosts[0]!.runPromise(transaction(range(6).map((i) => credit(`w${i}`, 900, Wallet))))
         const owners = query("SELECT DISTINCT owner FROM synod_actors.partitions WHERE owner <> ''")
         await Effect.runPromise(

@@ -7,7 +7,7 @@
  * its updates still change no index.
  *
  * Eras only affect speed, because a statement sees one version of a row. The lock of a partition keeps its keys unique,
- * and a row of foreign writes has only one writer. The tables that 0.3.0 has created have no eras.
+ * and a row of foreign writes has only one writer.
  *
  * @internal
  */
@@ -17,9 +17,6 @@ export const hotTables = ["partitions", "actors", "answers", "counters"] // in t
 /** The routines turn this setting on for their transaction. */
 export const inRoutine = "synod.in_routine"
 
-/** The constraints that 0.4.0 has created do not call this function, and stop a logical replica. */
-export const replicationTest = "current_query"
-
 /**
  * Refuses a row from elsewhere, such as a dump, whose key exists in another era. A restore can turn triggers off, but no
  * constraint. `NOT VALID` makes a full restore add it after the rows. `query_to_xml` runs the query, because a function of our
@@ -28,12 +25,12 @@ export const replicationTest = "current_query"
  * The workers of logical replication are exempt, because an update that begins an era would find the version that it
  * replaces. Unlike a restore, they run no statement of a client.
  */
-const uniqueKey = (table: string): string => {
+export const uniqueKey = (table: string): string => {
   const [condition, column] = table === "partitions" ? ["", ""] : [" AND key = %L", ", key"]
   const others = `format('SELECT era FROM %s WHERE partition = %s AND era <> %s${condition}',
     tableoid::regclass, partition, era${column})`
   return `CONSTRAINT unique_key CHECK (CASE WHEN current_setting('${inRoutine}', true) = 'on' THEN true
-    WHEN ${replicationTest}() IS NULL THEN true
+    WHEN current_query() IS NULL THEN true
     ELSE query_to_xml(${others}, false, true, '')::text = '' END) NOT VALID`
 }
 
@@ -42,12 +39,6 @@ export const addEras = (schema: string): ReadonlyArray<string> =>
   hotTables.map((table) =>
     `ALTER TABLE ${schema}.${table} ADD era bigint NOT NULL DEFAULT 0, ADD page bigint, DROP CONSTRAINT ${table}_pkey,
       ADD PRIMARY KEY (partition, ${table === "partitions" ? "" : "key, "}era), ADD ${uniqueKey(table)}`
-  )
-
-/** Gives the tables that 0.4.0 has created the constraints of this release. It reads no rows. */
-export const renewUniqueKeys = (schema: string): ReadonlyArray<string> =>
-  hotTables.map((table) =>
-    `ALTER TABLE ${schema}.${table} DROP CONSTRAINT IF EXISTS unique_key, ADD ${uniqueKey(table)}`
   )
 
 /** Parts of the statements for one table. */

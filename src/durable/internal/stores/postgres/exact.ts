@@ -6,16 +6,9 @@
  * snapshot, the copy lacks exactly the steps of those locks whose verdict says that they commit. The views lay these over the copy.
  * `transactions/chain/json.ts` writes what they read.
  *
- * They are no migration of `json.ts`, because a host of 0.4.0 does not start if that has a later version.
- *
  * @internal
  */
-import type { SqlClient } from "@effect/sql/SqlClient"
-import type { SqlError } from "@effect/sql/SqlError"
-import * as Effect from "effect/Effect"
-import { boolean, onlyRow, reading, type Row, text } from "../../../../postgres/columns.js"
-import { exclusively, type Layout } from "../../../../postgres/schema.js"
-import { codeOf, identifier } from "../../../../postgres/sql.js"
+import { quoted } from "../../../../postgres/sql.js"
 import { isCurrent, isNoteIn, isOfCollection, jsonLength, lastField, utf8 } from "./envelopes.js"
 
 /**
@@ -74,40 +67,18 @@ const viewsOf = (schema: string): Readonly<Record<string, string>> => {
 }
 
 /**
- * Creates the views that are missing beside the objects of `layout`. No actor needs them, so a role that may not create them only
- * logs that. They go to the owner of the copy, because a view reads with the rights of its owner.
+ * The statements that create the views, unless they exist. They go to the owner of the copy, because a view reads with the rights
+ * of its owner. `schema` is an identifier.
  */
-export const addExactViews = (sql: SqlClient, layout: Layout): Effect.Effect<void, SqlError> =>
-  Effect.gen(function*() {
-    const schema = identifier(layout.schema)
-    const views = Object.entries(viewsOf(schema))
-    const { isOwner, owner } = yield* reading(
-      sql.unsafe<Row>(
-        `SELECT pg_has_role(relowner, 'USAGE') AS owns, pg_get_userbyid(relowner)::text AS owner
-        FROM pg_class WHERE oid = $1::text::regclass`,
-        [`${schema}.json_states`]
-      ),
-      (rows) => ({ isOwner: boolean(onlyRow(rows), "owns"), owner: text(onlyRow(rows), "owner") })
-    )
-    const missing = Effect.map(
-      sql.unsafe<Row>("SELECT relname::text FROM pg_class WHERE relnamespace = $1::text::regnamespace", [schema]),
-      (rows) => views.filter(([name]) => rows.every((row) => row["relname"] !== name))
-    )
-    if ((yield* missing).length === 0) return
-    const warning = Effect.logWarning(
-      `PostgreSQL: the schema ${schema} lacks the views actor_states_exact and actor_rows_exact, and this role may not ` +
-        "create them; let the owner of the tables run PostgresActorStore.migrate({ sql: true })"
-    )
-    if (!isOwner) return yield* warning
-    const change = Effect.gen(function*() {
-      // another node may have been first
-      for (const [name, query] of yield* missing) {
-        yield* sql.unsafe(`CREATE VIEW ${schema}.${name} AS ${query}`)
-        yield* sql.unsafe(`ALTER VIEW ${schema}.${name} OWNER TO ${identifier(owner)}`)
-      }
-    })
-    yield* Effect.catchAll(
-      exclusively(sql, layout, change),
-      (error) => codeOf(error) === "42501" ? warning : Effect.fail(error)
-    )
+export const addExactViews = (schema: string): ReadonlyArray<string> =>
+  Object.entries(viewsOf(schema)).map(([name, query]) => {
+    const view = `${schema}.${name}`
+    const owner = `SELECT relowner::regrole FROM pg_class WHERE oid = ${quoted(`${schema}.json_states`)}::regclass`
+    return `DO ${
+      quoted(`BEGIN
+        IF to_regclass(${quoted(view)}) IS NOT NULL THEN RETURN; END IF;
+        CREATE VIEW ${view} AS ${query};
+        EXECUTE format('ALTER VIEW %s OWNER TO %s', ${quoted(view)}, (${owner}));
+      END`)
+    }`
   })

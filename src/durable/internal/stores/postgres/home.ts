@@ -6,7 +6,7 @@
  * - A copy has the waiting work of its source, which would run twice. So it begins paused, as a recovered store does.
  *
  * A comment on the table of versions records where the store was opened. It is a hash, so that it survives when somebody
- * replaces the name in a dump. A store of 0.3.0 gets it when its owner opens it.
+ * replaces the name in a dump. A dump without comments gets it again when its owner opens the store.
  *
  * A comment on the table `schemas` records the OIDs of the database and of the table of versions. A rename keeps them, and
  * a copy does not. Without that comment, a store that has moved counts as a copy.
@@ -24,7 +24,6 @@ import { exclusively } from "../../../../postgres/schema.js"
 import { codeOf, identifier, quoted, reasonOf } from "../../../../postgres/sql.js"
 import { markRow } from "../../rows/records.js"
 import { pauseKey } from "../../rows/rowKeys.js"
-import { upgrade } from "../archive/access.js"
 import { eventOffsetKey, identityKey, note, numberOf, successorOf } from "../lineage.js"
 
 const pausedCopy = "It begins paused, because its source may run the same waiting work. " +
@@ -37,43 +36,46 @@ export const settle = (
   extensions: ReadonlyArray<Layout>
 ): Effect.Effect<void, Refusal | SqlError> =>
   Effect.gen(function*() {
+    if (!(yield* examine(sql, layout, extensions)).isDue) return
+    yield* Effect.mapError(
+      exclusively(sql, layout, recordHome(sql, layout, extensions)),
+      (error) =>
+        codeOf(error) !== "42501" ? error : new Refusal({
+          reason: "Permission",
+          detail: `the schema ${identifier(layout.schema)} was renamed or copied, and still refers to its source ` +
+            `(${reasonOf(error)}); let the owner of its tables run PostgresActorStore.migrate`
+        })
+    )
+  })
+
+/** Records where the store is, and cuts its ties if it has moved. Call it within `exclusively`. */
+export const recordHome = (
+  sql: SqlClient,
+  layout: Layout,
+  extensions: ReadonlyArray<Layout>
+): Effect.Effect<void, SqlError> =>
+  Effect.gen(function*() {
     const schema = identifier(layout.schema)
-    const examination = examine(sql, layout, new Map([layout, ...extensions].flatMap(routinesIn)))
-    if (!(yield* examination).isDue) return
-    yield* exclusively(
-      sql,
-      layout,
-      Effect.gen(function*() {
-        const { hasMoved, home, isCopy, oids, stale } = yield* examination // another node may have been first
-        yield* sql.unsafe(`COMMENT ON TABLE ${layout.version} IS ${quoted(home)}`)
-        yield* sql.unsafe(`COMMENT ON TABLE ${schema}.schemas IS ${quoted(oids)}`)
-        if (!hasMoved) return
-        for (const statement of stale) yield* sql.unsafe(statement.replace("CREATE", "CREATE OR REPLACE"))
-        yield* renewIdentity(sql, schema)
-        const isPaused = isCopy && (yield* pause(sql, schema))
-        const news = `PostgreSQL: the schema ${schema} was renamed or copied, and is now a store of its own`
-        yield* Effect.logWarning(
-          isPaused ? `${news}. ${pausedCopy}` : news
-        )
-      })
-    ).pipe(Effect.mapError((error) =>
-      codeOf(error) !== "42501" ? error : new Refusal({
-        reason: "Permission",
-        detail: `the schema ${schema} was renamed or copied, and still refers to its source (${reasonOf(error)}); ` +
-          "let the owner of its tables run PostgresActorStore.migrate"
-      })
-    ))
+    const { hasMoved, home, isCopy, oids, stale } = yield* examine(sql, layout, extensions)
+    yield* sql.unsafe(`COMMENT ON TABLE ${layout.version} IS ${quoted(home)}`)
+    yield* sql.unsafe(`COMMENT ON TABLE ${schema}.schemas IS ${quoted(oids)}`)
+    if (!hasMoved) return
+    for (const statement of stale) yield* sql.unsafe(statement)
+    yield* renewIdentity(sql, schema)
+    const isPaused = isCopy && (yield* pause(sql, schema))
+    const news = `PostgreSQL: the schema ${schema} was renamed or copied, and is now a store of its own`
+    yield* Effect.logWarning(isPaused ? `${news}. ${pausedCopy}` : news)
   })
 
 /** The statements that create routines, by the names of these. */
 export const routinesIn = ({ migrations }: Layout): ReadonlyArray<readonly [string, string]> =>
   migrations.flat().flatMap((statement) => {
-    const name = /^CREATE (?:FUNCTION|PROCEDURE) (?:"[^"]*")+\.(\w+)/.exec(statement)?.[1]
+    const name = /^CREATE OR REPLACE (?:FUNCTION|PROCEDURE) (?:"[^"]*")+\.(\w+)/.exec(statement)?.[1]
     return name === undefined ? [] : [[name, statement] as const]
   })
 
 /** A body names no schema or only one, and that at least once after a space. */
-const examine = (sql: SqlClient, { schema, version }: Layout, routines: ReadonlyMap<string, string>) =>
+const examine = (sql: SqlClient, layout: Layout, extensions: ReadonlyArray<Layout>) =>
   reading(
     sql.unsafe<Row>(
       `SELECT encode(sha256(convert_to(current_database() || $2::text, 'UTF8')), 'hex') AS home,
@@ -83,11 +85,12 @@ const examine = (sql: SqlClient, { schema, version }: Layout, routines: Readonly
         array_to_string(ARRAY(SELECT proname FROM pg_proc WHERE pronamespace = relnamespace
           AND strpos(prosrc, '".') > 0 AND strpos(prosrc, $2::text) = 0), ' ') AS strangers
       FROM pg_class AS c WHERE c.oid = $1::text::regclass`,
-      [version, ` ${identifier(schema)}.`, `${identifier(schema)}.schemas`]
+      [layout.version, ` ${identifier(layout.schema)}.`, `${identifier(layout.schema)}.schemas`]
     ),
     (rows) => {
       const row = onlyRow(rows)
       const [home, owns, recorded] = [text(row, "home"), boolean(row, "owns"), orNull(text, row, "recorded")]
+      const routines = new Map([layout, ...extensions].flatMap(routinesIn))
       const stale = text(row, "strangers").split(" ").flatMap((name) => routines.get(name) ?? [])
       const isRecorded = /^[0-9a-f]{64}$/.test(recorded ?? "")
       const hasMoved = stale.length > 0 || (isRecorded && recorded !== home)
@@ -113,8 +116,7 @@ const pause = (sql: SqlClient, schema: string) =>
 /** The store continues as a restored one does. */
 const renewIdentity = (sql: SqlClient, schema: string) =>
   Effect.gen(function*() {
-    const format = upgrade()
-    for (const key of [eventOffsetKey, format.key, identityKey]) {
+    for (const key of [eventOffsetKey, identityKey]) {
       const previous = yield* reading(
         sql.unsafe<Row>(`SELECT encode(value, 'hex') AS hex FROM ${schema}.members WHERE key = $1`, [key]),
         (rows) => {
@@ -122,7 +124,7 @@ const renewIdentity = (sql: SqlClient, schema: string) =>
           return numberOf(row && Buffer.from(text(row, "hex"), "hex"))
         }
       )
-      const next = key === format.key ? Math.max(previous, numberOf(format.value)) : yield* successorOf(previous)
+      const next = yield* successorOf(previous)
       yield* sql.unsafe(
         `INSERT INTO ${schema}.members VALUES (0, $1, decode($2, 'hex'))
         ON CONFLICT (partition, key) DO UPDATE SET value = excluded.value`,

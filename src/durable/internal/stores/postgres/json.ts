@@ -6,7 +6,7 @@
  * tables, so any row can be refused. The owner would repeat such a commit forever. So the refusal goes to a third
  * table, and the commit succeeds.
  *
- * These objects have their own version, because a node of 0.3.0 does not start with a store of another version.
+ * These objects have their own version, because only a store with such a type has them.
  *
  * @internal
  */
@@ -32,7 +32,6 @@ export const prepareJson = (sql: SqlClient, name: string): Effect.Effect<void, A
     yield* bounded(checkTriggers(sql))
     // the store has logged the warnings about the server, and a host repeats this call
     yield* bounded(Logger.withMinimumLogLevel(Schema.prepare(sql, layoutOf(name)), LogLevel.Error))
-    yield* bounded(addExactViews(sql, layoutOf(name)))
     while ((yield* bounded(sql.unsafe(`SELECT 1 FROM ${schema}.json_backfill`))).length > 0) {
       yield* bounded(sql.unsafe(`CALL ${schema}.backfill_json()`))
     }
@@ -78,12 +77,14 @@ export const layoutOf = (name: string): Schema.Layout => {
       write(schema),
       copy(schema),
       trigger(schema),
-      backfill(schema),
-      retry(schema),
       rebuild(schema),
       ...views(schema),
       `REVOKE ALL ON FUNCTION ${schema}.on_actors_changed FROM PUBLIC`,
       `GRANT SELECT ON ${schema}.json_version, ${schema}.json_backfill TO PUBLIC` // all that a later start reads
+    ], [
+      backfill(schema),
+      retry(schema),
+      ...addExactViews(schema)
     ]]
   }
 }
@@ -108,7 +109,7 @@ const tables = (schema: string): ReadonlyArray<string> => [
   `INSERT INTO ${schema}.json_backfill VALUES (-1, '')`
 ]
 
-const plpgsql = (head: string, body: string): string => `CREATE ${head} LANGUAGE plpgsql AS ${quoted(body)}`
+const plpgsql = (head: string, body: string): string => `CREATE OR REPLACE ${head} LANGUAGE plpgsql AS ${quoted(body)}`
 
 /** The default of a parameter follows a rename of the schema, unlike the body of its routine. */
 const home = (schema: string): string => `home regclass DEFAULT ${quoted(`${schema}.actors`)}`

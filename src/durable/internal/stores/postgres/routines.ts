@@ -1,7 +1,6 @@
 /**
- * The four calls of a store, as routines of PostgreSQL. Their signatures and results belong to version 1 of the tables:
- * nodes of 0.3.0 call them too, and a store keeps the bodies of the release that has created it, except for those that
- * `foreign.ts` replaces. Routines, and not plain statements, because:
+ * The four calls of a store, as routines of PostgreSQL. A store keeps the bodies that its migration has created, so a change
+ * needs a new version of the tables. Routines, and not plain statements, because:
  *
  * - A procedure commits before it answers. The server commits a plain statement when the next message of the client
  *   arrives, so that a client which is paused in between keeps its locks.
@@ -15,9 +14,19 @@
  * @internal
  */
 import { quoted, readOnly, replicationBarrier } from "../../../../postgres/sql.js"
+import { ownedTables } from "../../../../protocols/durable-actors/Rows.js"
 import { type Access, accessTo, hotTables, inRoutine } from "./eras.js"
 
 type AccessOf = (table: string) => Access
+
+/** The version of the tables. Each call of a procedure names it in its last argument. */
+export const tablesVersion = 2
+export const versionParameter = "tables_version"
+
+/** Fences a node that has started before the migration. */
+const checkVersion = `IF ${versionParameter} <> ${tablesVersion} THEN
+    RAISE 'a newer release of Synod has migrated the store. Stop this node, and start it with that release';
+  END IF;`
 
 const planner = Object.entries({
   enable_seqscan: "off",
@@ -35,6 +44,7 @@ export const indexPlansOnly = planner.map(([name, value]) => `set_config('${name
  * that would hide rows causes an error.
  */
 const opening = `
+  ${checkVersion}
   IF pg_is_in_recovery() THEN RAISE 'the server is a standby' USING ERRCODE = '${readOnly}'; END IF;
   IF current_setting('transaction_isolation') <> 'read committed' THEN
     COMMIT;
@@ -48,16 +58,18 @@ const opening = `
  * The key of an advisory lock. Commits with foreign writes share it, and a claim or a copy of JSON holds it alone. So no epoch
  * changes between its check and the commit. Locks on the foreign partitions would make the commits of all hosts take turns.
  */
-export const storeLock = (schema: string): string =>
+const storeLock = (schema: string): string =>
   `hashtext('synod store'), ${quoted(`${schema}.partitions`)}::regclass::oid::int`
 
 export const excludeForeignWrites = (schema: string): string => `PERFORM pg_advisory_xact_lock(${storeLock(schema)});`
 
-const procedure = (signature: string, body: string): string =>
-  `CREATE PROCEDURE ${signature} LANGUAGE plpgsql AS ${quoted(body)}`
+/** A call without a version reaches the procedure too, so that it learns the remedy. */
+const procedure = (name: string, parameters: string, body: string): string =>
+  `CREATE OR REPLACE PROCEDURE ${name}(${parameters}, INOUT answer text, ${versionParameter} int DEFAULT 1)
+    LANGUAGE plpgsql AS ${quoted(body)}`
 
 const reader = (signature: string, body: string): string =>
-  `CREATE FUNCTION ${signature} LANGUAGE plpgsql STABLE
+  `CREATE OR REPLACE FUNCTION ${signature} LANGUAGE plpgsql STABLE
     ${planner.map(([name, value]) => `SET ${name} = ${value}`).join(" ")} AS ${quoted(body)}`
 
 /**
@@ -66,8 +78,9 @@ const reader = (signature: string, body: string): string =>
  */
 const coordinate = (schema: string, partitions: Access): string =>
   procedure(
-    `${schema}.coordinate(wait_millis int, row_tables text[], row_keys text[], starts int[], lengths int[], data bytea,
-      numbers int[], epochs bigint[], owners text[], next_epochs bigint[], INOUT answer text)`,
+    `${schema}.coordinate`,
+    `wait_millis int, row_tables text[], row_keys text[], starts int[], lengths int[], data bytea,
+      numbers int[], epochs bigint[], owners text[], next_epochs bigint[]`,
     `DECLARE place tid;
     BEGIN ${opening}
       FOR i IN 1 .. cardinality(row_keys) LOOP
@@ -107,10 +120,16 @@ const coordinate = (schema: string, partitions: Access): string =>
  * `commit_foreign` also gets the batch of each row, and the foreign epochs as fences. It names a batch by its partition.
  * `foreigners` has each foreign partition once, and `fence_places` has positions in it.
  */
-const commit = (schema: string, tables: ReadonlyArray<string>, accessOf: AccessOf, isForeign = false): string => {
+const commit = (
+  schema: string,
+  tables: ReadonlyArray<string>,
+  accessOf: AccessOf,
+  name: "commit_batches" | "commit_foreign"
+): string => {
+  const isForeign = name === "commit_foreign"
   const partitions = accessOf("partitions")
   const ifForeign = (text: string) => isForeign ? text : ""
-  const [name, batches] = isForeign ? ["commit_foreign", "row_batches"] : ["commit_batches", "row_partitions"]
+  const batches = isForeign ? "row_batches" : "row_partitions"
   const findFenced = `
     IF 0 < ANY(sequences) THEN PERFORM pg_advisory_xact_lock_shared(${storeLock(schema)}); END IF;
     present := ARRAY(SELECT (SELECT epoch FROM ${
@@ -119,13 +138,13 @@ const commit = (schema: string, tables: ReadonlyArray<string>, accessOf: AccessO
     fenced := ARRAY(SELECT batch FROM unnest(fence_batches, fence_places, fence_epochs) AS f(batch, place, epoch)
       WHERE epoch IS DISTINCT FROM present[place]);`
   return procedure(
-    `${schema}.${name}(wait_millis int, numbers int[], epochs bigint[], sequences bigint[], owners text[],
+    `${schema}.${name}`,
+    `wait_millis int, numbers int[], epochs bigint[], sequences bigint[], owners text[],
       confirmed bigint[], set_tables text[], delete_tables text[], row_partitions int[], row_tables text[],
-      row_keys text[], starts int[], lengths int[], data bytea,
+      row_keys text[], starts int[], lengths int[], data bytea
       ${
-      ifForeign("row_batches int[], foreigners int[], fence_batches int[], fence_places int[], fence_epochs bigint[],")
-    }
-      INOUT answer text)`,
+      ifForeign(", row_batches int[], foreigners int[], fence_batches int[], fence_places int[], fence_epochs bigint[]")
+    }`,
     `DECLARE accepted int[]; is_repeated boolean; gone tid[]; places tid[]; changed int[]; added int[]; written int;
       ${ifForeign("present bigint[]; fenced int[];")}
     BEGIN ${opening} ${ifForeign(findFenced)}
@@ -235,18 +254,13 @@ const scan = (schema: string, tables: ReadonlyArray<string>): string =>
     END`
   )
 
-const accessIn = (schema: string, hasEras: boolean): AccessOf => (table) =>
-  accessTo(`${schema}.${table}`, hasEras && hotTables.includes(table))
-
-export const foreignRoutineOf = (schema: string, tables: ReadonlyArray<string>, hasEras: boolean): string =>
-  commit(schema, tables, accessIn(schema, hasEras), true)
-
 /** The statements that create the routines. `schema` is an identifier. */
-export const routinesOf = (schema: string, tables: ReadonlyArray<string>, hasEras: boolean): ReadonlyArray<string> => {
-  const accessOf = accessIn(schema, hasEras)
+export const routinesOf = (schema: string, tables: ReadonlyArray<string>): ReadonlyArray<string> => {
+  const accessOf: AccessOf = (table) => accessTo(`${schema}.${table}`, hotTables.includes(table))
   return [
     coordinate(schema, accessOf("partitions")),
-    commit(schema, tables, accessOf),
+    commit(schema, tables, accessOf, "commit_batches"),
+    commit(schema, ownedTables, accessOf, "commit_foreign"),
     get(schema, tables, accessOf),
     scan(schema, tables)
   ]

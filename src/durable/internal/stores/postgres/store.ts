@@ -43,7 +43,7 @@ import { bounded } from "../snapshots.js"
 import type { ActorStoreService, Page, Range } from "../types.js"
 import { ActorStoreError, afterAllKeys, serverChanged } from "../types.js"
 import { creationIn, findCreation, findUnmarked, markersOf, MarkerWatch, unmarkedIn } from "./markers.js"
-import { indexPlansOnly } from "./routines.js"
+import { indexPlansOnly, tablesVersion } from "./routines.js"
 import { repeatableRead } from "./transaction.js"
 
 const maxCommitBytes = 8_388_608
@@ -259,7 +259,7 @@ const lossNotice = "durable actors: PostgreSQL has lost confirmed commits, so th
 
 const resetNotice = "durable actors: the database was reset, and has a new store. Restart this node to use that store"
 
-/** A start creates the tables before their markers. A dump of 0.4.0 has no markers either, but has been served. */
+/** A store whose table `members` was emptied has no marker, and is new only if it was never served. */
 const isNewStore = (run: Run, { partitions }: View<unknown>, { creation, schema }: Settings) =>
   Effect.map(
     run(creationIn, findCreation(identifier(schema))),
@@ -464,7 +464,6 @@ interface Target {
  * A read has at least one row, which finds a standby. It is answered when the synchronous standbys have its rows.
  *
  * It ends after the row with which it reaches `bytes`. The server knows the length of a large value without reading it.
- * This is no part of the routines, because a node of 0.3.0 does not start with tables of another version.
  */
 const read = (
   { bound, schema, waitMillis }: Target,
@@ -499,7 +498,7 @@ const reversedPage = (schema: string, table: string): string =>
   ) SELECT CASE WHEN fits THEN key END, CASE WHEN fits THEN value END, step FROM walk WHERE step > 0)`
 
 /**
- * A scan in both directions. Version 1 of the tables has no routine for it. So a first statement gives the planner the
+ * A scan in both directions. It has no routine. So a first statement gives the planner the
  * settings of the routines, and the second one cannot be prepared.
  */
 const mixedScan = ({ bound, schema, waitMillis }: Target, ranges: ReadonlyArray<Range>): Statement => {
@@ -521,11 +520,16 @@ const mixedScan = ({ bound, schema, waitMillis }: Target, ranges: ReadonlyArray<
   ]
 }
 
+/** The last arguments of each procedure: its answer, and the version. */
+const ending = `NULL, ${tablesVersion}`
+
 const statementsOf = (schema: string, waitMillis: number, bound?: Timeline) => ({
-  coordinate: prepared(`CALL ${schema}.coordinate(${parameters(10)}, NULL)`),
-  coordinateOnTimeline: prepared(`CALL ${schema}.coordinate(${ifOnTimeline("$1", "$11")}, ${parameters(9, 2)}, NULL)`),
-  commit: prepared(`CALL ${schema}.commit_batches(${ifOnServer("$1", bound)}, ${parameters(13, 2)}, NULL)`),
-  commitForeign: prepared(`CALL ${schema}.commit_foreign(${ifOnServer("$1", bound)}, ${parameters(18, 2)}, NULL)`),
+  coordinate: prepared(`CALL ${schema}.coordinate(${parameters(10)}, ${ending})`),
+  coordinateOnTimeline: prepared(
+    `CALL ${schema}.coordinate(${ifOnTimeline("$1", "$11")}, ${parameters(9, 2)}, ${ending})`
+  ),
+  commit: prepared(`CALL ${schema}.commit_batches(${ifOnServer("$1", bound)}, ${parameters(13, 2)}, ${ending})`),
+  commitForeign: prepared(`CALL ${schema}.commit_foreign(${ifOnServer("$1", bound)}, ${parameters(18, 2)}, ${ending})`),
   view: `SELECT standby, json_build_array(
     ARRAY(SELECT json_build_array(key, encode(value, 'hex')) FROM ${schema}.members WHERE partition = 0 ORDER BY key),
     ARRAY(SELECT json_build_array(owner, epoch) FROM ${schema}.partitions ORDER BY partition)

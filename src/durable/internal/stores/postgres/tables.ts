@@ -9,16 +9,16 @@ import * as Effect from "effect/Effect"
 import { boolean, integer, onlyRow, orNull, reading, type Row, text } from "../../../../postgres/columns.js"
 import type { Refusal } from "../../../../postgres/refusal.js"
 import * as Schema from "../../../../postgres/schema.js"
-import { identifier } from "../../../../postgres/sql.js"
-import { ownedTables, type Table } from "../../../../protocols/durable-actors/Rows.js"
+import { codeOf, identifier, reasonOf } from "../../../../postgres/sql.js"
+import type { Table } from "../../../../protocols/durable-actors/Rows.js"
 import { checkRecorded, defaultPartitions } from "../arguments.js"
 import { ActorStoreError } from "../types.js"
-import { addEras, renewUniqueKeys, replicationTest } from "./eras.js"
-import { allowForeignWrites } from "./foreign.js"
+import { addEras } from "./eras.js"
+import { dropProceduresOfVersion1, needsOwner, takeOverVersion1 } from "./format3To8Tables.js"
 import { routinesIn, settle } from "./home.js"
 import { layoutOf as jsonLayoutOf } from "./json.js"
-import { establishMarkers } from "./markers.js"
-import { foreignRoutineOf, routinesOf } from "./routines.js"
+import { addMarkers, checkMarkers } from "./markers.js"
+import { routinesOf } from "./routines.js"
 import { failure } from "./store.js"
 
 /**
@@ -31,7 +31,7 @@ const queue = "autovacuum_vacuum_scale_factor = 0.01, autovacuum_vacuum_threshol
 /** Rows are updated. With free space in its page, an update changes no index and needs no vacuum. */
 const updated = (fillfactor: number): string => `fillfactor = ${fillfactor}, vacuum_truncate = false`
 
-/** The tables of version 1, with their storage parameters. Another table needs another migration. */
+/** The tables, with their storage parameters. Another table needs another migration. */
 const storage: { readonly [table in Table]: string } = {
   actors: `${updated(80)}, autovacuum_vacuum_scale_factor = 0.05`,
   answers: queue,
@@ -48,10 +48,10 @@ const storage: { readonly [table in Table]: string } = {
 }
 
 /** `partitions` is the number of partitions that a new store gets. */
-const layoutOf = (name: string, partitions: number, hasEras = true): Schema.Layout => {
+const layoutOf = (name: string, partitions: number): Schema.Layout => {
   const schema = identifier(name)
   const tables = Object.keys(storage)
-  return {
+  const layout: Schema.Layout = {
     schema: name,
     version: `${schema}.store_version`, // a shared log in the same schema has the table `version`
     tables: ["partitions", ...tables].map((table) => `${schema}.${table}`),
@@ -71,10 +71,15 @@ const layoutOf = (name: string, partitions: number, hasEras = true): Schema.Layo
           PRIMARY KEY (partition, key)
         ) WITH (${parameters})`
       ),
-      ...hasEras ? addEras(schema) : [],
-      ...routinesOf(schema, tables, hasEras)
-    ]]
+      ...addEras(schema),
+      ...addMarkers(schema)
+    ], [
+      ...routinesOf(schema, tables),
+      dropProceduresOfVersion1(schema)
+    ]],
+    beforeMigration: (sql) => takeOverVersion1(sql, layout)
   }
+  return layout
 }
 
 type StartError = ActorStoreError | Refusal | SqlError
@@ -98,9 +103,9 @@ export const prepare = (
 ): Effect.Effect<number, StartError> =>
   Effect.gen(function*() {
     const layout = layoutOf(schema, wanted ?? defaultPartitions)
-    yield* Schema.prepare(sql, layout)
+    yield* Effect.catchAll(Schema.prepare(sql, layout), (error) => withRemedy(sql, layout, error))
     yield* checkRoutines(sql, layout)
-    yield* settle(sql, layoutOf(schema, defaultPartitions, yield* findEras(sql, schema)), [jsonLayoutOf(schema)])
+    yield* settle(sql, layout, [jsonLayoutOf(schema)])
     const [count, last] = yield* reading(
       sql.unsafe<Row>(`SELECT count(*)::int AS count, max(partition) AS last FROM ${identifier(schema)}.partitions`),
       (rows) => [integer(onlyRow(rows), "count"), orNull(integer, onlyRow(rows), "last")] as const
@@ -111,68 +116,18 @@ export const prepare = (
         detail: `${store} lacks rows of its table partitions; restore the database, or in development drop the schema`
       })
     }
-    yield* establishMarkers(sql, layout)
+    yield* checkMarkers(sql, identifier(schema))
     return yield* checkRecorded(wanted, count) ?? Effect.succeed(count)
   })
 
-/** Installs what foreign writes need, if this role may. Returns whether it can use them. */
-export const prepareForeign = (sql: SqlClient, name: string): Effect.Effect<boolean, SqlError> =>
-  Effect.flatMap(findEras(sql, name), (hasEras) => {
-    const layout = withForeign(name, hasEras)
-    return allowForeignWrites(sql, { ...layout, migrations: [...layout.migrations, ...jsonLayoutOf(name).migrations] })
-  })
-
-const withForeign = (name: string, hasEras: boolean): Schema.Layout => {
-  const layout = layoutOf(name, defaultPartitions, hasEras)
-  return { ...layout, migrations: [...layout.migrations, [foreignRoutineOf(identifier(name), ownedTables, hasEras)]] }
-}
-
-/** Commits queue behind a request for a lock. */
-const lockTimeout = "SET LOCAL lock_timeout = '2s'"
-
-/** Lets logical replication copy the tables that 0.4.0 has created. Only their owner can change them. */
-export const allowReplicas = (sql: SqlClient, name: string): Effect.Effect<void, SqlError> =>
+/** A role that lacks a right for the migration of existing tables is sent to their owner. */
+const withRemedy = (sql: SqlClient, layout: Schema.Layout, error: Refusal | SqlError) =>
   Effect.gen(function*() {
-    const schema = identifier(name)
-    const areOwned = yield* reading(
-      sql.unsafe<Row>(
-        `SELECT pg_has_role(relowner, 'USAGE') AS owns FROM pg_constraint JOIN pg_class AS c ON c.oid = conrelid
-        WHERE connamespace = $1::text::regnamespace AND conname = 'unique_key'
-          AND strpos(pg_get_constraintdef(pg_constraint.oid), '${replicationTest}') = 0`,
-        [schema]
-      ),
-      (rows) => rows.map((row) => boolean(row, "owns"))
-    )
-    if (areOwned.length === 0) return
-    if (areOwned.includes(false)) {
-      return yield* Effect.logWarning(
-        `PostgreSQL: logical replication of the schema ${schema} fails until the owner of its tables runs migrate`
-      )
-    }
-    const statements = [lockTimeout, ...renewUniqueKeys(schema)]
-    const change = Effect.forEach(statements, (statement) => sql.unsafe(statement), { discard: true })
-    yield* Schema.exclusively(sql, layoutOf(name, defaultPartitions), change)
+    if (codeOf(error) !== "42501") return yield* Effect.fail(error)
+    const found = yield* Effect.mapError(Schema.versionOf(sql, layout), () => error)
+    const isUpgrade = found > 0 && found < layout.migrations.length
+    return yield* Effect.fail(isUpgrade ? needsOwner(layout.schema, reasonOf(error)) : error)
   })
-
-/** Gives eras to the tables that 0.3.0 has created. Commits and reads wait while it builds the indexes. */
-export const reindex = (sql: SqlClient, name: string): Effect.Effect<void, ActorStoreError> => {
-  const layout = withForeign(name, true)
-  const change = Effect.gen(function*() {
-    if (yield* findEras(sql, name)) return
-    yield* sql.unsafe(lockTimeout)
-    for (const statement of addEras(identifier(name))) yield* sql.unsafe(statement)
-    for (const [, routine] of routinesIn(layout)) yield* sql.unsafe(routine.replace("CREATE", "CREATE OR REPLACE"))
-  })
-  return Effect.mapError(Schema.exclusively(sql, layout, change), failure)
-}
-
-const findEras = (sql: SqlClient, name: string) =>
-  Effect.map(
-    sql.unsafe("SELECT 1 FROM pg_attribute WHERE attrelid = $1::text::regclass AND attname = 'era'", [
-      `${identifier(name)}.partitions`
-    ]),
-    (rows) => rows.length > 0
-  )
 
 const checkRoutines = (sql: SqlClient, layout: Schema.Layout) =>
   Effect.gen(function*() {
