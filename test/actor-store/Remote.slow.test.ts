@@ -2,9 +2,6 @@ import { Effect, Fiber, FiberSet, Layer } from "effect"
 import { describe, expect, it } from "vitest"
 import * as ActorStore from "../../src/durable/ActorStore.js"
 import * as DiskActorStore from "../../src/durable/DiskActorStore.js"
-import { makeMemory } from "../../src/durable/internal/stores/memory.js"
-import { rangeToWire, usageRow } from "../../src/durable/internal/stores/messages.js"
-import { serve } from "../../src/durable/internal/stores/server.js"
 import type { ActorStoreService } from "../../src/durable/internal/stores/types.js"
 import * as Nodes from "../../src/lab/testing/Nodes.js"
 import { encodeSync } from "../../src/network/Codec.js"
@@ -135,11 +132,10 @@ describe("a node without a replica, on Raft", () => {
     calls: 40
   })
 
-  it("learns no usage of a store on disk, and asks for it with a row that a server of 0.3.0 finds absent", () =>
+  it("learns no usage of a store on disk", () =>
     simulated(Effect.gen(function*() {
-      const { replicas, x } = yield* overRaft(DiskActorStore.layerWith)
+      const { x } = yield* overRaft(DiskActorStore.layerWith)
       expect(yield* soon((yield* at(x)).usage!)).toBeUndefined()
-      expect(yield* soon((yield* at(replicas[0]!)).get([usageRow]))).toEqual([undefined])
     })))
 
   it("does not read from a replica that lacks what another one has confirmed", () =>
@@ -218,25 +214,6 @@ describe("a node without a replica, on Raft", () => {
       )
   )
 })
-
-it("a reversed scan fails at a replica of 0.3.0, and its repetition goes to the next replica", () =>
-  simulated(Effect.gen(function*() {
-    const cluster = yield* Nodes.make()
-    let old: string | undefined // the replica that is asked first takes the ranges as they travel
-    for (const node of nodes) {
-      const server = Effect.gen(function*() {
-        const store = yield* makeMemory({ node, network: yield* Network })
-        yield* store.commit([batch(0, 0, 1, put("actors", "ann", "1"), put("actors", "bob", "2"))])
-        yield* serve({ ...store, scan: (all) => store.scan((old ??= node) === node ? all.map(rangeToWire) : all) })
-      })
-      yield* cluster.start(node, Layer.scopedDiscard(server))
-    }
-    const store = yield* at(yield* cluster.start("x", remote("x")))
-    expect(yield* store.scan([{ ...whole("actors", 1), isReversed: true }])).toEqual([{ rows: [], hasMore: false }])
-    const both = store.scan([whole("actors", 0), { ...whole("actors", 0), isReversed: true }])
-    expect((yield* Effect.flip(both)).detail).toContain(`"${old}": it runs Synod 0.3.0`)
-    expect((yield* both).map(({ rows }) => rows.map(([key]) => key).join())).toEqual(["ann,bob", "bob,ann"])
-  })))
 
 it("refuses a list of replicas that is empty, or that has the node itself", async () => {
   for (const replicas of [[], ["a", "x"], [""]]) {

@@ -5,7 +5,6 @@
 import { Buffer } from "node:buffer"
 import type { View } from "../../../protocols/durable-actors/Rows.js"
 import { stored } from "../rows/records.js"
-import { numberOf } from "./lineage.js"
 
 type V = Uint8Array
 
@@ -21,11 +20,13 @@ interface RenewedView extends View<V> {
   readonly renewals?: ReadonlyArray<Renewal>
 }
 
+/** A view between nodes. It has the logged beat of each renewed row. */
+interface WireView extends View<V> {
+  readonly loggedBeats: ReadonlyArray<readonly [key: string, beat: number]>
+}
+
 /** Beyond this number, the host that has been silent for the longest time is forgotten. */
 const maxHosts = 4_096
-
-/** Between nodes, a note with this prefix has the logged beat of a renewed row. Version 0.3.0 ignores it. */
-const prefix = "#logged/"
 
 export const memberIn = (value: V | undefined) => {
   try {
@@ -36,11 +37,10 @@ export const memberIn = (value: V | undefined) => {
   }
 }
 
-export const viewToWire = ({ members, partitions, renewals = [] }: RenewedView): View<V> => ({
+export const viewToWire = ({ members, partitions, renewals = [] }: RenewedView): WireView => ({
+  members,
   partitions,
-  members: members.concat(
-    renewals.map(({ key, logged }) => [prefix + key, stored.encode({ _tag: "Counter", value: memberIn(logged)!.beat })])
-  )
+  loggedBeats: renewals.map(({ key, logged }) => [key, memberIn(logged)!.beat])
 })
 
 export class Beats {
@@ -68,16 +68,14 @@ export class Beats {
     return renewals.length === 0 ? view : { members, partitions: view.partitions, renewals }
   }
 
-  readonly fromWire = ({ members, partitions }: View<V>): View<V> => {
+  readonly fromWire = ({ loggedBeats, members, partitions }: WireView): View<V> => {
     const rows = new Map(members)
-    for (const [name, note] of members) {
-      if (!name.startsWith(prefix)) continue
-      const key = name.slice(prefix.length)
+    for (const [key, beat] of loggedBeats) {
       const row = memberIn(rows.get(key))
       if (row === undefined) continue
-      const logged = stored.encode({ ...row, beat: numberOf(note) })
+      const logged = stored.encode({ ...row, beat })
       this.add({ key, logged, value: rows.get(key)!, beat: row.beat })
-      rows.set(key, logged).delete(name)
+      rows.set(key, logged)
     }
     return this.over({ members: [...rows], partitions })
   }

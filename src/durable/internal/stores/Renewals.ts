@@ -9,7 +9,7 @@
  * Guarantee: if all agree, the view at that index is the latest one (`logRest.ts`). Otherwise the round takes the log.
  * So do the next ones, until one has succeeded and all members have answered a `Ping` in time. A silent member therefore
  * delays one round. Only a write shows that a disk has failed, so the log rests for a limited number of rounds.
- * Model: messages are lost, repeated and reordered. A replica of 0.3.0 lacks the channel, and is not asked.
+ * Model: messages are lost, repeated and reordered.
  */
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
@@ -138,9 +138,7 @@ class Renewals {
   private reachesAll({ members }: Rest): boolean {
     const { endpoint, store: { node } } = this
     return endpoint !== undefined && members.includes(node) &&
-      members.every((one) =>
-        one === node || (endpoint.reachable(one) && endpoint.peer?.(one)?.declaration !== undefined)
-      )
+      members.every((one) => one === node || endpoint.reachable(one))
   }
 
   private renew(write: Write<V>, rest: Rest, view: View<V>): Round {
@@ -195,11 +193,10 @@ class Renewals {
   }
 }
 
-/** A store without the row `#format` may still go back to 0.3.0. */
 const renewalOf = ({ key, value }: Write<V>, { members }: View<V>): Renewal | undefined => {
   const logged = members.find((row) => row[0] === key)?.[1]
   const [before, after] = [memberIn(logged), memberIn(value)]
-  if (before === undefined || after === undefined || !members.some((row) => row[0] === "#format")) return undefined
+  if (before === undefined || after === undefined) return undefined
   const isRenewal = after.id === before.id && after.isLeaving === before.isLeaving && after.beat > before.beat
   return isRenewal ? { key, logged: logged!, value: value!, beat: after.beat } : undefined
 }

@@ -100,7 +100,7 @@ const CREATE = 0
 const COORDINATE = 1
 const COMMIT = 2
 const COMMIT_IF_NO_GROWTH = 3
-/** These need version 2 of the machine. The foreign writes of each batch follow the batches. */
+/** The foreign writes of each batch follow the batches. */
 const FOREIGN = 4
 const FOREIGN_IF_NO_GROWTH = 5
 

@@ -26,11 +26,8 @@ import { afterAllKeys, type Page, type Range, type RowKey } from "./types.js"
 /** The name of the machine, and of its channel. */
 export const machineName = "actor-store"
 
-/**
- * Version 2 takes foreign writes. A replica of 0.5.0 stops at the entry that puts it in force, and so never executes a command
- * that it cannot read. A store that has been used waits, so that a deploy can go back.
- */
-export const versioning = { version: 2, versionDelayMillis: 600_000 }
+/** Version 2 has added foreign writes. Each command has the same result in both versions, so an older log replays unchanged. */
+export const versioning = { version: 2 }
 
 /** Rows in sections. No name of a section begins with another one. */
 export interface Sections {

@@ -16,7 +16,6 @@ import { isNodeId, type NodeId } from "../../../core/NodeId.js"
 import * as Callers from "../../../edition/Callers.js"
 import * as Fibers from "../../../edition/Fibers.js"
 import * as Sides from "../../../edition/Sides.js"
-import { decodeSync } from "../../../network/Codec.js"
 import { type Endpoint, Network, type NetworkJoinError } from "../../../network/Network.js"
 import { overheadBytes } from "../../../protocols/durable-actors/Rows.js"
 import { contentLimitOf } from "../../../services/internal/replica/limits.js"
@@ -24,9 +23,7 @@ import * as Durations from "../../../time/Durations.js"
 import * as Standstill from "../../../time/Standstill.js"
 import { checkCommit, checkCoordinate } from "./arguments.js"
 import { Beats } from "./Beats.js"
-import type { Answer, Call, Message } from "./messages.js"
-import { channel, checkedAnswer, codec, rangeToWire, usageCodec, usageRow } from "./messages.js"
-import { batchesToWire, foreignNote, identityBatch, openedCodec, snapshotRange, snapshotRow } from "./messages.js"
+import { type Answer, type Call, channel, codec, type Message } from "./messages.js"
 import { readsInPortions, scanInPortions } from "./portions.js"
 import { bounded } from "./snapshots.js"
 import { ActorStoreError, type ActorStoreService, type SnapshotLevel } from "./types.js"
@@ -101,7 +98,7 @@ class Caller {
       const begun = this.now()
       const answered = Durations.patiently(Effect.timeoutTo(this.request(server, call), {
         duration: patience,
-        onSuccess: (answer): Answer | undefined => checkedAnswer(call, answer),
+        onSuccess: (answer): Answer | undefined => answer,
         onTimeout: () => undefined
       }))
       return Effect.flatMap(answered, (answer) => {
@@ -182,28 +179,20 @@ export const makeRemote = (
     const room = contentLimitOf(network).bytes - overheadBytes
     const limits = { partitions: described.partitions, maxCommitBytes: Math.min(described.maxCommitBytes, room) }
     const beats = new Beats()
-    let takesForeignWrites = false
     return {
       node,
       network,
       ...limits,
-      takesForeignWrites: () => takesForeignWrites,
+      takesForeignWrites: () => described.takesForeignWrites,
       coordinate: (writes, claims) =>
         checkCoordinate(limits, writes, claims) ?? Effect.map(
           caller.call(() => ({ _tag: "Coordinate", writes, claims })),
-          ({ members: all, partitions }) => {
-            const members = all.filter(([key]) => key !== foreignNote)
-            takesForeignWrites ||= members.length < all.length
-            return beats.fromWire({ members, partitions })
-          }
+          beats.fromWire
         ),
       commit: (batches, identity = 0) =>
         checkCommit(limits, batches) ??
           Effect.map(
-            caller.call(() => ({
-              _tag: "Commit",
-              batches: batchesToWire(identity === 0 ? batches : [identityBatch(identity), ...batches])
-            })),
+            caller.call(() => ({ _tag: "Commit", identity, batches })),
             ({ verdicts }) => verdicts
           ),
       ...readsOf(caller, Math.min(portionBytes, room), now),
@@ -218,7 +207,7 @@ const readsOf = (caller: Caller, maxBytes: number, now: () => number) =>
       Effect.map(caller.read((upToDate) => ({ _tag: "Get", upToDate, maxBytes, keys })), ({ values }) => values),
     scan: (ranges, maxBytes) =>
       Effect.map(
-        caller.read((upToDate) => ({ _tag: "Scan", upToDate, maxBytes, ranges: ranges.map(rangeToWire) })),
+        caller.read((upToDate) => ({ _tag: "Scan", upToDate, maxBytes, ranges })),
         ({ pages }) => pages
       )
   }, { maxBytes, slowMillis: minPatienceMillis, now })
@@ -227,42 +216,28 @@ const readsOf = (caller: Caller, maxBytes: number, now: () => number) =>
 const snapshotOf = (caller: Caller, level: SnapshotLevel, maxBytes: number, now: () => number) =>
   Effect.gen(function*() {
     const [server, name] = [caller.choose(), caller.unique()]
-    const ask = (action: SnapshotLevel | "close", millis?: number) =>
-      caller.call(
-        () => ({ _tag: "Get", upToDate: undefined, maxBytes, keys: [snapshotRow(action, name)] }),
-        server,
-        millis
-      )
+    const askToClose = caller.call(() => ({ _tag: "CloseSnapshot", name }), server)
     // a timeout needs an interruptible fiber, and this one may have been interrupted
     const close = Effect.interruptible(
-      Standstill.duringStop(Effect.ignore(Effect.retry(ask("close"), { times: 1 })), Effect.void)
+      Standstill.duringStop(Effect.ignore(Effect.retry(askToClose, { times: 1 })), Effect.void)
     )
     yield* Effect.addFinalizer(() => Effect.flatMap(Effect.forkDaemon(close), Fibers.exitOf))
     // the server may wait for a majority, and keeps a place until it has answered
-    const { values: [value] } = yield* ask(level, openMillis)
-    if (value === undefined) {
-      const detail = `the replica ${JSON.stringify(server)} runs Synod 0.3.0, which has no snapshots; upgrade that node`
-      return yield* new ActorStoreError({ detail })
-    }
-    const { lifetime: upToDate, view } = decodeSync(openedCodec, value)
-    const scan = scanInPortions((wanted, maxBytes) => {
-      const ranges = [snapshotRange(name), ...wanted.map(rangeToWire)]
-      return Effect.map(caller.call(() => ({ _tag: "Scan", upToDate, maxBytes, ranges }), server), ({ pages }) => pages)
+    const { lifetime, view } = yield* caller.call(() => ({ _tag: "OpenSnapshot", name, level }), server, openMillis)
+    const scan = scanInPortions((ranges, maxBytes) => {
+      const answer = caller.call(() => ({ _tag: "ScanSnapshot", name, lifetime, maxBytes, ranges }), server)
+      return Effect.map(answer, ({ pages }) => pages)
     }, { maxBytes: maxBytes - overheadBytes, slowMillis: minPatienceMillis, now })
     return { view, scan }
   })
 
 /** It is no `read`: the server does not catch up for it. */
-const usageOf = (caller: Caller) =>
-  Effect.map(
-    caller.call(() => ({ _tag: "Get", upToDate: undefined, maxBytes: portionBytes, keys: [usageRow] })),
-    ({ values: [value] }) => value && decodeSync(usageCodec, value)
-  )
+const usageOf = (caller: Caller) => Effect.map(caller.call(() => ({ _tag: "Usage" })), ({ usage }) => usage)
 
 const describe = (caller: Caller, now: () => number) =>
   Effect.gen(function*() {
     for (let warnAt = now() + warningMillis;; yield* Effect.sleep(startPauseMillis)) {
-      const outcome = yield* Effect.either(caller.call(() => ({ _tag: "Describe" })))
+      const outcome = yield* Effect.either(caller.call(() => ({ _tag: "Describe", isFromReplica: false })))
       if (Either.isRight(outcome)) return Sides.right(outcome)
       if (now() < warnAt) continue
       warnAt = now() + warningMillis

@@ -22,7 +22,6 @@ import {
   type Stored
 } from "../../../services/internal/replica/logTail.js"
 import { isDiskFull } from "../../../services/internal/replica/status/obstacle.js"
-import { type HasVersions, versions } from "../../../services/internal/replica/upgrade/VersionDelay.js"
 import { type Replica, type StartError, Unavailable } from "../../../services/ReplicatedStateMachine.js"
 import * as Durations from "../../../time/Durations.js"
 
@@ -30,7 +29,6 @@ export type Reopening<S, C, R> =
   & Pick<Replica<S, C, R>, "changeMembership" | "propose" | "read" | "status">
   & HasRest
   & HasTail<C>
-  & Required<HasVersions>
   & WhileFull<S, C>
 
 export interface WhileFull<S, C> {
@@ -73,7 +71,7 @@ const holding = (mutex: ReturnType<typeof makeMutex>): Effect.Effect<void, strin
   })
 
 export const reopening = <S, C, R, Needs>(
-  start: Effect.Effect<Replica<S, C, R> & HasRest & HasStored<S, C> & HasTail<C> & HasVersions, StartError, Needs>
+  start: Effect.Effect<Replica<S, C, R> & HasRest & HasStored<S, C> & HasTail<C>, StartError, Needs>
 ): Effect.Effect<Reopening<S, C, R>, StartError, Needs | Scope.Scope> =>
   Effect.gen(function*() {
     const lifetimes = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
@@ -148,10 +146,6 @@ export const reopening = <S, C, R, Needs>(
       status,
       isDiskFull: isFull,
       storedIfFull,
-      [versions]: {
-        inForce: () => present.replica[versions]?.inForce() ?? 1,
-        skipDelay: () => present.replica[versions]?.skipDelay() === true
-      },
       [readRest]: () => present.replica[readRest]?.(),
       ...present.replica[readTail] && { [readTail]: () => present.replica[readTail]!() }
     }

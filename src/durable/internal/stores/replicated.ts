@@ -4,19 +4,17 @@ import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../core/NodeId.js"
 import { Network, type NetworkService } from "../../../network/Network.js"
-import { isUnused } from "../../../protocols/durable-actors/Imports.js"
 import { overheadBytes } from "../../../protocols/durable-actors/Rows.js"
 import { contentLimitOf } from "../../../services/internal/replica/limits.js"
 import type { Listing } from "../../../services/internal/replica/members/machines.js"
 import * as Removal from "../../../services/internal/replica/members/removal.js"
 import { RemovalNotice } from "../../../services/internal/replica/status/removalNotice.js"
-import { versions } from "../../../services/internal/replica/upgrade/VersionDelay.js"
 import { Consensus, type Replica, type StartError } from "../../../services/ReplicatedStateMachine.js"
 import * as Durations from "../../../time/Durations.js"
 import { checkPartitions, checkRecorded, defaultPartitions } from "./arguments.js"
 import type { Command, Result } from "./commands.js"
-import { machineName, partitionsOf, type ReadonlyRows, versioning, viewOf } from "./machine.js"
-import { channel, codec, idOfReplica, type Message } from "./messages.js"
+import { machineName, partitionsOf, type ReadonlyRows } from "./machine.js"
+import { channel, codec, type Message } from "./messages.js"
 import { withRenewals } from "./Renewals.js"
 import { type Reopening, reopening } from "./reopening.js"
 import type { Replicas, ReplicatedStore } from "./replicas.js"
@@ -44,7 +42,7 @@ export const makeReplicated = <S extends ReadonlyRows, R>(
   Effect.gen(function*() {
     yield* checkPartitions(wished) ?? Effect.void
     const network = yield* Network
-    const { machines, nodes = [], obstacle }: Listing = yield* Consensus
+    const { algorithm, machines, nodes = [], obstacle }: Listing = yield* Consensus
     let removal: Removal.Removal | undefined
     const replica = yield* reopening(Effect.provideService(start, RemovalNotice, () => removal?.()))
     if (machines !== undefined) removal = yield* Removal.follow(replica, network, `${machineName}/removal`)
@@ -58,8 +56,7 @@ export const makeReplicated = <S extends ReadonlyRows, R>(
     if (recorded !== undefined) yield* checkRecorded(wished, recorded) ?? Effect.void
     const partitions = recorded ?? wished ?? heard ?? defaultPartitions
     const maxCommitBytes = Math.min(commandBytes, contentLimitOf(network).bytes) - overheadBytes
-    let isUpgraded = false // a replica that restarts forgets its version for a moment
-    const takesForeignWrites = () => isUpgraded ||= replica[versions].inForce() >= versioning.version
+    const takesForeignWrites = () => algorithm !== "pbft" // PBFT keeps version 1 of a machine in force
     const logged = serviceOf(replica, { node, network, partitions, maxCommitBytes, takesForeignWrites })
     const calls = unlessRemoved(yield* withRenewals(logged, replica), removal)
     const unchecked = tablesOf === undefined ? calls : withUsage(calls, {
@@ -104,7 +101,7 @@ const askOthers = (
     })
     const ask = Effect.sync(() => {
       for (const other of nodes.filter((one) => one !== node && endpoint.reachable(one))) {
-        endpoint.send(other, { _tag: "Request", id: idOfReplica, call: { _tag: "Describe" } })
+        endpoint.send(other, { _tag: "Request", id: 0, call: { _tag: "Describe", isFromReplica: true } })
       }
     })
     yield* Effect.forkScoped(Effect.interruptible(Effect.forever(Effect.delay(ask, askMillis))))
@@ -150,14 +147,9 @@ const recordedIn = (replica: StoreReplica, partitions: number): Effect.Effect<nu
   Effect.gen(function*() {
     const known = yield* replica.read(partitionsOf, ofPartitions)
     if (known !== undefined) return known
-    const create = Effect.zipRight(
-      replica.propose({ _tag: "Create", partitions }),
-      replica.read((rows) => viewOf(rows, partitionsOf(rows)!).partitions, local)
-    )
-    const owners = yield* create
-    // a blank disk in a used store also comes here. The repetition changes nothing, and waits for the version
-    if (isUnused(owners) && replica[versions].skipDelay()) yield* create
-    return owners.length
+    yield* replica.propose({ _tag: "Create", partitions })
+    // a blank disk in a used store also comes here, and its command changes nothing
+    return yield* replica.read((rows) => partitionsOf(rows)!, local)
   }).pipe(Effect.mapError(failure))
 
 /** Runs a check before each call, until it has succeeded once. */

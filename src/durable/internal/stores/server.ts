@@ -6,28 +6,13 @@ import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../core/NodeId.js"
 import * as Causes from "../../../edition/Causes.js"
-import { encodeSync } from "../../../network/Codec.js"
 import type { Endpoint, NetworkJoinError } from "../../../network/Network.js"
 import { type Batch, hasWrites, overheadBytes, type Verdict } from "../../../protocols/durable-actors/Rows.js"
 import { contentLimitOf } from "../../../services/internal/replica/limits.js"
 import { viewToWire } from "./Beats.js"
 import { LentSnapshots } from "./LentSnapshots.js"
-import { identityIn, identityKey, note, numberOf } from "./lineage.js"
-import {
-  type Answer,
-  batchesFromWire,
-  type Call,
-  channel,
-  codec,
-  foreignNote,
-  idOfReplica,
-  type Message,
-  openedCodec,
-  rangeFromWire,
-  reserved,
-  usageCodec,
-  usageRow
-} from "./messages.js"
+import { identityIn, identityKey, numberOf } from "./lineage.js"
+import { type Answer, type Call, channel, codec, type Message } from "./messages.js"
 import { fitting } from "./portions.js"
 import { snapshotEnded } from "./snapshots.js"
 import type { ActorStoreError, ActorStoreService, Page } from "./types.js"
@@ -60,7 +45,7 @@ export const serve = (
       codec,
       receive: (from, message) => {
         if (message._tag !== "Request") return
-        const isKnown = message.call._tag === "Describe" && message.id === idOfReplica && knowsPartitions()
+        const isKnown = message.call._tag === "Describe" && message.call.isFromReplica && knowsPartitions()
         const answer = () => isKnown ? Effect.succeed(descriptionOf(store)) : answerOf(server, message.call)
         fork(Effect.matchCause(Effect.flatMap(joined.await, answer), {
           onSuccess: (answer) => reply(from, message.id, answer),
@@ -79,64 +64,53 @@ const detailOf = (cause: Cause.Cause<ActorStoreError>): string =>
   Causes.onlyError(cause)?.detail ??
     (Cause.isInterruptedOnly(cause) ? "the node has stopped" : String(Cause.squash(cause)))
 
-const descriptionOf = ({ maxCommitBytes, partitions }: ActorStoreService): Answer => (
-  { _tag: "Describe", partitions, maxCommitBytes }
+const descriptionOf = ({ maxCommitBytes, partitions, takesForeignWrites }: ActorStoreService): Answer => (
+  { _tag: "Describe", partitions, maxCommitBytes, takesForeignWrites: takesForeignWrites?.() === true }
 )
-
-const foreignRow = [foreignNote, note(foreignNote, 1).value!] as const
 
 const answerOf = (server: Server, call: Call): Effect.Effect<Answer, ActorStoreError> => {
   const { lifetime, snapshots, store } = server
+  const room = (maxBytes: number) => Math.min(maxBytes, contentLimitOf(store.network).bytes)
+  const catchUp = (upToDate: number | undefined): Effect.Effect<void, ActorStoreError> =>
+    upToDate === lifetime ? Effect.void : Effect.asVoid(store.coordinate([], []))
   switch (call._tag) {
     case "Describe": // only a node that reaches its store knows the number of partitions
       return Effect.as(store.commit([]), descriptionOf(store))
     case "Coordinate":
       return Effect.map(
         store.coordinate(call.writes, call.claims),
-        (view) => {
-          const { members, partitions } = viewToWire(view)
-          return {
-            _tag: "Coordinate",
-            partitions,
-            members: store.takesForeignWrites?.() ? [...members, foreignRow] : members
-          }
-        }
+        (view) => ({ _tag: "Coordinate", ...viewToWire(view) })
       )
     case "Commit":
-      return Effect.map(commit(server, batchesFromWire(call.batches)), (verdicts) => ({ _tag: "Commit", verdicts }))
+      return Effect.map(commit(server, call.identity, call.batches), (verdicts) => ({ _tag: "Commit", verdicts }))
     case "Get":
-    case "Scan": {
-      if (call._tag === "Get" && call.keys[0]?.partition === usageRow.partition) return usageOf(store)
-      if (call._tag === "Get" && call.keys[0]?.partition === reserved) return lend(server, call.keys[0].key)
-      const room = Math.min(call.maxBytes, contentLimitOf(store.network).bytes)
-      if (call._tag === "Scan" && call.ranges[0]?.partition === reserved) {
-        if (call.upToDate !== lifetime) return Effect.fail(snapshotEnded)
-        return snapshots.get(call.ranges[0].after).pipe(
-          Effect.flatMap(({ scan }) => scan(call.ranges.slice(1).map(rangeFromWire))),
-          Effect.map((pages): Answer => ({ _tag: "Scan", pages: fittingPages(pages, room) }))
-        )
-      }
-      return Effect.flatMap(
-        call.upToDate === lifetime ? Effect.void : Effect.asVoid(store.coordinate([], [])),
-        (): Effect.Effect<Answer, ActorStoreError> =>
-          call._tag === "Get"
-            ? Effect.map(store.get(call.keys), (values) => ({
-              _tag: "Get",
-              values: fitting(values, room, (value) => value?.length ?? 0)
-            }))
-            : Effect.map(store.scan(call.ranges.map(rangeFromWire)), (pages) => ({
-              _tag: "Scan",
-              pages: fittingPages(pages, room)
-            }))
+      return Effect.map(
+        Effect.flatMap(catchUp(call.upToDate), () => store.get(call.keys)),
+        (values) => ({ _tag: "Get", values: fitting(values, room(call.maxBytes), (value) => value?.length ?? 0) })
       )
-    }
+    case "Scan":
+      return Effect.map(
+        Effect.flatMap(catchUp(call.upToDate), () => store.scan(call.ranges)),
+        (pages) => ({ _tag: "Scan", pages: fittingPages(pages, room(call.maxBytes)) })
+      )
+    case "Usage":
+      return Effect.map(store.usage ?? Effect.succeed(undefined), (usage) => ({ _tag: "Usage", usage }))
+    case "OpenSnapshot":
+      return Effect.map(snapshots.open(call.name, call.level), ({ view }) => ({ _tag: "OpenSnapshot", lifetime, view }))
+    case "ScanSnapshot":
+      if (call.lifetime !== lifetime) return Effect.fail(snapshotEnded)
+      return Effect.map(
+        Effect.flatMap(snapshots.get(call.name), ({ scan }) => scan(call.ranges)),
+        (pages) => ({ _tag: "ScanSnapshot", pages: fittingPages(pages, room(call.maxBytes)) })
+      )
+    case "CloseSnapshot":
+      return Effect.as(Effect.sync(() => snapshots.close(call.name)), { _tag: "CloseSnapshot" })
   }
 }
 
 /** A host of the store that this one has replaced may have the right epoch by chance. */
-const commit = (server: Server, all: ReadonlyArray<Batch<Uint8Array>>) => {
+const commit = (server: Server, identity: number, batches: ReadonlyArray<Batch<Uint8Array>>) => {
   const { store } = server
-  const [identity, batches] = all[0]?.partition === reserved ? [all[0].epoch, all.slice(1)] : [0, all]
   return identity === server.identity ? store.commit(batches) : Effect.gen(function*() {
     const [local] = yield* store.get([{ table: "members", partition: 0, key: identityKey }])
     if (numberOf(local) !== identity && identityIn(yield* store.coordinate([], [])) !== identity) {
@@ -148,17 +122,6 @@ const commit = (server: Server, all: ReadonlyArray<Batch<Uint8Array>>) => {
     return verdicts
   })
 }
-
-const lend = ({ lifetime, snapshots }: Server, key: string): Effect.Effect<Answer, ActorStoreError> => {
-  const [action, name = ""] = key.split(" ")
-  const value: Effect.Effect<Uint8Array | undefined, ActorStoreError> = action === "latest" || action === "stale"
-    ? Effect.map(snapshots.open(name, action), ({ view }) => encodeSync(openedCodec, { lifetime, view }))
-    : Effect.sync(() => void snapshots.close(name))
-  return Effect.map(value, (one) => ({ _tag: "Get", values: [one] }))
-}
-
-const usageOf = ({ usage = Effect.succeed(undefined) }: ActorStoreService): Effect.Effect<Answer, ActorStoreError> =>
-  Effect.map(usage, (found) => ({ _tag: "Get", values: [found && encodeSync(usageCodec, found)] }))
 
 const rowBytes = ([key, value]: Page["rows"][number]): number => key.length + value.length
 

@@ -6,7 +6,7 @@ import { type Batch, hasWrites } from "../../../protocols/durable-actors/Rows.js
 import { briefly, type BriefOptions } from "../../../services/internal/replica/client/Reads.js"
 import { type HasTail, type LogTail, readTail } from "../../../services/internal/replica/logTail.js"
 import type { OutcomeUnknown, Unavailable } from "../../../services/ReplicatedStateMachine.js"
-import { bytesOfBatch, checkCommit, checkCoordinate, hasForeign } from "./arguments.js"
+import { bytesOfBatch, checkCommit, checkCoordinate } from "./arguments.js"
 import type { Command, Result } from "./commands.js"
 import { pagesOf, partitionsOf, type ReadonlyRows, type Retained, valueOf, verdictOf, viewOf } from "./machine.js"
 import type { WhileFull } from "./reopening.js"
@@ -119,8 +119,6 @@ const snapshotOf = (backend: Backend, settings: Settings): ActorStoreService["sn
     }
   })
 
-const notUpgraded = "the store takes no foreign writes while a replica may run Synod 0.5.0"
-
 export const serviceOf = (backend: Backend, settings: Settings): ActorStoreService => {
   const { propose, read } = backend
   const view = (rows: ReadonlyRows) => viewOf(rows, settings.partitions)
@@ -128,12 +126,6 @@ export const serviceOf = (backend: Backend, settings: Settings): ActorStoreServi
     Effect.catchAll(
       propose({ _tag: "Commit", batches, isFull: false }),
       (error) => error.reason === "Full" ? commitWithoutRoom(propose, batches) : Effect.fail(failure(error))
-    )
-  /** Another node may have seen the version of the machine before this one. */
-  const ifUnderstood = (batches: ReadonlyArray<Batch<Uint8Array>>): Effect.Effect<Result, ActorStoreError> =>
-    !batches.some(hasForeign) || settings.takesForeignWrites?.() === true ? commit(batches) : Effect.flatMap(
-      Effect.mapError(read(() => settings.takesForeignWrites?.(), latest), failure),
-      (takes) => takes === true ? commit(batches) : Effect.fail(new ActorStoreError({ detail: notUpgraded }))
     )
   return {
     ...settings,
@@ -147,7 +139,7 @@ export const serviceOf = (backend: Backend, settings: Settings): ActorStoreServi
       ),
     commit: (batches) =>
       checkCommit(settings, batches) ?? (batches.some(hasWrites)
-        ? ifUnderstood(batches)
+        ? commit(batches)
         : Effect.mapError(read((rows) => batches.map((batch) => verdictOf(rows, batch)), latest), failure)),
     get: (keys) =>
       Effect.mapError(

@@ -96,7 +96,7 @@ export interface ActorStoreService {
   /** True only if no other node can use the store while this service is open. */
   readonly isExclusive?: boolean
   /**
-   * Whether `commit` takes foreign writes. Once this is true at one node, the `commit` of each node takes them.
+   * Whether transactions may give `commit` foreign writes. Otherwise they take the chain.
    *
    * @internal
    */

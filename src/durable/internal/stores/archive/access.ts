@@ -8,7 +8,6 @@ import { ActorArchiveError } from "../../../../cluster/internal/backup/error.js"
 import { archivedTables, type Frame } from "../../../../cluster/internal/backup/format.js"
 import { isNote, type Ownership, type Table, type View, type Write } from "../../../../protocols/durable-actors/Rows.js"
 import * as Durations from "../../../../time/Durations.js"
-import { note } from "../lineage.js"
 import type { ActorStoreError, ActorStoreService, Range } from "../types.js"
 
 export type Failure = ActorArchiveError | ActorStoreError
@@ -41,9 +40,6 @@ export const incomplete = new ActorArchiveError({
   reason: "Incomplete",
   detail: "an import into this store has not been completed; run the import again"
 })
-
-/** Pauses and the offsets of events need layout 2. */
-export const upgrade = (): Write<Uint8Array> => note("#format", 2)
 
 export const viewOf = (store: ActorStoreService): Effect.Effect<View<Uint8Array>, ActorStoreError> =>
   persistently(store.coordinate([], []))

@@ -16,18 +16,7 @@ import { markRow } from "../../rows/records.js"
 import { pauseKey } from "../../rows/rowKeys.js"
 import { eventOffsetKey, identityIn, identityKey, note, numberOf, successorOf } from "../lineage.js"
 import type { ActorStoreService } from "../types.js"
-import {
-  areEqual,
-  claim,
-  type Failure,
-  idle,
-  inUse,
-  pagesOf,
-  persistently,
-  type Rows,
-  upgrade,
-  viewOf
-} from "./access.js"
+import { areEqual, claim, type Failure, idle, inUse, pagesOf, persistently, type Rows, viewOf } from "./access.js"
 import { isArchivedNote, isTripwire, outlivedKey } from "./notes.js"
 
 /** A batch ends after this many bytes, so that a slow store commits it in time. */
@@ -52,7 +41,7 @@ export const importInto = <E, R>(
           if (frame._tag === "Epochs") target = yield* Effect.zipLeft(begin(store, frame.epochs), onBegun)
           if (frame._tag !== "Rows") continue
           const isOfArchive = ([key]: Rows["rows"][number]) => frame.table === "schemas" && isNote(key)
-          // an import by 0.3.0 stores the notes among the Schemas, where no host trips them. So only those at the head count
+          // a tripwire among the Schemas is a leftover of an earlier import, and says nothing about these rows
           for (const row of frame.rows.filter(isOfArchive)) if (isHead || !isTripwire(row[0])) notes.set(...row)
           isHead = false
           // the decoder returns the epochs first
@@ -74,7 +63,7 @@ export const importInto = <E, R>(
     const offset = notes.has(outlivedKey) ? yield* successorOf(before) : before
     const kept = [...notes].filter(([key]) => isArchivedNote(key) || isTripwire(key))
       .map(([key, value]) => note(key, numberOf(value)))
-    const added = offset > 0 || isPaused ? [note(eventOffsetKey, offset), upgrade()] : []
+    const added = offset > 0 ? [note(eventOffsetKey, offset)] : []
     yield* target!.finish([...kept.filter(({ key }) => added.every((one) => one.key !== key)), ...added])
   })
 

@@ -7,7 +7,7 @@ export const hasPause = (frame: Frame): boolean =>
   frame._tag === "Rows" && frame.table === "counters" && frame.rows.some(([key]) => key === pauseKey)
 
 /**
- * An archive carries notes as rows of `schemas`, which a reader of 0.3.0 accepts. This one says that the source may have
+ * An archive carries notes as rows of `schemas`. This one says that the source may have
  * confirmed steps that the archive lacks.
  */
 export const outlivedKey = "#outlived"
@@ -21,10 +21,7 @@ export const omittedKey = "#omitted"
 /** The notes of `members` that describe the rows. The others describe the source and its hosts. */
 export const isArchivedNote = (key: string): boolean => /^#(caughtUp$|events$|format$|migrate\/)/.test(key)
 
-/**
- * A tripwire says that no host of 0.4.0 has touched the rows since it was written, which also holds for their copy. An import
- * by 0.4.0 leaves it out, so that the copy then counts as touched.
- */
+/** The keys of jobs and the notes of dead letters refer to tripwires, so a copy of those rows needs them too. */
 export const isTripwire = (key: string): boolean => key.startsWith(tripwirePrefix)
 
 /** Whether a row of `schemas` says that a host has run the actor of the SQL inbox. */

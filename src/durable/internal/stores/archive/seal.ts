@@ -5,7 +5,7 @@ import type { View } from "../../../../protocols/durable-actors/Rows.js"
 import { eventOffsetKey, identityIn, identityKey, note, noteIn, successorOf } from "../lineage.js"
 import { inform } from "../ownNode.js"
 import type { ActorStoreService } from "../types.js"
-import { type Failure, incomplete, inUse, persistently, upgrade, viewOf } from "./access.js"
+import { type Failure, incomplete, inUse, persistently, viewOf } from "./access.js"
 
 /** A host may claim a partition first, but never gets back a sealed one. */
 const maxRounds = 32
@@ -36,8 +36,7 @@ export const unseal = (store: ActorStoreService): Effect.Effect<boolean, Failure
     if (claims.length === 0) return false
     const notes = view.partitions.every(({ owner }) => owner !== rolledBack) ? [] : [
       note(identityKey, yield* successorOf(identityIn(view))),
-      note(eventOffsetKey, yield* successorOf(noteIn(view, eventOffsetKey))),
-      upgrade()
+      note(eventOffsetKey, yield* successorOf(noteIn(view, eventOffsetKey)))
     ]
     const { partitions } = yield* persistently(store.coordinate(notes, claims))
     if (partitions.some(({ owner }) => isSeal(owner))) return yield* inUse
