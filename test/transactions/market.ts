@@ -65,7 +65,7 @@ export const leftovers = ({ keys }) =>
 
 export const patient = { transactionTimeout: "10 minutes", timeout: "20 minutes" }
 
-/** A story on a store that takes no foreign writes, as one of Synod 0.5.0. */
+/** A story on a store that takes no foreign writes, as one on PBFT. */
 export const chainStory = (name, body, { wrap = (store) => store, ...options } = {}) =>
   plainStory(`${name}, along the chain`, body, {
     ...options,

@@ -33,7 +33,7 @@ export const checkTables = Effect.fnUntraced(function*(sql: SqlClient) {
   const name = yield* schemaName
   const tables = yield* query<[string, string, string, string | null]>(sql, lacking, [name, JSON.stringify(needed)])
   if (tables.length < Object.keys(needed).length) {
-    // programs of 0.7.0 may migrate after their node has started. Until then each INSERT fails, and the polls warn
+    // a program may migrate after its node has started. Until then each INSERT fails, and the polls warn
     return name === defaultSchema ? undefined : yield* Effect.die(new Error(lacksTables(name)))
   }
   const [, role, hasUsage] = tables[0]!

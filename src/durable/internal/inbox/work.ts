@@ -169,7 +169,7 @@ const openJobs = Effect.fnUntraced(function*({ store }: Environment, jobKeys: Re
 const canContinue = ({ needsAttention, status }: State): boolean =>
   !hasEnded(status) || status === "failed" || needsAttention === true
 
-/** Returns those of these texts of `Work` that can never run again. It leaves out the kinds of later versions. */
+/** Returns those of these texts of `Work` that can never run again. It leaves out the kinds that it does not know. */
 export const endedAmong = Effect.fnUntraced(function*(env: Environment, texts: ReadonlySet<string>) {
   const all = [...texts].flatMap((text) => readable(() => ({ text, work: JSON.parse(text) as Work })))
   const jobs = yield* openJobs(env, new Set(all.flatMap(({ work }) => work.kind === "job" ? work.key : [])))

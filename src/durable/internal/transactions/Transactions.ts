@@ -20,7 +20,7 @@ import type { Restored, RestoredPart } from "../step/prepared.js"
 import type { Subject } from "../step/Subject.js"
 import { assertKnown } from "../stores/options.js"
 import type { TransactionOutcomes } from "../types.js"
-import { hasEarlierHost, obstacleTo } from "./attempts.js"
+import { obstacleTo } from "./attempts.js"
 import { Backlog } from "./Backlog.js"
 import { Chain } from "./chain/Chain.js"
 import { ChainItem } from "./chain/ChainItem.js"
@@ -193,15 +193,9 @@ export class Transactions implements Feature {
     return this.started(epoch).some((client) => client.type === type && client.id === id)
   }
 
-  /**
-   * Any next owner can finish a transaction. But the last host has none, and one of Synod 0.4.0 could not load the partition. Nor
-   * could one of 0.5.0, with the notes of a transaction in one commit.
-   */
+  /** Any next owner can finish a transaction, but the last host has none. */
   delaysHandover(epoch: Epoch): boolean {
-    const { driver, membership } = epoch.env
-    const isInOneCommit = this.participants.of(epoch).locks.all.size + this.coordinators.of(epoch).open.size > 0
-    if (isInOneCommit && !membership.areAllCurrent) return true
-    if (driver.hasSuccessor && !hasEarlierHost(membership)) return false
+    if (epoch.env.driver.hasSuccessor) return false
     return this.locksOf(epoch).length + this.ledgers.of(epoch).state.verdicts.size > 0 ||
       [...this.recordsOf(epoch).values()].some((attempt) => attempt !== undefined)
   }

@@ -3,7 +3,6 @@ import * as Protocol from "../../../protocols/transactions/Transactions.js"
 import type { ClientOf } from "../rows/transactions.js"
 import type { Draft, StepPart } from "../step/Draft.js"
 import type { Refused } from "../step/Result.js"
-import { isSupported, tooEarly } from "./attempts.js"
 import { type Entry, entryOf, type Ledger, startedIn, type Values } from "./Ledger.js"
 import { PartItem } from "./PartItem.js"
 
@@ -34,9 +33,8 @@ export class TransactionsPart implements StepPart {
   }
 
   write(outcome: Uint8Array): Refused | undefined {
-    const { draft: { actor, input }, started } = this
+    const { draft: { input }, started } = this
     if (started.length > 0) {
-      if (!isSupported(actor.epoch.env.membership)) return { _tag: "Refused", ...tooEarly(actor.epoch.env) }
       const shortage = this.ledger.backlog.refusalOf(this.draft, started.map((one) => startedIn(one)!))
       if (shortage !== undefined) return shortage
     }

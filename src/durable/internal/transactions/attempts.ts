@@ -1,6 +1,5 @@
 /** What each attempt of a transaction needs before it may begin. */
 import type { Attempt } from "../../../protocols/transactions/Types.js"
-import type { Membership } from "../hosts/Membership.js"
 import type { Environment } from "../partition/Environment.js"
 import type { Delivery, Epoch } from "../partition/Epoch.js"
 import { outcome, type Refusal } from "../rows/records.js"
@@ -11,7 +10,7 @@ export const attemptOf = (epoch: Epoch, record: string): Attempt => (
   { id: `${epoch.partition}.${epoch.unique()}`, record, home: epoch.partition }
 )
 
-/** Returns the monotonic time until which the caller of an arriving part waits. A host of Synod 0.6.0 names none. */
+/** Returns the monotonic time until which the caller of an arriving part waits. */
 export const deadlineOf = ({ env }: Epoch, { call }: Delivery): number => env.tasks.now() + (call.timeout ?? Infinity)
 
 /** Lets the request for a part name the time that its caller has left. */
@@ -20,34 +19,15 @@ export const withDeadline = ({ driver }: Environment, body: Uint8Array, deadline
   return body
 }
 
-export const hasEarlierHost = ({ others }: Pick<Membership, "others">): boolean =>
-  others.some(({ isEarlier }) => isEarlier)
-
-/** A host that returns after a silence may lack the note with its version for a round. That passes, and needs no upgrade. */
-export const tooEarly = ({ membership, settings }: Environment) =>
-  hasEarlierHost(membership) && membership.earlierForMillis < settings.lostAfter
-    ? {
-      reason: "Unreachable",
-      detail: "a host has not named its version yet, and transactions need Synod 0.5.0 at all hosts"
-    } as const
-    : {
-      reason: "Unsupported",
-      detail: "transactions are refused while a host of Synod 0.4.0 or earlier runs; upgrade all hosts"
-    } as const
-
-/** True if every host reads the rows of transactions. This ends the time in which a deploy can go back to Synod 0.3.0. */
-export const isSupported = (membership: Membership): boolean => !hasEarlierHost(membership) && membership.upgrade()
-
 /** What the rows of a send take beside its body. */
 const sendBytes = 256
 
 /** Returns why no attempt can begin now. Otherwise it takes room in the store for the first send, whose parts have `bytes`. */
 export const obstacleTo = (
-  { epoch: { env, env: { capacity, driver, membership }, handover } }: { readonly epoch: Epoch },
+  { epoch: { env: { capacity, driver }, handover } }: { readonly epoch: Epoch },
   shortage: { readonly detail: string } | undefined,
   bytes: number
 ): { readonly reason: Refusal; readonly detail: string } | undefined => {
-  if (!isSupported(membership)) return tooEarly(env)
   if (handover !== undefined && !driver.hasSuccessor) return { reason: "Unreachable", detail: "the last host stops" }
   if (shortage !== undefined) return { reason: "OutboxFull", detail: shortage.detail }
   return capacity.take(sendBytes + bytes) ? undefined : { reason: "Full", detail: fullDetail }

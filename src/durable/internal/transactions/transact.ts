@@ -28,7 +28,6 @@ import * as records from "../rows/records.js"
 import { actorKey, hashed, partitionOf } from "../rows/rowKeys.js"
 import { type Fingerprint, type Result, type Transacted, transactionType } from "../rows/transactions.js"
 import { CurrentOrigin, type DerivedKey, type Origin } from "../step/Origin.js"
-import { hasEarlierHost, tooEarly } from "./attempts.js"
 import { corrected } from "./hot.js"
 import { type Encoded, encodeParts, flawOf, reusedKey } from "./parts.js"
 
@@ -163,7 +162,7 @@ export const transact = (
   isWrapped = false
 ): Answers =>
   withFiber((fiber): Answers => {
-    const { env, env: { membership, settings, store, tasks } } = node
+    const { env, env: { settings, store, tasks } } = node
     checkOptions(options, "ask")
     const current = Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), CurrentOrigin))
     if (current?.isCutOff === true) return Effect.fail(cutOff())
@@ -181,7 +180,6 @@ export const transact = (
       const types = parts.map(({ type }) => type)
       return origin.job.around(transact(node, given, options, true), types, options?.timeout !== undefined)
     }
-    if (hasEarlierHost(membership)) return Effect.fail(new Refused(tooEarly(env)))
     const timeout = options?.timeout === undefined ? settings.timeout : Duration.toMillis(options.timeout)
     const text = name === undefined ? undefined : caller === undefined ? name : keyOfCaller(caller, name)
     // all transactions of one key meet in one partition, whatever their parts are

@@ -1,6 +1,6 @@
 /**
- * Drives `protocols/transactions/Transactions.ts`, whose locks and verdicts are stored. It serves the open transactions, the hosts
- * and the stores of Synod 0.5.0, and a transaction whose parts do not fit into one commit.
+ * Drives `protocols/transactions/Transactions.ts`, whose locks and verdicts are stored. It serves a store without foreign
+ * writes, a transaction whose parts do not fit into one commit, and those that an earlier owner has left open.
  */
 import * as Protocol from "../../../../protocols/transactions/Transactions.js"
 import type { Caller } from "../../calls/Caller.js"

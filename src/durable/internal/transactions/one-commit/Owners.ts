@@ -59,9 +59,7 @@ export class Owners {
     const body = withDeadline(home.env, records.body.encode(request), deadline)
     const call = Effect.match(this.caller.send({ partition, from, body, timeout: Infinity, isVerdict: true }), {
       onSuccess: (outcome) => outcome._tag === "Success" ? ownerReply.decode(outcome.value.bytes) : undefined,
-      // a host of Synod 0.5.0 has taken over
-      onFailure: ({ reason }): Reply | undefined =>
-        reason === "Unsupported" ? { _tag: request._tag === "Decide" ? "Lost" : "Unfit" } : undefined
+      onFailure: () => undefined
     })
     let fiber: ReturnType<Epoch["run"]> = undefined
     const onClose = (): void => void (fiber && interrupt(fiber))

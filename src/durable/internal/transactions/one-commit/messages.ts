@@ -13,8 +13,7 @@ export type Reply = OwnerReply
 export type Ending = Extract<Reply, { readonly _tag: "Aborted" | "Committed" | "Unfit" }>
 
 /** Locks in memory are a shortcut. The plain path is the chain. */
-export const locksInMemory = ({ membership, tasks }: Environment): boolean =>
-  tasks.mode.shortcut(membership)?.areAllCurrent === true
+export const locksInMemory = ({ tasks }: Environment): boolean => tasks.mode.shortcut(true) === true
 
 export const commitsOnce = (env: Environment): boolean =>
   locksInMemory(env) && env.store.takesForeignWrites?.() === true
