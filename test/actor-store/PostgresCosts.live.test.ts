@@ -160,7 +160,7 @@ describe.skipIf(binaries() === undefined)("the costs of PostgreSQL", { concurren
       execFileSync(join(binaries()!, "psql"), ["-Xq1", "-f", join(folder, "actors-postgres.sql"), url()])
       yield* query("ALTER SCHEMA synod_actors RENAME TO released")
 
-      const rows = query("SELECT partition, key, value FROM released.actors ORDER BY 1, 2")
+      const rows = query("SELECT partition, key, value FROM released.actors WHERE partition >= 0 ORDER BY 1, 2")
       const migration = migrate({ schema: "released" })
       yield* query("BEGIN")
       const before = yield* rows
