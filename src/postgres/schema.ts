@@ -25,6 +25,8 @@ export interface Layout {
   readonly otherTables?: ReadonlyArray<string>
   /** The statements that create each version. Never change a released one. Add another one instead. */
   readonly migrations: ReadonlyArray<ReadonlyArray<string>>
+  /** Runs in the transaction of a migration, under its lock, before existing tables of a lower version are changed. */
+  readonly beforeMigration?: (sql: SqlClient.SqlClient) => Effect.Effect<void, Refusal | SqlError>
 }
 
 /** Throws a `RangeError` if PostgreSQL would refuse or shorten the name. */
@@ -43,7 +45,8 @@ export const prepare = (sql: SqlClient.SqlClient, layout: Layout): Effect.Effect
     const [found, newest] = [yield* versionOf(sql, layout), layout.migrations.length]
     if (found > newest) {
       const detail = `the tables in the schema ${identifier(layout.schema)} have version ${found}, ` +
-        `and this release knows version ${newest}`
+        `and this release knows version ${newest}. A newer release of Synod has migrated them. ` +
+        "Start this node with that release, or restore a backup from before the upgrade"
       return yield* new Refusal({ reason: "Version", detail })
     }
     if (found < newest) yield* migrate(sql, layout)
@@ -128,7 +131,7 @@ const unfinished = ({ schema }: Layout, sign: string): Refusal =>
   })
 
 /** Refuses tables that a restore has not completed, and those that a crash of the server would empty. */
-const checkTables = (sql: SqlClient.SqlClient, layout: Layout) =>
+export const checkTables = (sql: SqlClient.SqlClient, layout: Layout): Effect.Effect<void, Refusal | SqlError> =>
   Effect.gen(function*() {
     const found = yield* findTables(sql, layout)
     const missing = allTablesOf(layout).find((table) => found.every(({ name }) => name !== table))
@@ -188,25 +191,35 @@ const migrate = (sql: SqlClient.SqlClient, layout: Layout) =>
       const [found] = yield* sql.unsafe("SELECT 1 FROM pg_namespace WHERE nspname = $1", [layout.schema])
       if (found === undefined) yield* sql.unsafe(`CREATE SCHEMA ${schema}`)
       yield* sql.unsafe(`CREATE TABLE IF NOT EXISTS ${layout.version} (version int PRIMARY KEY)`)
-      const first = yield* reading(sql.unsafe<Row>(`SELECT max(version) AS version FROM ${layout.version}`), versionIn)
-      for (let version = first; version < layout.migrations.length; version++) {
-        for (const statement of layout.migrations[version]!) yield* sql.unsafe(statement)
-        yield* sql.unsafe(`INSERT INTO ${layout.version} VALUES (${version + 1})`)
-      }
+      yield* runMigrations(sql, layout)
     })
   )
 
+/** Runs the migrations that the table of versions does not record. Call it within `exclusively`. */
+export const runMigrations = (sql: SqlClient.SqlClient, layout: Layout): Effect.Effect<void, Refusal | SqlError> =>
+  Effect.gen(function*() {
+    const first = yield* reading(sql.unsafe<Row>(`SELECT max(version) AS version FROM ${layout.version}`), versionIn)
+    const isUpgrade = first > 0 && first < layout.migrations.length
+    if (isUpgrade && layout.beforeMigration !== undefined) yield* layout.beforeMigration(sql)
+    for (let version = first; version < layout.migrations.length; version++) {
+      for (const statement of layout.migrations[version]!) yield* sql.unsafe(statement)
+      yield* sql.unsafe(`INSERT INTO ${layout.version} VALUES (${version + 1})`)
+    }
+  })
+
 /** Changes a schema in one transaction, while no other node does. */
-export const exclusively = (
+export const exclusively = <E>(
   sql: SqlClient.SqlClient,
   { schema }: Layout,
-  change: Effect.Effect<void, SqlError>
-): Effect.Effect<void, SqlError> =>
+  change: Effect.Effect<void, E>
+): Effect.Effect<void, E | SqlError> =>
   sql.withTransaction(Effect.gen(function*() {
     // at a higher level, a node that has waited for the lock would not see what the other one did
     yield* sql.unsafe("SET TRANSACTION ISOLATION LEVEL READ COMMITTED")
     // a node that is paused here must not keep the others from starting
     yield* sql.unsafe("SET LOCAL idle_in_transaction_session_timeout = '10s'")
+    // the migration of another node may watch for running nodes, or build indexes
+    yield* sql.unsafe("SET LOCAL statement_timeout = 0")
     yield* sql.unsafe("SELECT pg_advisory_xact_lock(hashtext($1))", [`synod ${identifier(schema)}`])
     yield* change
   })).pipe(
