@@ -1008,7 +1008,7 @@ export const bugs = [
   {
     name: "recheck-ends-the-streams-of-all",
     file: "src/gateway/internal/server/Follower.ts",
-    at: "Effect.map(«access.confirm(session, attempts)», ",
+    at: "Effect.map(«this.check()», ",
     bug: "Effect.fail({ _tag: 'GatewayRefused', reason: 'Forbidden', detail: '' })",
     scenario: "presence",
     law: "a page's stream lasts"

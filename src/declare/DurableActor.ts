@@ -277,8 +277,8 @@ export const expose = <
    */
   readonly presence?: Schema.Schema<Presence, PresenceI>
   /**
-   * Returns the next view after an event, so that a watcher gets events instead of whole views. A watcher then sees every
-   * event of the actor after its first view, whatever the fields of its request.
+   * Returns the next view after an event, so that a watcher gets events instead of whole views. That holds only for a
+   * watcher whom `authorize` allows the action `events`, because it gets every later event of the actor.
    */
   readonly apply?: NoInfer<
     {

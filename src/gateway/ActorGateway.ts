@@ -44,6 +44,7 @@ export interface User {
 
 /**
  * What a user wants to do with the actor `id` of the type with the name `type`. A single read of a view is a `watch`.
+ * The watcher of a view with `apply` gets events if it is also allowed `events`, and otherwise whole views.
  * Only a type that exposes presence has the action `presence`.
  *
  * @since 0.4.0

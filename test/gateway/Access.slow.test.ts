@@ -32,8 +32,7 @@ const club = function*(stage, more = {}) {
 
 for (const transport of transports.slice(0, 2)) {
   story(`a view with apply opens no earlier event (${transport})`, function*(stage) {
-    const authorize = ({ action }) => action === "watch"
-    const { direct, net, page } = yield* begin(stage, { exposed: Closed, authorize, transport })
+    const { direct, net, page } = yield* begin(stage, { exposed: Closed, transport })
     for (const by of [4711, -4711]) yield* direct(new Add({ by }))
     const frames = []
     net.onFrame = (frame) => frames.push(frame)
@@ -58,6 +57,68 @@ for (const transport of transports.slice(0, 2)) {
     expect([ann, bob, events].map(brief)).toEqual([[0, 1], [0, "Forbidden"], ["Forbidden"]])
   })
 }
+
+/** Everybody may watch the sum, and `rights.events` decides about the events. `add` returns the kind of update that ann gets. */
+const outsider = function*(stage, options, events) {
+  const rights = { events }
+  const authorize = ({ action }) => action === "watch" || rights.events()
+  const site = yield* begin(stage, { authorize, ...options })
+  const frames = []
+  site.net.onFrame = (frame) => frames.push(frame)
+  const views = yield* collect((yield* site.page({ url: "g1" })).watch(options.exposed, "x", new Sum()))
+  const add = function*() {
+    frames.length = 0
+    yield* site.direct(new Add({ by: 1 }))
+    yield* Effect.sleep(1_000)
+    return ["View", "Events"].filter((tag) => frames.join().includes(`"_tag":"${tag}"`)).join()
+  }
+  return { ...site, add, rights, views }
+}
+
+for (const transport of transports.slice(0, 2)) {
+  for (const [name, exposed] of Object.entries({ Closed, Open })) {
+    story(`a watcher gets events only while it may read them (${name}, ${transport})`, function*(stage) {
+      const { add, g1, host, net, rights, views } = yield* outsider(stage, { exposed, transport }, () => false)
+      const changes = {
+        recheck: host.run(recheck),
+        review: Effect.sleep(60_000),
+        reconnection: Effect.sync(() => net.wires.forEach((wire) => wire.cut()))
+      }
+      expect(yield* add()).toBe("View")
+      for (const [cause, change] of Object.entries(changes)) {
+        for (const isAllowed of [true, false]) {
+          rights.events = () => isAllowed
+          yield* Effect.zipRight(change, Effect.sleep(3_000))
+          expect(yield* add(), cause).toBe(isAllowed ? "Events" : "View")
+        }
+      }
+      // each change of the form begins with a fresh view, which may equal the last
+      expect([[...new Set(views)], g1.server.counts.denied]).toEqual([[0, 1, 2, 3, 4, 5, 6, 7], 0])
+    })
+  }
+}
+
+story("an event during a recheck reaches no watcher who loses the events by it", function*(stage) {
+  const { add, host, rights, views } = yield* outsider(stage, { exposed: Closed }, () => true)
+  rights.events = () => Effect.delay(Effect.succeed(false), 500)
+  yield* Effect.zipRight(host.run(recheck), Effect.sleep(100))
+  expect([yield* add(), views]).toEqual(["View", [0, 1]])
+})
+
+story("a slow periodic check does not give back the events that a recheck has taken", function*(stage) {
+  const { add, host, rights } = yield* outsider(stage, { exposed: Closed }, () => true)
+  const asked = yield* Effect.makeLatch()
+  rights.events = () => Effect.as(Effect.zipRight(asked.open, Effect.sleep(2_000)), true)
+  yield* Effect.timeout(asked.await, 70_000)
+  rights.events = () => false
+  yield* Effect.zipRight(host.run(recheck), Effect.sleep(3_000))
+  expect(yield* add()).toBe("View")
+})
+
+story("a watcher gets whole views if authorize throws for the events", function*(stage) {
+  const { add, views } = yield* outsider(stage, { exposed: Closed }, () => JSON.parse("{"))
+  expect([yield* add(), views]).toEqual(["View", [0, 1]])
+})
 
 story("a recheck ends the presence of a removed user", function*(stage) {
   const { g1, page, rights } = yield* club(stage)

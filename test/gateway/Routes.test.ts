@@ -46,6 +46,16 @@ story("a silent stream sends comments, and ends with its access", function*(stag
   expect(yield* textOf(body.stream)).toMatch(/^(:\n\n){3}event: failure\ndata: .*Unauthenticated.*\n\n$/)
 })
 
+for (const isAllowed of [true, false]) {
+  story(`an incremental watch has ${isAllowed ? "events" : "whole views, if events are denied"}`, function*(stage) {
+    const authorize = ({ action }) => action !== "events" || isAllowed
+    const { open, post } = yield* begin(stage, { ...yield* expiring, authorize })
+    const { body } = yield* open("GET", "/Desk/x/Total/watch?incremental=true")
+    yield* Effect.fork(Effect.delay(post("/Desk/x/Add", whole({ by: 7 })), 1_000))
+    expect((yield* textOf(body.stream)).match(/(?<=^data: )[^{]*?$/gm)).toEqual(["0", isAllowed ? `"7"` : "7"])
+  })
+}
+
 story("a client that does not read holds one update, and loses its connection after its access", function*(stage) {
   const { open, post, server } = yield* begin(stage, yield* expiring)
   const socket = new PassThrough()

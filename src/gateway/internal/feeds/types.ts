@@ -16,8 +16,6 @@ export interface Watched {
   /** Equal for equal requests. */
   readonly key: string
   readonly encode: (view: unknown) => string
-  /** Whether the reader applies events to the view. */
-  readonly isIncremental: boolean
 }
 
 /** `number` is that of the last event before it. */

@@ -97,7 +97,7 @@ export class Pump implements Writer {
     this.isReading = true
     this.run(this.follower.next(), (updates) => {
       this.isReading = false
-      if (updates.length > 0 && this.follower.isInDoubt) this.follower.rewind(updates[0]!)
+      if (updates.length > 0 && !this.follower.maySend(updates[0]!)) this.follower.rewind(updates[0]!)
       else if (updates.length > 0) this.offer(updates)
       this.sink.link.wakeStarved()
       this.wake()
@@ -135,6 +135,7 @@ export class Pump implements Writer {
     this.run(this.follower.review(), () => {
       this.isReviewing = false
       this.review()
+      this.wake()
     })
   }
 

@@ -25,10 +25,19 @@ export interface Attempt {
   readonly message: unknown
 }
 
+/** What a stream asks for. */
+export interface Claim {
+  readonly attempt: Attempt
+  /** True for a watcher who can apply events to its view. Without the right to them it gets whole views. */
+  readonly wantsEvents?: boolean
+}
+
 export interface Rules {
   readonly authenticate: (credentials: Visitor["credentials"]) => unknown
   readonly authorize: (attempt: Attempt & { readonly user: User }) => unknown
 }
+
+const allowed = Effect.succeed(true)
 
 const denials = {
   authenticate: refusal("Unauthenticated", "the credentials are missing or not valid"),
@@ -173,21 +182,20 @@ export class Access {
       : Effect.flatMap(check, () => this.permit(session, attempt))
   }
 
-  authorizeAll(session: Session, attempts: ReadonlyArray<Attempt>): Effect.Effect<void, Failure> {
-    return Effect.forEach(attempts, (attempt) => this.authorize(session, attempt), { discard: true })
-  }
-
-  /** Waits until `time`, and checks again. */
-  review(session: Session, attempts: ReadonlyArray<Attempt>, time: number): Effect.Effect<void, Failure> {
-    const wait = Durations.sleep(Math.max(1, Math.ceil(time - this.clocks.now())))
-    return Effect.zipRight(wait, this.confirm(session, attempts))
+  /** Fails unless the stream is allowed, and returns whether it may carry events. */
+  authorizeStream(session: Session, { attempt, wantsEvents = false }: Claim): Effect.Effect<boolean, Failure> {
+    return Effect.flatMap(
+      Effect.suspend(() => this.authorize(session, attempt)),
+      () => wantsEvents ? this.allowsEvents(session, attempt) : Effect.succeed(attempt.action === "events")
+    )
   }
 
   /** Checks an open stream again. A check that takes long does not extend the credentials. */
-  confirm(session: Session, attempts: ReadonlyArray<Attempt>): Effect.Effect<void, Failure> {
+  confirm(session: Session, claim: Claim): Effect.Effect<boolean, Failure> {
     return Effect.suspend(() => {
-      const check = Effect.catchAllDefect(this.authorizeAll(session, attempts), this.failures.broken)
-      const isSafe = session.expiresIn() > (attempts.length + 1) * this.limits.accessTimeout
+      const check = Effect.catchAllDefect(this.authorizeStream(session, claim), this.failures.broken)
+      const rules = claim.wantsEvents === true ? 3 : 2
+      const isSafe = session.expiresIn() > rules * this.limits.accessTimeout
       return isSafe ? check : Effect.flatten(Effect.raceFirst(Effect.exit(check), Effect.exit(expiryOf(session))))
     })
   }
@@ -225,17 +233,30 @@ export class Access {
   }
 
   private permit(session: Session, attempt: Attempt): Effect.Effect<void, Failure> {
-    const { action, id, message, type } = attempt
-    const result = resultOf(this.rules, this.rules.authorize, { type, id, action, message, user: session.user })
-    if (result === true) return Effect.void
-    const subject = () => `authorize of ${JSON.stringify([session.user.id, action, type, id])}`
-    return Effect.flatMap(this.settle("authorize", session, result, subject), (verdict) =>
+    const asked = this.verdictOn(session, attempt)
+    if (asked === allowed) return Effect.void
+    return Effect.flatMap(asked, (verdict) =>
       verdict === true
         ? Effect.void
         : Effect.zipRight(
           this.noteDenial(session, attempt),
           this.deny("authorize", verdict ? "must return a boolean, or an Effect of one" : undefined)
         ))
+  }
+
+  /** A no refuses no request, so it is neither logged nor counted. A rule that cannot decide allows nothing. */
+  private allowsEvents(session: Session, { id, type }: Attempt): Effect.Effect<boolean> {
+    return Effect.match(this.verdictOn(session, { type, id, action: "events", message: undefined }), {
+      onSuccess: (verdict) => verdict === true,
+      onFailure: () => false
+    })
+  }
+
+  private verdictOn(session: Session, { action, id, message, type }: Attempt): Effect.Effect<unknown, Failure> {
+    const result = resultOf(this.rules, this.rules.authorize, { type, id, action, message, user: session.user })
+    if (result === true) return allowed
+    const subject = () => `authorize of ${JSON.stringify([session.user.id, action, type, id])}`
+    return this.settle("authorize", session, result, subject)
   }
 
   /** Runs the result of a rule if it is an Effect. */

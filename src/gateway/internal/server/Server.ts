@@ -20,10 +20,10 @@ import { Pumps, sweepMillis } from "../links/Pump.js"
 import { Rooms } from "../presence/Rooms.js"
 import { isVersion } from "../rpc/frames.js"
 import type { Payload } from "../rpc/group.js"
-import { Access, type Attempt, type Rules } from "./Access.js"
-import { type Doubt, Doubts } from "./Doubts.js"
+import { Access, type Claim, type Rules } from "./Access.js"
+import { Doubts } from "./Doubts.js"
 import { Failures, refusal } from "./failures.js"
-import { Follower } from "./Follower.js"
+import { type Admission, Follower } from "./Follower.js"
 import { byName, decode, type Fields, notExposed } from "./input.js"
 import { type Limits, type Settings, settingsOf } from "./limits.js"
 import { type Counts, reporter } from "./metrics.js"
@@ -48,6 +48,8 @@ const mayBeCopy = ({ upload }: Session, { order }: Payload<"Call">): boolean =>
   upload !== undefined && order !== undefined
 
 type ListedCall = Payload<"Call"> & { readonly nextKey?: string | undefined }
+
+type ReaderOf = (feed: Feed, hasEvents: boolean, after?: number) => Reader<unknown>
 
 const sourceOf = ({ appliedEvent, type }: Exposed, id: string): Source => ({
   type,
@@ -133,7 +135,8 @@ export class Gateway {
       const { after, id, type } = request
       if (exposed?.event === undefined) return notExposed("events")
       const attempt = { type, id, action: "events", message: undefined } as const
-      return this.follow(session, [attempt], sourceOf(exposed, id), (feed, from) => eventReader(feed, from ?? after))
+      const readerOf: ReaderOf = (feed, _, from) => eventReader(feed, from ?? after)
+      return this.follow(session, { attempt }, sourceOf(exposed, id), readerOf)
     })
 
   readonly watch = (session: Session, request: Payload<"Watch">) =>
@@ -142,16 +145,12 @@ export class Gateway {
       const codecs = exposed?.messages.get(tag)
       if (exposed === undefined || codecs?.isView !== true) return notExposed("view")
       return Effect.flatMap(decode(codecs, json, this.limits.maxMessageBytes), (message) => {
-        const isIncremental = request.isIncremental === true && codecs.apply !== undefined
-        const attempts: Array<Attempt> = [{ type, id, action: "watch", message }]
-        // without exposed events, those after the view are a part of the watch
-        if (isIncremental && exposed.event !== undefined) {
-          attempts.push({ type, id, action: "events", message: undefined })
-        }
+        const attempt = { type, id, action: "watch", message } as const
+        const wantsEvents = request.isIncremental === true && codecs.apply !== undefined
         const key = JSON.stringify(tag) + codecs.message.encode(message)
-        const watched = { request: message, key, encode: codecs.success.encode, isIncremental }
-        const readerOf = (feed: Feed) => isIncremental ? incrementalReader(feed, watched) : viewReader(feed, watched)
-        return this.follow(session, attempts, sourceOf(exposed, id), readerOf, codecs)
+        const watched = { request: message, key, encode: codecs.success.encode }
+        const readerOf = (feed: Feed, hasEvents: boolean) => (hasEvents ? incrementalReader : viewReader)(feed, watched)
+        return this.follow(session, { attempt, wantsEvents }, sourceOf(exposed, id), readerOf, codecs)
       })
     })
 
@@ -163,12 +162,12 @@ export class Gateway {
         const detail = `a connection has at most ${maxConnectionLength} characters, and a version is a natural number`
         return Effect.fail(refusal("Invalid", detail))
       }
-      const attempts = [{ type, id, action: "presence", message: undefined }] as const
+      const attempt = { type, id, action: "presence", message: undefined } as const
       const source = sourceOf(exposed, id)
       const lifetime = () => this.access.lifetimeOf(session.user)
-      return this.admit(session, attempts, source).pipe(
+      return this.admit(session, { attempt }, source).pipe(
         Effect.zip(this.rooms.join(source, { user: session.user.id, connection }, exposed.presence, lifetime)),
-        Effect.map(([doubt, seat]) => {
+        Effect.map(([admission, seat]) => {
           seat.offer(version, json)
           // a seat is never rewound, because it is only polled, and fails only with what a client may see
           return new Follower(
@@ -176,9 +175,7 @@ export class Gateway {
             () => seat,
             (read) => read as Effect.Effect<never, Failure>,
             this.access,
-            session,
-            attempts,
-            doubt
+            admission
           )
         })
       )
@@ -326,9 +323,9 @@ export class Gateway {
 
   private follow(
     session: Session,
-    attempts: ReadonlyArray<Attempt>,
+    claim: Claim,
     source: Source,
-    readerOf: (feed: Feed, after?: number) => Reader<unknown>,
+    readerOf: ReaderOf,
     codecs?: ExposedMessage
   ): Effect.Effect<Follower, Failure, Scope> {
     const hide = <A, R>(read: Effect.Effect<A, unknown, R>) =>
@@ -338,21 +335,21 @@ export class Gateway {
           this.failures.broken(defect, JSON.stringify([source.type.name, source.id, codecs?.tag ?? "events"]))
         )
       )
-    return this.admit(session, attempts, source).pipe(
+    return this.admit(session, claim, source).pipe(
       Effect.zip(hide(this.feeds.open(source))),
-      Effect.map(([doubt, feed]) =>
-        new Follower(feed, (after) => readerOf(feed, after), hide, this.access, session, attempts, doubt)
+      Effect.map(([admission, feed]) =>
+        new Follower(feed, (hasEvents, after) => readerOf(feed, hasEvents, after), hide, this.access, admission)
       )
     )
   }
 
   /** Authorizes a stream, and counts the rechecks of its actor from before that on. */
-  private admit(
-    session: Session,
-    attempts: ReadonlyArray<Attempt>,
-    source: Source
-  ): Effect.Effect<Doubt, Failure, Scope> {
-    return Effect.zipLeft(this.doubts.track(source), this.access.authorizeAll(session, attempts))
+  private admit(session: Session, claim: Claim, source: Source): Effect.Effect<Admission, Failure, Scope> {
+    return Effect.zipWith(
+      this.doubts.track(source),
+      this.access.authorizeStream(session, claim),
+      (doubt, hasEvents) => ({ session, claim, doubt, hasEvents })
+    )
   }
 
   /** Besides the errors of the runtime, a feed has only the declared failures of a view. */
