@@ -32,15 +32,24 @@ const overSocket = (url: string, user: string, tag: string, payload: object) => 
   const reading: Reading = { route: `socket ${tag} ${JSON.stringify(payload)}`, text: "", hasEnded: false }
   const socket = new WebSocket(`${url.replace("http", "ws")}/api/socket`)
   onTestFinished(() => socket.close())
-  const send = (frame: object) => socket.send(JSON.stringify(frame))
+  const send = (message: object) => socket.send(JSON.stringify(message))
+  let frame = ""
 
-  socket.addEventListener("open", () => send({ _tag: "Request", id: 0, tag: "Hello", payload: { token: user } }))
+  socket.addEventListener(
+    "open",
+    () => send({ _tag: "Request", id: 0, tag: "Hello", payload: { token: user }, version: 2 })
+  )
   socket.addEventListener("message", ({ data }) => {
-    const { _tag, requestId } = JSON.parse(data)
+    // a large frame comes in pieces, each after a + or, if it is the last, an =
+    frame += data.replace(/^[+=]/, "")
+    if (data.startsWith("+")) return
+    const text = frame
+    frame = ""
+    const { _tag, requestId } = JSON.parse(text)
     if (requestId === 0) send({ _tag: "Request", id: 1, tag, payload })
     if (requestId !== 1) return
-    reading.text += data
-    if (_tag === "Chunk") send({ _tag: "Ack", requestId })
+    reading.text += text
+    if (_tag === "Chunk") send({ _tag: "Ack", requestId, length: text.length })
     if (_tag === "Exit") reading.hasEnded = true
   })
   return reading

@@ -80,8 +80,18 @@ export const sockets = Effect.map(begin, ({ judge, url }): Judge => async (choic
   const socket = new WebSocket(`${url}/socket`)
   await once(socket, "open")
   const exchange = (frame) =>
-    new Promise((resolve) => socket.once("message", resolve).once("close", () => resolve(undefined)).send(frame))
-  if (!oneIn(12, choice)) await exchange(`{"_tag":"Request","id":0,"tag":"Hello","payload":{"token":"ann"}}`)
+    new Promise((resolve) => {
+      let answer = ""
+      // a large frame comes in pieces, each after a + or, if it is the last, an =
+      const onMessage = (data) => {
+        answer += String(data).replace(/^[+=]/, "")
+        if (!String(data).startsWith("+")) resolve(answer)
+      }
+      socket.on("message", onMessage).once("close", () => resolve(undefined)).send(frame)
+    })
+  if (!oneIn(12, choice)) {
+    await exchange(`{"_tag":"Request","id":0,"tag":"Hello","payload":{"token":"ann"},"version":2}`)
+  }
   const name = (usual: string) => JSON.stringify(often(choice, usual, names))
   const kind = pick(choice, ["Call", "Call", "Call", "Watch", "Events"])
   const message = { tag: name(kind === "Call" ? "Put" : "Get"), json: JSON.stringify(fieldsOf(choice)) }

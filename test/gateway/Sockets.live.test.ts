@@ -88,7 +88,7 @@ describe.each(forms)("%s", (form) => {
     deaf.socket.pause()
     for (let i = 0; i < 40; i++) {
       await writer.first("Call", message("Shout", { length: 100_000 }))
-      for (const requestId of [1, 2, 3, 4]) deaf.send({ _tag: "Ack", requestId })
+      for (const requestId of [1, 2, 3, 4]) deaf.send({ _tag: "Ack", requestId, length: 1e9 })
     }
     expect(deaf.raw.writableLength).toSatisfy((bytes) => bytes > 0 && bytes < 1_000_000)
     deaf.socket.resume()

@@ -261,16 +261,6 @@ story("a client returns to a socket that opens more slowly than HTTP", function*
   expect(openOf(net).map(({ isHttp }) => isHttp)).toEqual([false])
 })
 
-story("a stream waits for the slow socket of a gateway that has no other way for it", function*(stage) {
-  const { net, world: { http, socket } } = yield* start(stage, "upgrade refused")
-  Object.assign(net, { transport: "socket", upgradeMillis: 3_000 })
-  const headers = new Headers({ "synod-gateway": "true" })
-  const released = (...request) => Effect.map(http(...request), (head) => ({ ...head, headers }))
-  const lists = yield* watchers(yield* makeClient({ url: "g1", token: "ann" }, { socket, http: released }), 1)
-  yield* Effect.sleep(5_000)
-  expect(lists).toEqual([[[]]])
-})
-
 story("new views do not restart a large one that is arriving", function*(stage) {
   const { client, net } = yield* start(stage, "HTTP")
   net.bytesPerMilli = 6

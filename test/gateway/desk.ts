@@ -1,6 +1,7 @@
 /** An exposed actor, and a peer that speaks the frames of RPC itself. */
 import { Effect, Schema } from "effect"
 import { Actor, DurableActor } from "synod"
+import { marks, protocolVersion } from "synod/gateway/internal/rpc/group"
 
 class Add extends Actor.Request("Add", { payload: { by: Schema.Int }, success: Schema.String, failure: Schema.Int }) {}
 class Shout extends Actor.Message("Shout", { length: Schema.Int }) {}
@@ -50,6 +51,7 @@ export const message = (tag, fields = {}, rest = {}) => ({ ...desk, tag, json: J
 /** `request` returns a list that fills with the values of its answer. */
 export const peerOf = (write) => {
   const lists = []
+  let pieces = ""
   const send = (frame) => write(JSON.stringify(frame))
   const peer = {
     send,
@@ -58,13 +60,18 @@ export const peerOf = (write) => {
     closed: undefined,
     request: (tag, payload) => {
       const id = lists.push([]) - 1
-      send({ _tag: "Request", id, tag, payload, headers: [] })
+      send({ _tag: "Request", id, tag, payload, headers: [], ...tag === "Hello" && { version: protocolVersion } })
       return lists[id]
     },
-    receive: (text) => {
+    receive: (data) => {
+      const part = String(data)
+      pieces += part[0] === marks.more || part[0] === marks.last ? part.slice(1) : part
+      if (part[0] === marks.more) return
+      const text = pieces
+      pieces = ""
       const { _tag, exit, requestId, values } = JSON.parse(text)
       for (const value of values ?? (exit ? [exit.value ?? "end"] : [])) lists[requestId]?.push(value)
-      if (_tag === "Chunk" && peer.acknowledges) send({ _tag: "Ack", requestId })
+      if (_tag === "Chunk" && peer.acknowledges) send({ _tag: "Ack", requestId, length: text.length })
     }
   }
   return peer

@@ -41,12 +41,12 @@ const shortTokenMillis = 1_000
 
 const unavailable = (detail: string): Setback => ({ _tag: "GatewayRefused", reason: "NotExposed", detail })
 const noSocket = unavailable("presence needs a WebSocket, and this client can use only HTTP")
-const oldGateway = unavailable("presence needs a gateway of Synod 0.7.0 or later")
 
-const isOldGateway = (setback: Setback): boolean =>
-  "detail" in setback && setback.detail.startsWith("a request is one of")
-
-const errorFor = (setback: Setback) => errorOf(setback, String) as Refused | GatewayRefused // no handler runs
+/** No handler runs, and the errors of presence do not include `ClientOutdated`. */
+const errorFor = (setback: Setback) =>
+  errorOf(setback._tag === "GatewayRefused" ? { ...setback, isOutdated: false } : setback, String) as
+    | Refused
+    | GatewayRefused
 
 export class Attendance {
   readonly roll = new Cell(nobody)
@@ -125,7 +125,7 @@ export class Attendance {
       const isShown = ++this.#waits >= maxWaits || !mayPass
       const isSlow = isShown && !isPassing(setback)
       if (isSlow) this.#clear()
-      if (isShown) this.#show(errorFor(isOldGateway(setback) ? oldGateway : setback))
+      if (isShown) this.#show(errorFor(setback))
       yield* streams.pause(this.#failures++ + (isSlow ? 3 : 0), setback, isSlow ? 30_000 : undefined)
     }
   })

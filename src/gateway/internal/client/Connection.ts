@@ -5,7 +5,7 @@ import type { Scope } from "effect/Scope"
 import type * as Stream from "effect/Stream"
 import * as RpcSockets from "../../../edition/RpcSockets.js"
 import * as Durations from "../../../time/Durations.js"
-import { marks, type Payload, protocolVersion, type Reply, windowLength } from "../rpc/group.js"
+import { marks, mismatchOf, type Payload, protocolVersion, type Reply, windowLength } from "../rpc/group.js"
 import { type Attending, inTime, type Place, type Session, tickMillis } from "./Dialer.js"
 import { Inbox, isReply, type PresenceUpdate, type Subscription, type Update } from "./Inbox.js"
 import { isLimit, lost, type Setback } from "./setbacks.js"
@@ -33,9 +33,6 @@ export const idleMillis = 30_000
 const heldUpMillis = 8_000
 const maxRetired = 2
 
-/** The slowest link on which a large frame of version 1 arrives at the first attempt. */
-const bytesPerMilli = 5
-
 /** A link that carries more than this in a tick may have a backlog. */
 const busyLength = 1_024
 
@@ -45,7 +42,6 @@ const maxNameBytes = 65_536
 export class Connection implements Session {
   user = ""
   #maxBytes = 0
-  #version = 1
   #state: "Opening" | "Open" | "Retired" | "Ended" = "Opening"
   #detail = "was closed"
   readonly #opened = Effect.unsafeMakeLatch()
@@ -62,8 +58,6 @@ export class Connection implements Session {
   #lengthInTick = 0
   /** When a large frame has last advanced, in either direction. */
   #progressAt = -Infinity
-  /** Until when the large frame that a gateway of version 1 has announced may take. */
-  #arrivesBy = 0
   /** The large frame that is arriving. The calls that have left since it began are held up: it is not their answer. */
   #large: { text: string; readonly since: number; readonly heldUp: Array<string> } | undefined
   #ticksSincePing: number | undefined
@@ -79,10 +73,11 @@ export class Connection implements Session {
       const welcome = yield* this.#ask("Hello", { token }, { version: protocolVersion })
       if (isLimit(welcome)) this.sockets.retired.forEach((one) => one.#vacate())
       if (welcome._tag !== "Welcome") return yield* Effect.fail(welcome as Setback) // a gateway has no other answer
+      const mismatch = mismatchOf(protocolVersion, welcome.version)
+      if (mismatch !== undefined) return yield* Effect.fail(mismatch)
       if (this.#state !== "Opening") return yield* Effect.fail(lost(this.#fate))
       this.user = welcome.user
       this.#maxBytes = welcome.maxBytes
-      this.#version = welcome.version ?? 1
       this.#state = "Open"
       return this
     }).pipe(Effect.onError(() => Effect.sync(() => this.#end("was not opened"))))
@@ -94,11 +89,9 @@ export class Connection implements Session {
 
   call(call: Payload<"Call">, { follows, onSent }: Place): Effect.Effect<string, Setback> {
     const { now } = this.sockets
-    const answer = this.#version > 1
-      ? this.#ask("Call", call, { follows }, onSent)
-      : this.#ask("Call", { ...call, order: undefined })
+    const answer = this.#ask("Call", call, { follows }, onSent)
     return Effect.flatMap(
-      inTime(answer, call, () => now() < Math.max(this.#arrivesBy, this.#progressAt + (call.timeout ?? 0))),
+      inTime(answer, call, () => now() < this.#progressAt + (call.timeout ?? 0)),
       (reply) => reply._tag === "Answer" ? Effect.succeed(reply.json) : Effect.fail(reply as Setback)
     )
   }
@@ -124,7 +117,7 @@ export class Connection implements Session {
     let length = 0
     const acknowledge = (taken: number) => {
       length += taken
-      if (this.#version > 1 && length < windowLength / 4) return
+      if (length < windowLength / 4) return
       this.#send({ _tag: "Ack", requestId, length })
       length = 0
     }
@@ -193,7 +186,7 @@ export class Connection implements Session {
       return large.heldUp.splice(0).forEach((id) => this.#abandon(id))
     }
     // a ping of the gateway may wait behind what is arriving, so the gateway must hear of this client unasked
-    if (isBusy || now < this.#arrivesBy) return this.#send({ _tag: "Ping" })
+    if (isBusy) return this.#send({ _tag: "Ping" })
     if (this.#ticksSincePing !== undefined) {
       if (++this.#ticksSincePing < 3 * 2 ** Math.min(sockets.silences, 4)) return
       sockets.silences++
@@ -255,10 +248,9 @@ export class Connection implements Session {
   }
 
   #onFrame(text: string, now: number): void {
-    const { _tag, bytes = 0, exit, isReceiving, requestId, values } = JSON.parse(text)
+    const { _tag, exit, isReceiving, requestId, values } = JSON.parse(text)
     const open = this.#requests.get(requestId)
-    this.#large = bytes > 0 ? { text: "", since: now, heldUp: [] } : undefined
-    this.#arrivesBy = now + bytes / bytesPerMilli
+    this.#large = undefined
     this.#frames++
     this.#unserved.delete(requestId)
     // a request that its caller has given up counts only if nothing has arrived since
@@ -266,7 +258,7 @@ export class Connection implements Session {
       this.#unserved.forEach((id) => this.#requests.has(id) || this.#unserved.delete(id))
     }
     if (isReceiving) this.#progressAt = now
-    if (_tag === "Pong" && bytes === 0) this.sockets.silences = 0
+    if (_tag === "Pong") this.sockets.silences = 0
     if (_tag === "Ping") this.#send({ _tag })
     // a stream has given its failure before its end
     if (_tag === "Exit") this.#finish(requestId, isReply(exit.value) ? exit.value : undefined)

@@ -1,9 +1,9 @@
 /** A session over plain HTTP. It first asks who the user is, so that no attempt of a call can run as another. */
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
-import * as Stream from "effect/Stream"
+import type * as Stream from "effect/Stream"
 import { requestOf, versionHeader } from "../routes/wire.js"
-import { outOfTurn, type Payload } from "../rpc/group.js"
+import { mismatchOf, outOfTurn, type Payload, protocolVersion } from "../rpc/group.js"
 import { Batch } from "./Batch.js"
 import type { Bundles } from "./Bundles.js"
 import { inTime, type Place, type Session, tickMillis, ticksToUpload } from "./Dialer.js"
@@ -34,6 +34,12 @@ interface Shared {
   singlyUntil: number
 }
 
+const unversioned: Setback = {
+  _tag: "GatewayRefused",
+  reason: "Invalid",
+  detail: `the answer lacks the header ${versionHeader}: upgrade Synod on the servers, or let the proxy pass it on`
+}
+
 const parse = (text: string): Effect.Effect<unknown, Setback> =>
   Effect.try({ try: (): unknown => JSON.parse(text), catch: () => lost("a proxy has cut the answer") })
 
@@ -43,7 +49,6 @@ export class HttpSession implements Session {
   isUsed = true
   onRetire: (() => void) | undefined
   #isOpen = true
-  #version = 1
 
   constructor(private readonly exchange: Exchange, private readonly shared: Shared) {}
 
@@ -54,14 +59,12 @@ export class HttpSession implements Session {
       ({ headers }) =>
         Effect.flatMap(parse(json), (answer) => {
           this.user = Object(answer).user
-          this.#version = Number(headers.get(versionHeader) ?? 1)
-          return typeof this.user === "string" ? Effect.succeed(this) : Effect.fail(lost("the server is no gateway"))
+          if (typeof this.user !== "string") return Effect.fail(lost("the server is no gateway"))
+          const version = headers.get(versionHeader)
+          const mismatch = version === null ? unversioned : mismatchOf(protocolVersion, Number(version))
+          return mismatch === undefined ? Effect.succeed(this) : Effect.fail(mismatch)
         })
     )
-  }
-
-  get hasStreams(): boolean {
-    return this.#version > 1
   }
 
   isOpen(): boolean {
@@ -76,7 +79,7 @@ export class HttpSession implements Session {
   call(call: Payload<"Call">, place?: Place): Effect.Effect<string, Setback> {
     const { shared, shared: { now, scope } } = this
     const [follows, beganAt] = [place?.follows, now()]
-    const mayList = place?.hasSuccessor && this.#version > 1 && beganAt >= shared.singlyUntil
+    const mayList = place?.hasSuccessor && beganAt >= shared.singlyUntil
     const batch = follows instanceof Batch ? follows : mayList ? new Batch() : undefined
     const listed = batch?.add(call)
     if (listed === undefined && follows !== undefined) return Effect.fail(outOfTurn)
@@ -116,7 +119,7 @@ export class HttpSession implements Session {
   }
 
   #post(call: Payload<"Call">): Effect.Effect<string, Setback> {
-    const { headers, path } = requestOf(this.#version > 1 ? call : { ...call, order: undefined })
+    const { headers, path } = requestOf(call)
     let [json, patience] = ["", ticksToUpload(call.json)]
     const answer = this.exchange(path, { headers, body: call.json }, (text) => {
       json += text
@@ -127,8 +130,6 @@ export class HttpSession implements Session {
 
   follow(request: Subscription): Stream.Stream<Update, Setback> {
     this.isUsed = true
-    return this.hasStreams
-      ? this.shared.bundles.follow(this.exchange, request)
-      : Stream.fail(lost("a gateway of Synod 0.4.0 serves streams only on a WebSocket"))
+    return this.shared.bundles.follow(this.exchange, request)
   }
 }

@@ -41,7 +41,7 @@ export const withFallback = (
       Effect.matchEffect({
         onSuccess: (session) => {
           if (!isShort && detail === "") shortUntil = sockets.now() + shortLeadsMillis
-          return Effect.flatMap(session.hasStreams ? Effect.void : failed.await, () => likeSocket(sockets, session))
+          return likeSocket(sockets, session)
         },
         onFailure: (setback) =>
           Effect.flatMap(
@@ -62,7 +62,7 @@ export const withFallback = (
     const until = httpUntil
     httpUntil = 0 // unless HTTP works
     return Effect.flatMap(Effect.exit(Effect.suspend(() => openHttp(url, token))), (exit) => {
-      if (exit._tag === "Failure" || !exit.value.hasStreams) return race(url, token)
+      if (exit._tag === "Failure") return race(url, token)
       httpUntil = until
       return likeSocket(sockets, exit.value)
     })

@@ -4,20 +4,22 @@ import { EventsLost, GatewayRefused, OutcomeUnknown, Refused, StepFailed } from 
 import type { Failure } from "../rpc/group.js"
 
 /**
- * The declarations of this client cannot read what a newer server has sent. `reason` says what `json` is:
+ * This client cannot read what a newer server has sent. `reason` says what `json` is:
  *
  * - `Answer`: the answer to a call that has succeeded, or a view.
  * - `Failure`: a declared failure of the handler.
  * - `Event`: an event of a kind that the client knows.
+ * - `Protocol`: the refusal of a gateway whose release of Synod has a later protocol. Nothing was executed.
  *
  * @since 0.4.0
  * @category errors
  */
 export class ClientOutdated extends Data.TaggedError("ClientOutdated")<{
-  readonly reason: "Answer" | "Failure" | "Event"
+  readonly reason: "Answer" | "Failure" | "Event" | "Protocol"
   readonly json: string
 }> {
   override get message(): string {
+    if (this.reason === "Protocol") return "the gateway has a later protocol than this client. Load its new release"
     const outcome = { Answer: "succeeded with", Failure: "failed with", Event: "published" }[this.reason]
     return `the handler has ${outcome} ${this.json.slice(0, 200)}, which this client cannot read. Load its new release`
   }
@@ -63,6 +65,7 @@ export const errorOf = (setback: Setback, declared: (json: string) => unknown): 
     case "Declared":
       return declared(setback.json)
     case "GatewayRefused":
+      if (setback.isOutdated === true) return new ClientOutdated({ reason: "Protocol", json: JSON.stringify(setback) })
       return new GatewayRefused({ ...setback, reason: setback.reason as GatewayRefused["reason"] })
     case "Refused":
       return new Refused({ detail: setback.detail, reason: setback.reason as Refused["reason"] })

@@ -52,7 +52,7 @@ export const encodedOnce = <A extends object>(encode: (value: A) => string): (va
   }
 }
 
-export const textOf = (part: string | Shared): string => typeof part === "string" ? part : part.text
+const textOf = (part: string | Shared): string => typeof part === "string" ? part : part.text
 
 export const lengthOf = (frame: Frame): number => frame.reduce((sum, part) => sum + textOf(part).length, 0)
 

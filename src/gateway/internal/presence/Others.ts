@@ -11,17 +11,14 @@ import type { Failure } from "../server/types.js"
 /** A group that no owner has confirmed for this long is forgotten. */
 const keptMillis = 30_000
 
-/** The pauses after a poll has failed. An owner of 0.6.0 logs a warning for a poll, at most every 10 seconds. */
-const pauses: Readonly<Record<string, number>> = { Unsupported: 15_000, Overloaded: pollMillis }
-const shortPauseMillis = 200
+/** The pause after a poll has failed, unless the owner is overloaded. */
+const pauseMillis = 200
 
-const onlyOwn = (reason: string, cause: string): Failure => ({
+const unreachable: Failure = {
   _tag: "Refused",
-  reason,
-  detail: `the list has only the clients of one gateway, because ${cause}`
-})
-const unsupported = onlyOwn("Unsupported", "the host of the actor is older than Synod 0.7.0")
-const unreachable = onlyOwn("Unreachable", "the host of the actor does not answer")
+  reason: "Unreachable",
+  detail: "the list has only the clients of one gateway, because the host of the actor does not answer"
+}
 
 /** What all rooms of a gateway share. Serials grow across them, so a room that opens again continues its group. */
 export interface Sender {
@@ -86,7 +83,7 @@ export class Others {
     this.polls.clear()
     for (const fiber of fibers) if (fiber !== undefined) interrupt(fiber)
     this.isPausing = false
-    if (this.own !== undefined && this.problem !== unsupported) {
+    if (this.own !== undefined) {
       this.own = { serial: ++this.sender.serial, entries: [] }
       this.target.node.env.tasks.run(this.ask(undefined, pollMillis))
     }
@@ -95,7 +92,10 @@ export class Others {
 
   expire(now: number): void {
     for (const [name, { confirmedAt }] of this.groups) if (now - confirmedAt >= keptMillis) this.groups.delete(name)
-    if (now - this.answeredAt >= keptMillis) this.giveUp(unreachable)
+    if (now - this.answeredAt < keptMillis) return
+    this.groups.clear()
+    this.problem = unreachable
+    this.isComplete = true
   }
 
   private ask(known: records.BodyOf<"Presence">["known"], timeout: number) {
@@ -127,19 +127,8 @@ export class Others {
 
   private pause(reason: string): Effect.Effect<void> {
     this.isPausing = true
-    if (reason === "Unsupported") {
-      this.answeredAt = this.target.node.env.tasks.now()
-      this.giveUp(unsupported)
-      this.onNews([])
-    }
-    return Effect.map(Durations.sleep(pauses[reason] ?? shortPauseMillis), () => {
+    return Effect.map(Durations.sleep(reason === "Overloaded" ? pollMillis : pauseMillis), () => {
       this.isPausing = false
     })
-  }
-
-  private giveUp(problem: Failure): void {
-    this.groups.clear()
-    this.problem = problem
-    this.isComplete = true
   }
 }

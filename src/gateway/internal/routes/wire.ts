@@ -13,7 +13,7 @@ export const headerNames = {
 /** An answer can be any JSON, so only this header tells it from that of a proxy. */
 export const gatewayHeader = "synod-gateway"
 
-/** The answer of `/user` names the version of the protocol in this header. A gateway of 0.4.0 does not send it. */
+/** The answer of `/user` names the version of the protocol in this header. */
 export const versionHeader = "synod-version"
 
 /** The most subscriptions in one request to `/streams`. */

@@ -1,19 +1,20 @@
 /** One WebSocket of a gateway. It counts for its user, or as one of a limited number of strangers. */
 import type { HttpServerRequest } from "@effect/platform/HttpServerRequest"
 import * as Effect from "effect/Effect"
-import { Buffer } from "node:buffer"
 import type { References } from "../../../actor/internal/fiber.js"
-import { type Frame, lengthOf, Link, type Outlet, textOf } from "../links/Link.js"
+import { type Frame, Link, type Outlet } from "../links/Link.js"
 import { refusal } from "../server/failures.js"
 import { excessOf } from "../server/Place.js"
 import type { Gateway } from "../server/Server.js"
 import type { Failure, Session } from "../server/types.js"
 import * as frames from "./frames.js"
-import { marks, type Payload, protocolVersion, windowLength } from "./group.js"
+import { marks, mismatchOf, type Payload, protocolVersion, windowLength } from "./group.js"
 import { type Peer, Requests } from "./Requests.js"
 
-/** A WebSocket. The pieces that it is given are the fragments of one message. */
-export interface Transport extends Outlet {
+/** A WebSocket. */
+export interface Transport extends Pick<Outlet, "close"> {
+  /** Returns false if the link must now wait for `onDrain`. */
+  send(message: string): boolean
   /** Sends the ping of the WebSocket protocol, which every client answers. */
   ping?(): void
 }
@@ -32,24 +33,21 @@ const presentMillis = 15_000
 /** While a frame arrives, its client hears of the progress at this interval. */
 const receiptMillis = 1_000
 
-/** A client of version 1 is told the size of such a frame in advance. */
-const largeFrameLength = 16_384
-
 const maxFailedHellos = 8
 
 export class Connection implements Peer, Outlet {
   readonly link: Link
+  readonly window = windowLength
   private readonly requests: Requests
   private session: Session | undefined = undefined
-  private version = 1
   private failedHellos = 0
   private heardAt: number
   private probedAt: number | undefined = undefined
   private receiptAt = 0
   /** The bytes of the frame that is arriving. */
   private arriving = 0
-  /** How the frame that is leaving is divided. The version can change meanwhile. */
-  private leaving: "pieces" | "fragments" | undefined = undefined
+  /** True between the first and the last piece of a large frame that is leaving. */
+  private isWithinFrame = false
 
   constructor(
     private readonly transport: Transport,
@@ -66,24 +64,14 @@ export class Connection implements Peer, Outlet {
     this.becomeStranger()
   }
 
-  /** A client of version 1 acknowledges each chunk. */
-  get window(): number {
-    return this.version > 1 ? windowLength : 1
-  }
-
   send(frame: Frame): void {
-    if (this.version === 1 && lengthOf(frame) >= largeFrameLength) {
-      this.link.send(frames.announcement(frame.reduce((sum, part) => sum + Buffer.byteLength(textOf(part)), 0)))
-    }
     this.link.send(frame)
   }
 
   write(piece: string, isLast: boolean): boolean {
-    const way = this.leaving ?? (this.version > 1 && !isLast ? "pieces" : "fragments")
-    this.leaving = isLast ? undefined : way
-    return way === "pieces"
-      ? this.transport.write((isLast ? marks.last : marks.more) + piece, true)
-      : this.transport.write(piece, isLast)
+    const mark = !isLast ? marks.more : this.isWithinFrame ? marks.last : ""
+    this.isWithinFrame = !isLast
+    return this.transport.send(mark + piece)
   }
 
   close(code: number, reason: string): void {
@@ -146,8 +134,7 @@ export class Connection implements Peer, Outlet {
     if (this.probedAt !== undefined) return
     // after a change of network the old socket of a user looks open, and holds the places that the new one needs
     const isSuspect = session !== undefined && quotas.short.has(session.user.id)
-    if (isSuspect && (this.transport.ping !== undefined || this.version > 1)) this.probe(now)
-    else if (now - this.heardAt >= presentMillis && requests.seats > 0) this.probe(now)
+    if (isSuspect || (now - this.heardAt >= presentMillis && requests.seats > 0)) this.probe(now)
   }
 
   private probe(now: number): void {
@@ -163,23 +150,21 @@ export class Connection implements Peer, Outlet {
 
   private onRequest(frame: frames.Request): void {
     const { link, requests, session } = this
-    const { id, payload, tag, version = 1 } = frame
+    const { id, payload, tag, version } = frame
     if (requests.open.has(id)) return link.close(1008, "two open requests have the same id")
     if (tag === "Hello" && ++this.failedHellos > maxFailedHellos) {
       return link.close(1008, "too many attempts to authenticate")
     }
-    const fault = frames.faultOf(tag, payload)
+    const mismatch = tag === "Hello" ? mismatchOf(version, protocolVersion) : undefined
+    const fault = mismatch ?? frames.faultOf(tag, payload)
     if (fault !== undefined) return requests.refuse(id, tag, fault)
-    if (tag === "Hello") {
-      this.version = version > 1 ? protocolVersion : 1
-      return requests.answer(id, this.hello(payload as Payload<"Hello">)) // its shape has been checked
-    }
+    if (tag === "Hello") return requests.answer(id, this.hello(payload as Payload<"Hello">)) // its shape has been checked
     if (session !== undefined) return requests.start(session, frame)
     requests.refuse(id, tag, refusal("Unauthenticated", "the socket has no user: send Hello first"))
   }
 
   private hello({ token }: Payload<"Hello">): Effect.Effect<unknown, Failure> {
-    const { server: { limits: { maxMessageBytes: maxBytes }, quotas }, version } = this
+    const { server: { limits: { maxMessageBytes: maxBytes }, quotas } } = this
     const welcome = (session: Session) => {
       if (this.link.isClosed) return Effect.void
       const [user, expiresIn] = [session.user.id, session.expiresIn()]
@@ -194,8 +179,8 @@ export class Connection implements Peer, Outlet {
       this.failedHellos = 0
       this.strangers.delete(this)
       this.link.hold(excessOf(token))
-      const extras = { ...expiresIn < Infinity && { expiresIn }, ...version > 1 && { version } }
-      return Effect.succeed({ _tag: "Welcome", user, maxBytes, ...extras })
+      const expiry = expiresIn < Infinity && { expiresIn }
+      return Effect.succeed({ _tag: "Welcome", user, maxBytes, version: protocolVersion, ...expiry })
     }
     const reject = (failure: Failure) => {
       this.becomeStranger()

@@ -17,10 +17,10 @@ export const serveEffectSocket = (
     let frame = ""
     let farewell: CloseEvent | undefined
     const connection = connect({
-      write: (piece, isLast) => {
-        frame += piece
-        if (isLast) hasFrame.unsafeOpen()
-        return !isLast
+      send: (message) => {
+        frame = message
+        hasFrame.unsafeOpen()
+        return false
       },
       close: (code, reason) => {
         if (code !== 1000) farewell = new CloseEvent(code, reason)

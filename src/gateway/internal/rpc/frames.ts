@@ -13,7 +13,7 @@ export interface Request {
   readonly id: Id
   readonly tag: string
   readonly payload: unknown
-  /** With `Hello`, the newest version of the protocol that the client speaks. */
+  /** With `Hello`, the client's version of the protocol. */
   readonly version?: number | undefined
   /** With `Call`, the call that must have its outcome first. */
   readonly follows?: Id | undefined
@@ -37,8 +37,7 @@ const decoder = new TextDecoder()
 
 export const frameOf = (data: string | Uint8Array): FromClient | undefined => {
   const value = Either.getOrUndefined(parseJson(typeof data === "string" ? data : decoder.decode(data)))
-  const { _tag, follows, id, json, length = Infinity, payload, requestId, tag, version = 1 }: Record<string, unknown> =
-    Object(value)
+  const { _tag, follows, id, json, length, payload, requestId, tag, version }: Record<string, unknown> = Object(value)
   if (_tag === "Ack") return isId(requestId) && typeof length === "number" ? { _tag, requestId, length } : undefined
   if (_tag === "Interrupt") return isId(requestId) ? { _tag, requestId } : undefined
   if (_tag === "Set") {
@@ -47,7 +46,7 @@ export const frameOf = (data: string | Uint8Array): FromClient | undefined => {
       : undefined
   }
   if (_tag === "Request") {
-    return isId(id) && typeof tag === "string" && typeof version === "number" &&
+    return isId(id) && typeof tag === "string" && (version === undefined || isVersion(version)) &&
         (follows === undefined || isId(follows))
       ? { _tag, id, tag, payload, version, follows }
       : undefined
@@ -75,11 +74,8 @@ export const ping: Frame = [`{"_tag":"Ping"}`]
 
 export const pong: Frame = [`{"_tag":"Pong"}`]
 
-/** Says that a frame of the client is still arriving. A client of version 1 takes it for a sign of life. */
+/** Says that a frame of the client is still arriving. */
 export const receipt: Frame = [`{"_tag":"Pong","isReceiving":true}`]
-
-/** Precedes a large frame in version 1. A browser sees no part of a frame, and would take a slow link for a silent one. */
-export const announcement = (bytes: number): Frame => [`{"_tag":"Pong","bytes":${bytes}}`]
 
 const textOf = encodedOnce<object>(JSON.stringify)
 

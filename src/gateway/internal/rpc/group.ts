@@ -4,17 +4,16 @@
  * The application's values are JSON texts, so that an event is encoded once for all sockets. Failures are values too,
  * because Effect 3 and 4 encode a Cause differently. A failure is the last value of a stream.
  *
- * A client awaits the answer to `Hello` first. A later `Hello` gives fresh credentials to the requests after it.
+ * A client awaits the answer to `Hello` first. A later `Hello` gives fresh credentials to the requests after it. `Hello` and
+ * `Welcome` name the `protocolVersion`, and each side refuses another one.
  *
- * Both sides speak version 1, that of 0.4.0, unless `Hello` and `Welcome` both name a later one. Version 2 adds this:
+ * Beyond Effect's RPC:
  *
  * - A call can name the call that it `follows`, and its `order` among those of its client.
  * - A stream sends up to `windowLength` characters ahead, and an `Ack` gives a `length` back.
  * - A large frame comes as several messages, each after one of the `marks`, so that a browser sees its progress.
  * - The gateway can send `Ping`, which any frame answers.
- *
- * A gateway of 0.7.0 also has the stream `Presence`, and an earlier one refuses it as `Invalid`. Once that stream has given a
- * value, its client may send `{ _tag: "Set", requestId, version, json }`.
+ * - Once a stream of `Presence` has given a value, its client may send `{ _tag: "Set", requestId, version, json }`.
  */
 import * as Schema from "effect/Schema"
 
@@ -40,7 +39,9 @@ const failures = [
     detail: text,
     retryAfter: Schema.optional(number),
     /** The limit is one of the whole gateway, so another gateway may have room. */
-    isFull: Schema.optional(Schema.Boolean)
+    isFull: Schema.optional(Schema.Boolean),
+    /** The gateway speaks a later version of this protocol than the client. */
+    isOutdated: Schema.optional(Schema.Boolean)
   }),
   // the last two fields describe an event that the gateway cannot read
   Schema.TaggedStruct("Refused", {
@@ -59,7 +60,7 @@ const welcome = Schema.TaggedStruct("Welcome", {
   user: text,
   maxBytes: number,
   expiresIn: Schema.optional(number),
-  version: Schema.optional(number)
+  version: number
 })
 
 const answer = Schema.TaggedStruct("Answer", { json: text })
@@ -113,6 +114,16 @@ export const outOfTurn = {
   reason: "OutOfTurn",
   detail: "an earlier call to the actor has no outcome yet"
 } satisfies Failure
+
+/** Returns the refusal for two sides whose versions differ. A side that names none counts as the lower one. */
+export const mismatchOf = (client: number | undefined, gateway: number | undefined): Failure | undefined => {
+  if (client === gateway) return undefined
+  const isOutdated = (client ?? 0) < (gateway ?? 0)
+  const detail = isOutdated
+    ? "the client is from an older release of Synod than the gateway: reload the page, or upgrade the client"
+    : "the gateway is from an older release of Synod than the client: upgrade the servers"
+  return { _tag: "GatewayRefused", reason: "Invalid", detail, isOutdated }
+}
 
 /** Any value that a gateway sends. */
 export const reply = Schema.Union(welcome, answer, update)

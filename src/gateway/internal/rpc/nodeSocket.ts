@@ -12,7 +12,6 @@ import type { Connection, Transport } from "./Connection.js"
 import { ReadMeter } from "./ReadMeter.js"
 
 const nothing = Buffer.alloc(0)
-const [whole, fragment] = [{ fin: true }, { fin: false }]
 
 /** A message that arrives in very small parts may take this many times the memory of the largest whole one. */
 const maxOverhead = 16
@@ -40,9 +39,9 @@ class NodeSocket implements Transport {
     }
   }
 
-  write(piece: string, isLast: boolean): boolean {
+  send(message: string): boolean {
     const { raw, socket } = this
-    socket.send(piece, isLast ? whole : fragment)
+    socket.send(message)
     if (raw.writableLength < pieceLength) return true
     // the event `drain` would come only above a much higher mark
     raw.write(nothing, () => this.connection.link.onDrain())

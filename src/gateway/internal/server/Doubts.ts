@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import { type AnyFiber, interrupt } from "../../../actor/internal/fiber.js"
 import type { Node } from "../../../durable/internal/node.js"
-import { awaitRechecks, digestOf, type News, partition } from "../../../durable/internal/rechecks/calls.js"
+import { awaitRechecks, digestOf, type News } from "../../../durable/internal/rechecks/calls.js"
 import * as Durations from "../../../time/Durations.js"
 import type { Source } from "../feeds/types.js"
 
@@ -22,8 +22,6 @@ export class Doubts {
   private fiber: AnyFiber | undefined = undefined
   private isPolling = false
   private known: News | undefined = undefined
-  /** The epoch whose owner is too old for rechecks. It logs a warning for a poll, so it gets only one. */
-  private olderEpoch: number | undefined = undefined
 
   constructor(private readonly node: Node) {}
 
@@ -61,10 +59,8 @@ export class Doubts {
   }
 
   private poll(): Effect.Effect<void> {
-    const { node, node: { env: { driver, unique } } } = this
-    const { epoch } = driver.state.routes[partition]!
-    if (epoch === this.olderEpoch) return Durations.sleep(retryMillis)
-    return Effect.matchEffect(awaitRechecks(node, this.name ??= unique(), this.known), {
+    const { node } = this
+    return Effect.matchEffect(awaitRechecks(node, this.name ??= node.env.unique(), this.known), {
       onSuccess: (news) => {
         const { known } = this
         // the former owner may have got a recheck between two polls. One that has never had any costs no checks
@@ -74,10 +70,7 @@ export class Doubts {
         for (const actor of actors ?? [...this.all.keys()]) this.raise(actor)
         return Effect.void
       },
-      onFailure: ({ reason }) => {
-        if (reason === "Unsupported") this.olderEpoch = epoch
-        return Durations.sleep(retryMillis)
-      }
+      onFailure: () => Durations.sleep(retryMillis)
     })
   }
 

@@ -234,10 +234,7 @@ export class Gateway {
       const target = calls.targetOf(this.node, type, id)
       return Effect.flip(Effect.match(isKeyUsed(target, session.user.id, key, Math.min(timeout, maxCallMillis)), {
         onSuccess: (isUsed): Failure => isUsed ? mayHaveRun : denial,
-        onFailure: ({ reason }): Failure =>
-          reason === "Unsupported"
-            ? denial
-            : { _tag: "Refused", reason: "Unreachable", detail: "the actor cannot be reached" }
+        onFailure: (): Failure => ({ _tag: "Refused", reason: "Unreachable", detail: "the actor cannot be reached" })
       }))
     })
   }
@@ -252,7 +249,7 @@ export class Gateway {
     const target = calls.targetOf(this.node, type, id)
     return Effect.matchEffect(isKeyUsed(target, user.id, nextKey, Math.min(timeout, maxCallMillis)), {
       onSuccess: (isUsed) => isUsed ? Effect.fail(mayHaveRun) : Effect.void,
-      onFailure: ({ reason }) => reason === "Unsupported" ? Effect.void : Effect.fail(lateView)
+      onFailure: () => Effect.fail(lateView)
     })
   }
 
