@@ -10,7 +10,7 @@ import { listening } from "./listening.js"
 import { Add, Negative, Note, rules, Sum, TillLive, Tills } from "./pages.js"
 
 const one = new Add({ by: 1 })
-const asGateway = { headers: { "synod-gateway": "true" } }
+const asGateway = { headers: { "synod-gateway": "true", "synod-version": "2" } }
 const until = (test) => vi.waitUntil(test, { timeout: 30_000, interval: 2 })
 
 const begin = async (options = {}) => {
