@@ -34,7 +34,7 @@ it("imports an optional driver only inside try, where each bundler accepts that 
 })
 
 it("loads native packages only in a way that no bundler follows", () => {
-  const uses = usesOf(["lmdb", "fs-native-extensions", "@node-rs/crc32"])
+  const uses = usesOf(["lmdb", "fs-native-extensions"])
   expect(uses).not.toEqual([])
   expect(uses.filter(({ by }) => by !== "requireNative")).toEqual([])
 })

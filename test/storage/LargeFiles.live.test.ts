@@ -1,13 +1,12 @@
 /** Journals whose files are too large for one system call. */
 import { describe, expect, it, vi } from "@effect/vitest"
+import crc32c from "crc-32/crc32c.js"
 import * as Effect from "effect/Effect"
 import * as fs from "node:fs"
-import { createRequire } from "node:module"
 import { nodeFileSystem, readWhole, writeAll } from "../../src/storage/internal/FileSystem.js"
 import { fileStorage, life, recovered, temporary } from "./support.js"
 
-const native = createRequire(import.meta.url)("@node-rs/crc32") as typeof import("@node-rs/crc32")
-const original = native.crc32c
+const original = crc32c.buf
 
 /** Node reads and writes at most 2^31 - 1 bytes at once. These tests use a few bytes per call instead. */
 describe("files that need several calls to read or write", () => {
@@ -53,7 +52,7 @@ describe("a large journal", () => {
         }))
       let longest = 0
       let turn = 0
-      const checksum = vi.spyOn(native, "crc32c").mockImplementation((input, seed) => {
+      const checksum = vi.spyOn(crc32c, "buf").mockImplementation((input, seed) => {
         if (turn === 0) setImmediate(() => turn = 0)
         turn += input.length
         longest = Math.max(longest, turn)
