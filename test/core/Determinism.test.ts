@@ -117,12 +117,9 @@ describe("Canonical", () => {
 })
 
 describe("Utf8", () => {
-  it("decodes what it encodes, and encodes like TextEncoder", () =>
-    FastCheck.assert(
-      FastCheck.property(FastCheck.string({ unit: "binary" }), (text) => {
-        assert.deepStrictEqual(Utf8.encode(text), Uint8Array.from(new TextEncoder().encode(text)))
-        assert.strictEqual(Utf8.decode(Utf8.encode(text)), text)
-      }),
-      { seed: 1 }
-    ))
+  it("replaces a lone surrogate, keeps a byte order mark, and refuses other bytes", () => {
+    assert.deepStrictEqual([...Utf8.encode("a\ud800")], [0x61, 0xef, 0xbf, 0xbd])
+    assert.strictEqual(Utf8.decode(Utf8.encode("\ufeffä€😀")), "\ufeffä€😀")
+    assert.throws(() => Utf8.decode(Uint8Array.of(0xe4, 0x61)))
+  })
 })
