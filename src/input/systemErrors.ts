@@ -1,24 +1,12 @@
 /** The errors of the system in words. */
+import * as util from "node:util"
 
 /** Returns in a few words why the system refused a file. */
-export const reasonOf = (error: unknown): string => {
-  if (!(error instanceof Error)) return String(error)
-  const code = "code" in error ? String(error.code) : ""
-  return reasons[code] ?? error.message
-}
+export const reasonOf = (error: unknown): string =>
+  error instanceof Error ? wordsFor(Reflect.get(error, "code")) ?? error.message : String(error)
 
 /** Replaces an error code of the system at the end of a text by words. */
-export const inWords = (text: string): string => text.replace(/\bE[A-Z]+$/, (code) => reasons[code] ?? code)
+export const inWords = (text: string): string => text.replace(/\bE[A-Z]+$/, (code) => wordsFor(code) ?? code)
 
-const reasons: { readonly [code: string]: string | undefined } = {
-  EACCES: "permission denied",
-  EDQUOT: "the disk quota is used up",
-  EFBIG: "the file is larger than the system allows",
-  EISDIR: "is a directory, not a file",
-  ENOENT: "no such file",
-  ENOSPC: "no space left on the disk",
-  ENOTDIR: "no such file",
-  ENXIO: "is a socket, or a device that is not there",
-  EPERM: "permission denied",
-  EROFS: "the file system is read-only"
-}
+const wordsFor = (code: unknown): string | undefined =>
+  [...util.getSystemErrorMap().values()].find(([name]) => name === code)?.[1]

@@ -224,7 +224,7 @@ describe("a backup", () => {
         yield* member.store.put("k", "v")
         const full = yield* admin("backup", "/dev/full", "--overwrite", "--endpoint", member.url)
         assert.deepInclude(full, { status: 1, stdout: "" })
-        assert.match(full.stderr, /^synod: backup: \/dev\/full: no space left on the disk\n$/)
+        assert.match(full.stderr, /^synod: backup: \/dev\/full: no space left on device\n$/)
       }))
   )
 })

@@ -30,7 +30,7 @@ describe.sequential("a command whose environment fails", () => {
     for (const where of ["> full", "--output full"]) {
       const { status, stderr } = await shell(`synod graph wcc --edges $edges ${where}`)
       assert.strictEqual(status, 1)
-      assert.match(stderr, /^synod: .*: no space left on the disk\n$/)
+      assert.match(stderr, /^synod: .*: no space left on device\n$/)
     }
   })
 

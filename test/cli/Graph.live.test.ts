@@ -123,7 +123,7 @@ describe("synod graph", () => {
       )
       expect(await refused("bfs", "--edges", edges, "--source", "9")).toBe("synod: --source: the graph has no vertex 9")
       expect(await refused("dfs", "--edges", edges)).toMatch(/^synod: ALGORITHM is one of bfs, sssp, /)
-      expect(await refused("wcc", "--edges", `${edges}.gone`)).toBe(`synod: ${edges}.gone: no such file`)
+      expect(await refused("wcc", "--edges", `${edges}.gone`)).toBe(`synod: ${edges}.gone: no such file or directory`)
       expect(await refused("wcc", "--edges", edges, "--nodes", "0")).toMatch(/^synod: --nodes must be /)
       expect(refusal(await call(["graph", "wcc", "--edges", edges, "--output", "/dev/full/none", "--json"]))).toMatch(
         /^synod: --output: \/dev\/full\/none: /

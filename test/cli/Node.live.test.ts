@@ -253,7 +253,7 @@ describe.sequential("synod node", () => {
     assert.match(refusal(await call(["node", "--config", bad])), new RegExp(`^synod: ${bad}: line 3: not JSON: `))
     assert.strictEqual(
       refusal(await call(["node", "--config", join(folder, "none.json")])),
-      `synod: ${join(folder, "none.json")}: no such file`
+      `synod: ${join(folder, "none.json")}: no such file or directory`
     )
     assert.strictEqual(refusal(await call(["node"])), "synod: --id is missing")
     assert.strictEqual(

@@ -281,7 +281,7 @@ export default ActionModel.make<{ readonly votes: PersistentMap<string>; readonl
     // in a process of its own, because vitest formats the stacks of this one
     const throws = file("throws.ts", "interface A {}\n\nthrow new Error(\"no\")\nexport {}")
     assert.strictEqual(refusal(await synod(["check", throws])), `synod: ${throws}: line 3: no`)
-    assert.strictEqual(await refused(join(folder, "absent.ts")), "absent.ts: no such file")
+    assert.strictEqual(await refused(join(folder, "absent.ts")), "absent.ts: no such file or directory")
     assert.match(await text("import.ts", "import \"./absent.js\""), /^import\.ts: line 1, column 8: Could not resolve/)
   })
 })

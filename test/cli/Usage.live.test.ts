@@ -68,8 +68,8 @@ describe.sequential("synod check-history", () => {
 
   it("names a missing file, and a folder instead of a file", async () => {
     const absent = join(folder, "absent.jsonl")
-    assert.strictEqual(refusal(await check(absent)), `synod: ${absent}: no such file`)
-    assert.strictEqual(refusal(await check(folder)), `synod: ${folder}: is a directory, not a file`)
+    assert.strictEqual(refusal(await check(absent)), `synod: ${absent}: no such file or directory`)
+    assert.strictEqual(refusal(await check(folder)), `synod: ${folder}: illegal operation on a directory`)
   })
 
   it("names the place and ends with status 1 if the history is not linearizable", async () => {
