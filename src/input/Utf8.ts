@@ -1,123 +1,72 @@
 /**
- * Converts text files to plain UTF-8 with LF line ends. Accepts a byte order mark, UTF-16, and lines that end with CRLF
- * or CR.
+ * Converts a text in UTF-8 or UTF-16 to UTF-8 with LF line ends, and remembers its original form. Bytes of UTF-8 are not
+ * decoded, so the numbers of a table in an older encoding can be read too.
  */
+import { Buffer } from "node:buffer"
 import { TextDecoder } from "node:util"
 
-/** Encodings that the first bytes of a file identify. A refused one comes with advice for the user. */
-const marks: ReadonlyArray<readonly [mark: ReadonlyArray<number>, form: Form | { readonly refused: string }]> = [
-  [[0xff, 0xfe, 0, 0], { refused: "UTF-32 text; save it as UTF-8" }],
-  [[0, 0, 0xfe, 0xff], { refused: "UTF-32 text; save it as UTF-8" }],
-  [[0xef, 0xbb, 0xbf], { encoding: "utf-8", skipped: 3 }],
-  [[0xff, 0xfe], { encoding: "utf-16le", skipped: 2 }],
-  [[0xfe, 0xff], { encoding: "utf-16be", skipped: 2 }],
-  [[0x1f, 0x8b], { refused: "compressed by gzip; unpack it first, or pipe it: gunzip -c FILE | synod ... -" }],
-  [[0x50, 0x4b, 3, 4], { refused: "a ZIP archive or a spreadsheet, not text; save the sheet as CSV" }],
-  [[0xd0, 0xcf, 0x11, 0xe0], { refused: "a spreadsheet of Excel, not text; save the sheet as CSV" }]
-]
+const nothing = Buffer.alloc(0)
 
-interface Form {
-  readonly encoding: "utf-8" | "utf-16le" | "utf-16be"
-  /** The number of bytes in the byte order mark. */
-  readonly skipped: number
-}
+const notText = "not text in UTF-8 or UTF-16; save a spreadsheet as CSV, and unpack a compressed file or pipe it: " +
+  "gunzip -c FILE | synod ... -"
 
-/** The number of bytes that identify every encoding. */
-const enough = 4
-
-const formOf = (head: Uint8Array): Form => {
-  const found = marks.find(([mark]) => mark.every((byte, at) => head[at] === byte))?.[1]
-  if (found !== undefined) {
-    if ("refused" in found) throw new Error(found.refused)
-    return found
-  }
-  // text has no NUL characters, so a NUL in each of the first two characters means UTF-16 without its mark
-  const [first, second] = head
-  if (head.length > 1 && second === 0 && first !== 0) return { encoding: "utf-16le", skipped: 0 }
-  if (head.length > 1 && first === 0 && second !== 0) return { encoding: "utf-16be", skipped: 0 }
-  return { encoding: "utf-8", skipped: 0 }
-}
-
-const nothing = new Uint8Array(0)
-
-/** Converts a text piece by piece. Throws an Error that names a refused encoding. */
+/** Converts a text piece by piece. Throws an Error that says what to do if the bytes are no text. */
 export class Utf8 {
-  private head: Uint8Array = nothing
-  private form: Form | undefined
-  private decoder: TextDecoder | undefined
-  private readonly encoder = new TextEncoder()
-  private isAfterReturn = false
-  private hasReturn = false
-  private hasPair = false
-
   /** The original line end of the text. */
-  get lineEnd(): "\n" | "\r" | "\r\n" {
-    return this.hasPair ? "\r\n" : this.hasReturn ? "\r" : "\n"
-  }
-
+  lineEnd: "\n" | "\r" | "\r\n" = "\n"
   /** The original byte order mark, or nothing. */
-  get mark(): Uint8Array {
-    return this.form === undefined || this.form.skipped === 0 ? nothing : this.encode("\ufeff")
-  }
+  mark: Uint8Array = nothing
+  /** The first bytes, until there are enough to tell the encoding. */
+  private head: Buffer | undefined = nothing
+  private utf16: TextDecoder | undefined
+  private isAfterReturn = false
 
   /** Returns a text in the original encoding. */
   encode(text: string): Uint8Array {
-    if (this.decoder === undefined) return Buffer.from(text)
-    const bytes = Buffer.from(text, "utf16le")
-    return this.decoder.encoding === "utf-16be" ? bytes.swap16() : bytes
+    const bytes = Buffer.from(text, this.utf16 === undefined ? "utf8" : "utf16le")
+    return this.utf16?.encoding === "utf-16be" ? bytes.swap16() : bytes
   }
 
   push(bytes: Uint8Array): Uint8Array {
-    if (this.form !== undefined) return this.convert(bytes)
+    if (this.head === undefined) return this.convert(bytes, true)
     this.head = Buffer.concat([this.head, bytes])
-    return this.head.length < enough ? nothing : this.begin()
+    return this.head.length < 4 ? nothing : this.begin(this.head, true)
   }
 
   finish(): Uint8Array {
-    const rest = this.form === undefined ? this.begin() : nothing
-    return this.decoder === undefined ? rest : Buffer.concat([rest, this.decode(this.decoder, undefined)])
+    return this.head === undefined ? this.convert(nothing, false) : this.begin(this.head, false)
   }
 
-  private begin(): Uint8Array {
-    this.form = formOf(this.head)
-    const { encoding, skipped } = this.form
-    if (encoding !== "utf-8") this.decoder = new TextDecoder(encoding, { fatal: true, ignoreBOM: true })
-    return this.convert(this.head.subarray(skipped))
+  /** UTF-16 begins with its mark, or with a character that has a zero byte. No text has the character NUL. */
+  private begin(head: Buffer, hasMore: boolean): Uint8Array {
+    this.head = undefined
+    const start = head.toString("hex", 0, 2)
+    const encoding = /^(fffe|..00)/.test(start) ? "utf-16le" : /^(feff|00..)/.test(start) ? "utf-16be" : undefined
+    this.utf16 = encoding && new TextDecoder(encoding, { fatal: true, ignoreBOM: true })
+    const mark = this.encode("\ufeff")
+    if (head.subarray(0, mark.length).equals(mark)) this.mark = mark
+
+    const bytes = this.convert(head.subarray(this.mark.length), hasMore)
+    if (bytes.subarray(0, 512).includes(0)) throw new Error(notText)
+    return bytes
   }
 
-  private convert(bytes: Uint8Array): Uint8Array {
-    return this.decoder === undefined ? this.newlines(bytes) : this.decode(this.decoder, bytes)
-  }
-
-  private decode(decoder: TextDecoder, bytes: Uint8Array | undefined): Uint8Array {
+  private convert(bytes: Uint8Array, hasMore: boolean): Uint8Array {
+    if (this.utf16 === undefined) return this.newlines(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length))
     try {
-      return this.newlines(this.encoder.encode(decoder.decode(bytes, { stream: bytes !== undefined })))
+      return this.newlines(Buffer.from(this.utf16.decode(bytes, { stream: hasMore })))
     } catch {
       throw new Error("damaged UTF-16 text; save it as UTF-8")
     }
   }
 
   /** Replaces CRLF and CR by LF, also if a piece ends between the two. */
-  private newlines(bytes: Uint8Array): Uint8Array {
-    if (bytes.length === 0) return bytes
-    const from = this.isAfterReturn && bytes[0] === lf ? 1 : 0
-    if (from === 1) this.hasPair = true
-    this.isAfterReturn = bytes.at(-1) === cr
-    if (bytes.indexOf(cr) < 0) return bytes.subarray(from)
-    this.hasReturn = true
-    const lines = new Uint8Array(bytes.length)
-    let length = 0
-    for (let at = from; at < bytes.length; at++) {
-      const byte = bytes[at]!
-      lines[length++] = byte === cr ? lf : byte
-      if (byte === cr && bytes[at + 1] === lf) {
-        this.hasPair = true
-        at++
-      }
-    }
-    return lines.subarray(0, length)
+  private newlines(bytes: Buffer): Uint8Array {
+    const before = this.isAfterReturn ? "\r" : ""
+    if (before === "" && !bytes.includes("\r")) return bytes
+    const text = before + bytes.toString("latin1")
+    this.isAfterReturn = text.endsWith("\r")
+    if (this.lineEnd !== "\r\n") this.lineEnd = text.includes("\r\n") ? "\r\n" : "\r"
+    return Buffer.from(text.replace(/\r\n?/g, "\n").slice(before.length), "latin1")
   }
 }
-
-const cr = 0x0d
-const lf = 0x0a

@@ -6,6 +6,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
+import { isUtf8 } from "node:buffer"
 import { createReadStream } from "node:fs"
 import process from "node:process"
 import { BadInput } from "./BadInput.js"
@@ -79,27 +80,8 @@ export const readText = (file: string): Effect.Effect<string, BadInput> =>
         : Effect.void
     })
     const bytes = Buffer.concat(pieces)
-    return decode(bytes) ??
-      (yield* new BadInput({ message: `${nameOf(file)}: line ${firstBadLine(bytes)}: not UTF-8` }))
+    if (isUtf8(bytes)) return bytes.toString()
+    // no byte of a longer sequence is a newline, so each line can be judged by itself
+    const line = bytes.toString("latin1").split("\n").findIndex((one) => !isUtf8(Buffer.from(one, "latin1"))) + 1
+    return yield* new BadInput({ message: `${nameOf(file)}: line ${line}: not UTF-8` })
   })
-
-const decode = (bytes: Uint8Array): string | undefined => {
-  try {
-    return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes)
-  } catch {
-    return undefined
-  }
-}
-
-/** No byte of a longer sequence is a newline, so each line can be decoded by itself. */
-const firstBadLine = (bytes: Uint8Array): number => {
-  let line = 1
-  for (let start = 0; start <= bytes.length;) {
-    const newline = bytes.indexOf(0x0a, start)
-    const end = newline < 0 ? bytes.length : newline
-    if (decode(bytes.subarray(start, end)) === undefined) return line
-    start = end + 1
-    line++
-  }
-  return line
-}

@@ -46,7 +46,8 @@ describe("text files of users", () => {
 
   it("binary data are refused with advice", () => {
     assert.throws(() => read(Uint8Array.of(0x1f, 0x8b, 8, 0, 0), 2), /gunzip/)
-    assert.throws(() => read(utf8("PK\u0003\u0004..."), 3), /save the sheet as CSV/)
+    assert.throws(() => read(utf8("PK\u0003\u0004\u0014\u0000"), 6), /save a spreadsheet as CSV/)
+    assert.throws(() => read(Uint8Array.of(0xff, 0xfe, 0, 0, 0x41, 0, 0, 0), 8), /not text in UTF-8 or UTF-16/)
     assert.throws(() => read(Uint8Array.of(0xff, 0xfe, 0x00, 0xd8, 0x41, 0x00), 6), /damaged UTF-16/)
   })
 })
