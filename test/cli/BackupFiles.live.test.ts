@@ -33,7 +33,7 @@ describe("a backup", { concurrent: false }, () => {
     const gzip = zlib.gzipSync(archive)
     const inTwoParts = Buffer.concat([zlib.gzipSync(archive.subarray(0, 5)), zlib.gzipSync(archive.subarray(5))])
     const zstd = zlib.zstdCompressSync?.(archive) ?? gzip
-    for (const bytes of [gzip, zlib.gzipSync(gzip), inTwoParts, zlib.deflateSync(archive), zstd]) {
+    for (const bytes of [gzip, zlib.gzipSync(gzip), inTwoParts, zstd]) {
       expect(JSON.parse((await verify(write("packed", bytes))).stdout).sha256).toBe(sha256)
     }
 
@@ -53,15 +53,10 @@ describe("a backup", { concurrent: false }, () => {
     const { archive, ofServer, root, write } = released()
     const tar = execFileSync("tar", ["-cC", root, "actors.archive"])
     const cases = [
-      [tar, /a tar archive.*: tar -xOf \S+ \| synod/],
-      [zlib.gzipSync(tar), /gzip -dc \S+ \| tar -xOf \/dev\/stdin \| synod/],
-      [Buffer.from("fd377a585a000004", "hex"), /xz -dc/],
-      ["BZh91AY&SY", /bzip2 -dc/],
-      ["PK\x03\x04\x14\x00", /unzip -p/],
-      ["age-encryption.org/v1\n", /age --decrypt/],
-      [Buffer.from("8c0d0409030a", "hex"), /gpg --decrypt/],
-      ["<html>\r\n<head><title>502 Bad Gateway", /page of HTML/],
-      [`{"_tag":"Unauthorized","message":"this node needs a valid token"}`, /error in JSON.*valid token/],
+      ...[tar, zlib.gzipSync(tar), "BZh91AY&SY", "<html>\r\n<head><title>502 Bad Gateway"]
+        .map((bytes) => [bytes, /is not a backup.* pipe its plain content/] as const),
+      [zlib.gzipSync(zlib.gzipSync(zlib.gzipSync(archive))), /compressed more than 2 times/],
+      [Buffer.from(`\ufeff${ofServer}`, "utf16le"), /key-value server/],
       [Buffer.from(`\ufeff${archive.toString("latin1").replaceAll("\n", "\r\n")}`, "utf16le"), /PowerShell/],
       [ofServer, /key-value server/],
       [zlib.gzipSync(archive).subarray(0, -20), /cannot be decompressed as gzip: unexpected end/],

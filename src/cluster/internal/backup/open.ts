@@ -10,10 +10,9 @@ import { join } from "node:path"
 import process from "node:process"
 import { pipeline, Readable } from "node:stream"
 import { isStandardInput } from "../../../input/files.js"
-import { shellWord } from "../../../input/shellWord.js"
 import { ActorArchiveError } from "./error.js"
 import { attempt, fileError, open } from "./files.js"
-import { type Content, contentOf, foreign, headBytes, type Kind } from "./wrappings.js"
+import { type Content, contentOf, headBytes, type Kind } from "./wrappings.js"
 
 export type Pieces = Stream.Stream<Uint8Array, ActorArchiveError>
 
@@ -44,7 +43,7 @@ export const openBackup = (
   Effect.map(sourceOf(file, use), (source) =>
     Stream.suspend(() =>
       Stream.fromAsyncIterable(
-        plainOf(source(), file, kind),
+        plainOf(source(), kind),
         (error) => error instanceof ActorArchiveError ? error : fileError(file, error)
       )
     ))
@@ -91,14 +90,14 @@ async function* piecesOf(handle: fsp.FileHandle, start: number | null): Source {
   }
 }
 
-async function* plainOf(source: Source, file: string, kind: Kind): Source {
+async function* plainOf(source: Source, kind: Kind): Source {
   const { content, head, layers, pieces } = await unpacked(source)
   try {
     // the reader of the server's text knows more encodings, and refuses the rest itself
     const isAccepted = content._tag === "Backup"
       ? content.kind === kind
       : content._tag === "Unknown" && kind === "server"
-    if (!isAccepted) throw refusal(reasonOf(content, head, layers, file))
+    if (!isAccepted) throw refusal(reasonOf(content, head, layers))
     yield head
     yield* pieces
   } finally {
@@ -153,7 +152,7 @@ async function* decompressed(source: Source, { name, tool, unpack }: Compression
 
 const refusal = (detail: string) => new ActorArchiveError({ reason: "Damaged", detail })
 
-const reasonOf = (content: Content, head: Buffer, layers: ReadonlyArray<Compression>, file: string): string => {
+const reasonOf = (content: Content, head: Buffer, layers: ReadonlyArray<Compression>): string => {
   switch (content._tag) {
     case "Backup":
       return ofOtherKind[content.kind]
@@ -164,15 +163,9 @@ const reasonOf = (content: Content, head: Buffer, layers: ReadonlyArray<Compress
       if (head.length === 0 && layers.length > 0) return "is cut off, or has an empty content. Use another copy"
       return head.length === 0
         ? "is empty, so the command that should have written the backup has failed"
-        : `${foreign}, or has lost its first bytes. If it is compressed or encrypted, pipe its plain content into ` +
-          "this command with - as the file"
-    default: {
-      const what = content._tag === "Wrapped" ? content.what : `compressed by ${content.name}`
-      const [first, ...others] = [...layers, content].map(({ tool }) => tool)
-      const steps = [`${first} ${isStandardInput(file) ? "FILE" : shellWord(file)}`, ...others.map(fromPipe)]
-      return `is ${what}. Pipe its content into this command, with - as the file: ${steps.join(" | ")} | synod ... -`
-    }
+        : "is not a backup of a Synod store, or has lost its first bytes. If it is in an archive, encrypted, or " +
+          "compressed by another tool than gzip or zstd, pipe its plain content into this command with - as the file"
+    case "Compressed":
+      return `is compressed more than ${maxLayers} times. Pipe its plain content into this command with - as the file`
   }
 }
-
-const fromPipe = (tool: string): string => `${tool} /dev/stdin`
