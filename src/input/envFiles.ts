@@ -1,7 +1,7 @@
-/** Finds the settings in a file of `node --env-file` that Node.js has skipped. It does so without any message. */
+/** Finds the settings in a file of `node --env-file` that Node.js has misread. It does so without any message. */
 import { readFileSync, statSync } from "node:fs"
 import process from "node:process"
-import { shown, spellingIn } from "../core/internal/settingText.js"
+import { shown, variableIn } from "../core/internal/settingText.js"
 
 const filesIn = (flags: ReadonlyArray<string>): ReadonlyArray<string> =>
   flags.flatMap((flag, i) => {
@@ -18,21 +18,21 @@ const textOf = (file: string): string => {
   }
 }
 
-/** Returns the files of variables with which this process was started. */
-export const envFiles = (): ReadonlyArray<{ readonly file: string; readonly text: string }> =>
-  filesIn(process.execArgv).map((file) => ({ file, text: textOf(file) }))
-
-/** A name at the beginning of a line. It may follow `export`, the dash of a list in YAML, or the quote of JSON. */
-const leadingName = /^[\s"'{-]*(?:(?:export|set)\s+)?(\w+)/i
+const quotedValuesAndComments = /(?<==\s*)(["'`]).*?\1|#[^\r\n]*/gs
 
 /** Returns a refusal for each file that names one of these variables in vain. It quotes no value, which may be a secret. */
 export const problemsOfEnvFiles = (variables: ReadonlyArray<string>): ReadonlyArray<string> =>
-  envFiles().flatMap(({ file, text }) => {
-    const named = text.split(/[\r\n]/).map((line) => leadingName.exec(line)?.[1]?.toUpperCase())
-    const skipped = variables.filter((name) => named.includes(name) && spellingIn(process.env, name) === undefined)
-    return skipped.length === 0 ?
+  filesIn(process.execArgv).flatMap((file) => {
+    const text = textOf(file).replace(quotedValuesAndComments, "")
+    const words = text.toUpperCase().match(/(?<![\w$]|\$\{)SYNOD_\w+/g) ?? []
+    // Node.js joins lines that end with only a carriage return
+    const isJoined = /\r[^\r\n]/.test(text)
+    const misread = variables.filter((name) =>
+      words.some((word) => word === name) && (isJoined || variableIn(process.env, name) === undefined)
+    )
+    return misread.length === 0 ?
       [] :
-      `the file ${shown(file)} has a line for ${skipped.join(", ")}, but Node.js has ` +
-      "not read it: write each line as NAME=value, and save the file with LF or CRLF line ends. If this node has run " +
+      `the file ${shown(file)} has a line for ${misread.join(", ")}, but Node.js has not read it as one: write each ` +
+      "variable as NAME=value on its own line, and save the file with LF or CRLF line ends. If this node has run " +
       "with that file before, it has run without that setting, so see in its log which store it has used"
   })

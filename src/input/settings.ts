@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import { existsSync } from "node:fs"
 import { homedir } from "node:os"
-import { commentsOf, entriesOf, hasOuterQuote, unwrapped, visible } from "../core/internal/settingText.js"
+import { entriesOf, hasOuterQuote, unwrapped, visible } from "../core/internal/settingText.js"
 import { BadInput } from "./BadInput.js"
 
 export type Kind =
@@ -20,7 +20,7 @@ export type Kind =
   | "url"
   /** The tokens of an API as JSON, or one token. No cause quotes them. */
   | "tokens"
-  /** Members compare their secrets byte for byte, also with those of earlier releases. So a secret never changes. */
+  /** Members compare their secrets byte for byte, so a secret never changes. */
   | "secret"
 
 /** Why a value has no clean form. `cause` continues a sentence that begins with the name of the setting. */
@@ -97,7 +97,7 @@ const readList = (written: string): string | Unreadable => {
   const text = unwrapped(written)
   const list = entriesOf(text).map((entry) => entry.replace(/\s*=\s*/, "=")).join()
   // YAML folds the lines of a list into one, and the comment of one line then hides all later members
-  const flaw = commentsOf(written).some((comment) => /=|:\d/.test(comment))
+  const flaw = !hasOuterQuote(written.trim()) && /(^#\s|\s#).*(=|:\d)/.test(written)
     ? "has an entry within a comment: remove the comment"
     : hasOuterQuote(text)
     ? unmatched
@@ -105,23 +105,11 @@ const readList = (written: string): string | Unreadable => {
   return flaw === undefined ? list : refusal(written, flaw)
 }
 
-const scheme = /^postgres(ql)?:\/\//i
-
+/** The password and the query may have any character. */
 const readUrl = (written: string): string | Unreadable => {
-  // Earlier releases refused a URL that does not begin with its scheme, so only one that does can have been in use.
-  const wasAccepted = /^postgres(ql)?:\/\//.test(written)
-  const url = unwrapped(written).replace(scheme, (found) => found.toLowerCase())
-  const [place = ""] = url.replace(/^[^?]*@/, "").split("?")
-  if (reference.test(place)) return { cause: unexpanded }
-  if (!wasAccepted && hasOuterQuote(url)) return { cause: unmatched }
-  if (url.includes("?")) return url
-  // The driver drops line ends. It takes anything else for a part of the name of the database, which may well exist.
-  const rest = wasAccepted ? written.slice(url.length).replace(/[\r\n]/g, "") : ""
-  const ending = `${/[,;"']+$/.exec(url)?.[0] ?? ""}${rest.replace(/#.*/s, "#")}`
-  return ending === "" ? url : {
-    cause: `has ${visible(ending)} at its end, which would be a part of the name of the database: remove it. If the ` +
-      `database has such a name, write ${encodeURIComponent(ending.replace("#", "")).replaceAll("'", "%27")} instead`
-  }
+  const url = unwrapped(written).replace(/^\w+:/, (scheme) => scheme.toLowerCase())
+  const flaw = flawOf(url.replace(/\/\/[^?]*@|\?.*/gs, ""))
+  return flaw === undefined ? url : { cause: flaw }
 }
 
 const readTokens = (written: string): string | Unreadable => {

@@ -40,7 +40,7 @@ describe("a new store", () => {
     await countWith({ SYNOD_DATA: "bank/volume" })
     // the count is 2 if the disk ignores case
     expect((await countWith({ SYNOD_DATA: "Bank/volume" })).result).toSatisfy((result) =>
-      result === 2 || String(result).includes(`but the folder ${resolve("bank/volume")} has one`)
+      result === 2 || String(result).includes(`but the folder ${resolve("bank/volume")} has a store`)
     )
     expect(readdirSync(".")).toEqual(["bank"])
   })
@@ -59,34 +59,21 @@ describe("a new store", () => {
   })
 
   it.skipIf(process.platform === "win32").each([
-    ["=volume", "begins with ="],
-    ["file:///volume", "is a URL"],
-    ["volume\\n", "has a backslash"],
-    ["volumePASSWORD=hunter", "has another variable"],
-    ["volume password=hunter", "has another variable"]
-  ])("is not made in %s, but one that is there opens", async (data, cause) => {
+    "=volume",
+    "file:///volume",
+    "volume\\n",
+    "volumePASSWORD=hunter",
+    "volume password=hunter"
+  ])("is not made in %s, but one that is there opens by the option", async (data) => {
     const { result } = await planWith({ SYNOD_DATA: data })
-    expect(result).toContain(`SYNOD_DATA ${cause}`)
+    expect(result).toMatch(/SYNOD_DATA .* write a plain path or name.* the option data/)
     expect(result).not.toContain("hunter")
     await countWith({}, { data })
-    expect(await countWith({ SYNOD_DATA: data })).toEqual({ result: 2, warnings: warning(cause) })
+    expect(await countWith({ SYNOD_DATA: data }, { data })).toEqual({ result: 2, warnings: [] })
   })
 
-  it("is not made if another variable has swallowed a setting, but one that is there opens", async () => {
-    const variables = { STAGE: "production SYNOD_DATA=volume SYNOD_CREATE=false" }
-    expect((await planWith(variables)).result).toContain("STAGE has SYNOD_DATA=")
-    await countWith({})
-    expect(await countWith(variables)).toEqual({ result: 2, warnings: warning("STAGE has SYNOD_DATA=") })
-  })
-
-  it.each<Environment>([
-    { npm_lifecycle_script: "make SYNOD_DATA=volume" },
-    { SUDO_COMMAND: "/usr/bin/env SYNOD_DATA=volume" },
-    { CI_COMMIT_TITLE: "Set SYNOD_CREATE=false" },
-    { START: "env SYNOD_DATA=volume node app.js" },
-    { STAGE: "production SYNOD_DATA=other", SYNOD_DATA: "UUID=7/shard=1" }
-  ])("is made in spite of %j", async (variables) => {
-    expect(await planWith(variables)).toMatchObject({ result: { id: "a" }, warnings: [] })
+  it("is made in a path that has an =", async () => {
+    expect(await planWith({ SYNOD_DATA: "UUID=7/shard=1" })).toMatchObject({ result: { id: "a" }, warnings: [] })
   })
 
   it("is not made within a journal", async () => {
@@ -158,11 +145,12 @@ describe("a new store of durable actors beside the data of other services", () =
 // An option is literal, so it makes the store that an earlier release made from the same text in a variable.
 describe.skipIf(process.platform === "win32")("the store of an earlier release", () => {
   it.each(["\"volume\"", "volume ", "$STATE/bank", "~/no such folder of synod", "'volume"])(
-    "in the folder %j opens with a warning",
+    "in the folder %j opens only by the option, and gets no second one beside it",
     async (data) => {
       await countWith({}, { data })
       const before = readdirSync(".")
-      expect(await countWith({ SYNOD_DATA: data })).toEqual({ result: 2, warnings: warning("took literally") })
+      expect((await countWith({ SYNOD_DATA: data })).result).toContain("give it as the option data in the code")
+      expect(await countWith({ SYNOD_DATA: data }, { data })).toEqual({ result: 2, warnings: [] })
       expect(readdirSync(".")).toEqual(before)
     }
   )
@@ -171,29 +159,31 @@ describe.skipIf(process.platform === "win32")("the store of an earlier release",
     const [clean, odd] = [resolve("volume"), `"${resolve("volume")}"`]
     await countWith({}, { data: odd })
     expect((await countWith({ SYNOD_DATA: clean })).result).toContain(
-      `set SYNOD_DATA to the text ${JSON.stringify(odd)}`
+      `take the name ${JSON.stringify(odd)}`
     )
     expect(readdirSync(".")).toEqual(["\""])
     await countWith({}, { data: clean })
     expect((await countWith({ SYNOD_DATA: odd })).result)
-      .toContain(`both the folder ${JSON.stringify(resolve(odd))} and the folder ${clean} have a store`)
+      .toContain(`means the folder ${clean}, but the folder ${JSON.stringify(resolve(odd))} has a store`)
     renameSync("volume", "Volume")
     expect((await countWith({ SYNOD_DATA: "volume" })).result).toSatisfy((result) =>
-      result === 2 || String(result).includes(`but the folder ${resolve("Volume")} has one`) // 2 if the disk ignores case
+      result === 2 || String(result).includes(`but the folder ${resolve("Volume")} has a store`) // 2 if the disk ignores case
     )
   })
 
-  it("in the default folder opens if that release ignored the variable", async () => {
+  it("in the default folder is not left behind if that release ignored the variable", async () => {
     await countWith({})
-    expect(await countWith({ "\ufeffSYNOD_DATA": "volume" })).toEqual({ result: 2, warnings: warning("ignored it") })
+    expect((await countWith({ "\ufeffSYNOD_DATA": "volume" })).result).toContain(`${resolve("data")} has a store`)
+    expect(readdirSync(".")).toEqual(["data"])
     const onPostgres = { "\ufeffSYNOD_POSTGRES_URL": "postgres://127.0.0.1/bank", SYNOD_SECRET: "shared" }
     expect((await planWith(onPostgres)).result).toContain(`${resolve("data")} has a store`)
   })
 
-  it("keeps the odd names of its node and its cluster", async () => {
+  it("with odd names of its node and its cluster opens by the options", async () => {
     await countWith({}, { id: "'b'", cluster: "bank " })
-    const { result, warnings } = await countWith({ SYNOD_ID: "'b'", SYNOD_CLUSTER: "bank " })
-    expect([result, warnings.length]).toEqual([2, 2])
+    const variables = { SYNOD_ID: "'b'", SYNOD_CLUSTER: "bank " }
+    expect((await countWith(variables)).result).toMatch(/"'b'": give it as the option id.*"bank ": .* option cluster/s)
+    expect((await countWith(variables, { id: "'b'", cluster: "bank " })).result).toBe(2)
     expect((await countWith({ SYNOD_ID: "b", SYNOD_CLUSTER: "bank" })).result)
       .toContain(`SYNOD_ID="'b'" and SYNOD_CLUSTER="bank "`)
   })
@@ -256,8 +246,8 @@ describe("node --env-file", () => {
   })
 
   it.each([
-    ["SYNOD_DATA=volume\rport=3000\r", { SYNOD_DATA: "volumeport=3000" }, "only a carriage return"],
-    ["TITLE=\"the bank\" SYNOD_DATA=volume\n", {}, "has SYNOD_DATA= behind another variable"]
+    ["SYNOD_DATA=volume\rport=3000\r", { SYNOD_DATA: "volumeport=3000" }, "LF or CRLF line ends"],
+    ["TITLE=\"the bank\" SYNOD_DATA=volume\n", {}, "on its own line"]
   ])("creates no store with the joined lines %j", async (content, variables, cause) => {
     const { execArgv } = process
     onTestFinished(() => void (process.execArgv = execArgv))

@@ -29,7 +29,7 @@ describe.skipIf(binaries() === undefined)("on PostgreSQL", () => {
     expect((await count("bank", forbidden)).result).toContain(`${place}, and SYNOD_CREATE is false`)
     expect(await count("bank")).toEqual({ result: 1, warnings: [expect.stringContaining(place)] })
     expect(await count("'bank'\n", forbidden)).toEqual({ result: 2, warnings: [] })
-    expect((await count("Bank")).result).toContain(`set SYNOD_POSTGRES_SCHEMA to the text "bank"`)
+    expect((await count("Bank")).result).toContain(`take the name "bank"`)
     expect((await count("${SCHEMA}")).result).toMatch(/SYNOD_POSTGRES_SCHEMA .* nothing has expanded/)
     expect((await count("\"bank")).result).toMatch(/SYNOD_POSTGRES_SCHEMA .* without its partner/)
   })
@@ -48,15 +48,17 @@ describe.skipIf(binaries() === undefined)("on PostgreSQL", () => {
     expect(await count("cut", forbidden)).toEqual({ result: 2, warnings: [] })
   })
 
-  it("the odd schema and the odd cluster of an earlier release open, unless two schemas have a store", async () => {
+  it("the odd schema and the odd cluster of an earlier release open only by the options", async () => {
     // an option is literal, as a variable was in that release
     await countWith(host(), { postgresSchema: "shop ", cluster: "'shop'" })
     const cluster = { SYNOD_CLUSTER: "'shop'" }
-    const literally = expect.stringContaining("took literally")
-    expect(await count("shop ", cluster)).toEqual({ result: 2, warnings: [literally, literally] })
-    expect((await count("shop", cluster)).result).toContain(`set SYNOD_POSTGRES_SCHEMA to the text "shop "`)
+    for (const schema of ["shop ", "shop"]) {
+      expect((await count(schema, cluster)).result).toContain(`"shop " and give it as the option postgresSchema`)
+    }
+    expect((await countWith({ ...host(), ...cluster }, { postgresSchema: "shop " })).result).toContain("option cluster")
+    expect((await countWith(host(), { postgresSchema: "shop ", cluster: "'shop'" })).result).toBe(2)
     await countWith(host(), { postgresSchema: "shop" })
-    expect((await count("shop ", cluster)).result).toMatch(/both .* schema "shop "\) and .* schema shop\) have a store/)
+    expect((await count("shop ", cluster)).result).toMatch(/schema shop\), but .* schema "shop "\) has a store/)
   })
 
   it("a ClusterNode follows the same rules for its shared log", async () => {

@@ -33,17 +33,11 @@ const wrappings: Record<string, (text: string) => string> = {
   "quotes and a comment": (text) => `'${text}' # it's the one in production`
 }
 
-/** The driver took these for a part of the name of the database, so they have no single meaning in a URL. */
-const ambiguousInUrl = ["a blank after it", "a no-break space", "a comment"]
-
 describe("a setting", () => {
   it.each(Object.keys(wrappings))("with %s means its clean form", async (form) => {
     for (const setting of settings.filter((name) => name !== "SYNOD_SECRET")) {
       const { expected, result, warnings } = await vary(setting, wrappings[form]!)
-      if (setting === "SYNOD_POSTGRES_URL" && ambiguousInUrl.includes(form)) {
-        expect(result).toMatch(/SYNOD_POSTGRES_URL has "( |\\u00a0|  #)" at its end/)
-        expect(result).not.toContain("pa$word")
-      } else expect({ setting, result, warnings }).toEqual({ setting, result: expected, warnings: [] })
+      expect({ setting, result, warnings }).toEqual({ setting, result: expected, warnings: [] })
     }
   })
 
@@ -63,7 +57,6 @@ describe("a setting", () => {
       const { expected, result } = await vary(setting, (text) => `${text},`)
       expect({ setting, result }).toEqual({ setting, result: expected })
     }
-    expect((await vary("SYNOD_POSTGRES_URL", (text) => `${text},`)).result).toContain(`has "," at its end`)
   })
 
   it.each<[string, (text: string) => string]>([
@@ -112,7 +105,7 @@ describe("a setting", () => {
     for (const setting of settings) {
       for (const gap of ["", "\r", " "]) {
         const { result } = await vary(setting, (text) => `${text}${gap}SYNOD_SECRET=hunter`)
-        expect(result).toMatch(new RegExp(`${setting} has SYNOD_SECRET= within its value`))
+        expect(result).toMatch(new RegExp(`${setting} has another variable within its value`))
         expect(result).not.toMatch(/hunter|pa\$word/)
       }
     }

@@ -1,6 +1,6 @@
 /** The commands read their flags and variables as a node does. */
 import { Effect, Option } from "effect"
-import { readdirSync } from "node:fs"
+import { readdirSync, renameSync } from "node:fs"
 import { join } from "node:path"
 import { urlsOf } from "synod/cli/internal/admin/connection"
 import { configure } from "synod/cli/internal/node/settings"
@@ -45,14 +45,16 @@ describe("synod node", () => {
     expect((await node({ data: join(data, "journal-actor-store") })).result).toMatch(/is a part of the store in/)
   })
 
-  it("opens a folder whose odd name an earlier release took literally", async () => {
+  it("creates no folder beside one whose odd name an earlier release took literally", async () => {
     const data = join(folder(), "a,")
     const owner = { node: NodeId.make("a"), cluster: "'shop'/key-value", journal: "key-value" }
     await Effect.flatMap(Storage.Storage, (storage) => storage.open(owner))
       .pipe(Effect.scoped, Effect.provide(Storage.layerFile({ directory: data })), Effect.runPromise)
-    const { result, warnings } = await node({ data, cluster: "'shop'" }, { SYNOD_CREATE: "false" })
-    expect(result).toMatchObject({ data, cluster: "'shop'" })
-    expect(warnings).toHaveLength(2)
+    expect((await node({ data, cluster: "'shop'" })).result).toMatch(/a," has a store. To open that store, rename it/)
+    renameSync(data, data.slice(0, -1))
+    expect((await node({ data, cluster: "'shop'" })).result).toMatch(/records the name "'shop'".* --config/)
+    const file = { name: "node.json", content: { cluster: "'shop'" } }
+    expect((await withVariables({}, configure({ ...flags, data }, file, {}))).result).toMatchObject(file.content)
   })
 })
 

@@ -29,8 +29,7 @@ const spellingsOf = (path: string): ReadonlyArray<string> => {
 const folders: Places = {
   setting: "data",
   hasStore: hasJournals,
-  // An earlier release made a path in quotes, or one with a ~, below its working directory. An operator who corrects
-  // the setting must not leave that store behind.
+  // taken literally, a path in quotes or with a ~ is below the working directory
   near: (folder) => [
     ...spellingsOf(folder),
     `"${folder}"`,
@@ -75,17 +74,13 @@ export const otherOwnerOf = ({ cluster, data, id }: Names): string | undefined =
     `SYNOD_CLUSTER=${shown(first.cluster.replace(/\/[^/]*$/, ""))}; under other names, a restore needs a new folder`
 }
 
-/** Returns the folder to open, and the names under which to open it. */
-export const chooseFolder = (choice: StoreChoice, meant: Names): Names => {
-  const data = choice.place(folders, meant.data)
+/** Adds the problems of a folder and of the names under which a node would open it. */
+export const checkFolder = (choice: StoreChoice, { cluster, data, id }: Names): void => {
+  choice.checkPlace(folders, data)
   const nesting = nestingOf(data)
   if (nesting !== undefined) choice.problems.push(nesting)
-  const isCluster = (name: string) => ownersOf(data).some(({ cluster }) => isOfCluster(cluster, name))
-  return {
-    data,
-    id: choice.identity("id", meant.id, (name) => ownersOf(data).some(({ node }) => node === name)),
-    cluster: choice.identity("cluster", meant.cluster, isCluster)
-  }
+  choice.checkName("id", id, (name) => ownersOf(data).some(({ node }) => node === name))
+  choice.checkName("cluster", cluster, (name) => ownersOf(data).some((owner) => isOfCluster(owner.cluster, name)))
 }
 
 /** Refuses a folder without a store. A node that joins is exempt, because it begins no history of its own. */

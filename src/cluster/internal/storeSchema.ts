@@ -5,7 +5,6 @@ import * as Effect from "effect/Effect"
 import { reading, type Row, text } from "../../postgres/columns.js"
 import { layerClient } from "../../postgres/connect.js"
 import { identifier } from "../../postgres/sql.js"
-import { clusterKeyOf } from "./clusterName.js"
 import { configOf } from "./database.js"
 import { type Database, defaultSchema, describeDatabase, type Plan } from "./settings/plan.js"
 import { creating, looksLike, type StoreChoice } from "./settings/StoreChoice.js"
@@ -26,7 +25,7 @@ const listStores = `SELECT n.nspname::text AS name,
 /** The id of the row among the shared logs that marks an unfinished restore. */
 export const restoreMark = "0"
 
-/** Returns the plan with the schema to open, and with the name of the cluster that this schema records. */
+/** Returns the plan with what its schema contains, and adds the problems of that schema. */
 export const chooseSchema = (choice: StoreChoice, plan: Plan, database: Database): Effect.Effect<Plan, SqlError> =>
   Effect.gen(function*() {
     const sql = (yield* PgClients.PgClient).withoutTransforms()
@@ -41,16 +40,13 @@ export const chooseSchema = (choice: StoreChoice, plan: Plan, database: Database
     )
     const stores = found.map(({ name }) => name)
     const describe = (schema: string) => describeDatabase({ ...database, schema })
-    const schema = choice.place({
+    const schema = database.schema ?? defaultSchema
+    choice.checkPlace({
       setting: "postgresSchema",
       hasStore: (name) => stores.includes(name),
       near: (name) => stores.filter((other) => looksLike(name, other)),
       describe
-    }, database.schema ?? defaultSchema)
-    const earlier = choice.reading.doubts.cluster?.earlier
-    const isRecorded = earlier !== undefined && (yield* records(schema, earlier))
-    const cluster = choice.identity("cluster", plan.cluster, () => isRecorded)
-    choice.identity("id", plan.id, () => false) // a schema does not record the names of its hosts
+    }, schema)
     if (choice.problems.length === 0 && !stores.includes(schema)) {
       if (plan.create === false) choice.forbid(describe(schema))
       else choice.warnings.push(creating(describe(schema)))
@@ -63,20 +59,8 @@ export const chooseSchema = (choice: StoreChoice, plan: Plan, database: Database
     }
     const lacksActors = found.some(({ hasActors, name }) => name === schema && !hasActors)
     const foundActors = stores.includes(schema) && !lacksActors
-    return { ...plan, cluster, foundActors, lacksActors, store: { ...database, schema } }
+    return { ...plan, foundActors, lacksActors, store: { ...database, schema } }
   }).pipe(Effect.provide(layerClient(configOf(database))))
-
-/** Whether the store of durable actors in a schema belongs to this cluster. */
-const records = (schema: string, cluster: string) =>
-  Effect.gen(function*() {
-    const sql = (yield* PgClients.PgClient).withoutTransforms()
-    const found = yield* sql.unsafe("SELECT 1 FROM pg_tables WHERE schemaname = $1 AND tablename = 'members'", [schema])
-    if (found.length === 0) return false
-    const rows = yield* sql.unsafe(`SELECT 1 FROM ${identifier(schema)}.members WHERE key = $1`, [
-      clusterKeyOf(cluster)
-    ])
-    return rows.length > 0
-  })
 
 /** A role that may not read the logs gets its refusal from the service that needs them. */
 const isRestoring = (schema: string) =>

@@ -13,26 +13,16 @@ const inQuotes = families.map((marks) => new RegExp(`^[${marks}](.*?)[${marks}][
 
 const outerQuotes = new RegExp(`^[${families.join("")}]+|[${families.join("")}]+$`, "g")
 
-/** A `#` within a word is a part of that word, as in a shell. */
-const comments = /(?:^#\s|\s#).*/g
-
 /** Returns the text within its quotes, or undefined if it has none. */
 const unquoted = (text: string): string | undefined => {
   const found = inQuotes.map((pattern) => pattern.exec(trimmed(text))?.[1]).find((inner) => inner !== undefined)
   return found === undefined ? undefined : unquoted(found) ?? trimmed(found)
 }
 
-/** Removes what surrounds a value: blanks, line ends, matching quotes, and a comment that is outside the quotes. */
-export const unwrapped = (text: string): string => unquoted(text) ?? trimmed(text.replace(comments, ""))
-
-/** Returns the comments that `unwrapped` removes from a text without quotes. */
-export const commentsOf = (text: string): ReadonlyArray<string> =>
-  unquoted(text) === undefined ? text.match(comments) ?? [] : []
+/** Removes the blanks, the quotes and the comment around a value. A `#` within a word is no comment, as in a shell. */
+export const unwrapped = (text: string): string => unquoted(text) ?? trimmed(text.replace(/(?:^#\s|\s#).*/g, ""))
 
 export const hasOuterQuote = (text: string): boolean => text.replace(outerQuotes, "") !== text
-
-/** Whether a text has blanks, line ends or matching quotes around it. */
-export const isWrapped = (text: string): boolean => (unquoted(text) ?? trimmed(text)) !== text
 
 /** Returns the entries of a list that commas or line ends separate. Empty entries do not count. */
 export const entriesOf = (list: string): ReadonlyArray<string> =>

@@ -2,15 +2,8 @@
 import * as Effect from "effect/Effect"
 import { variableOf, type Variables } from "../../../cluster/internal/settings/settings.js"
 import { StoreChoice } from "../../../cluster/internal/settings/StoreChoice.js"
-import {
-  asVariables,
-  problemsOfNewStore,
-  read,
-  writtenAs,
-  writtenIn
-} from "../../../cluster/internal/settings/written.js"
-import { chooseFolder, describeFolder, hasStore, requireStore } from "../../../cluster/internal/storeFolder.js"
-import * as NodeId from "../../../core/NodeId.js"
+import { asVariables, read, writtenAs, writtenIn } from "../../../cluster/internal/settings/written.js"
+import { checkFolder, describeFolder, hasStore, requireStore } from "../../../cluster/internal/storeFolder.js"
 import { problemsOfEnvFiles } from "../../../input/envFiles.js"
 import { isBlank } from "../../../input/peers.js"
 import { readSetting } from "../../../input/settings.js"
@@ -44,17 +37,13 @@ export const configure = (
     const kind = store && readSetting("word", store)
     const meant = yield* Effect.mapError(
       complete({ ...texts, join, store: typeof kind === "string" ? kind : store }, file, asVariables(texts)),
-      ({ message }) => new BadInput({ message: [...problemsOfNewStore(reading), message].join("; ") })
+      ({ message }) => new BadInput({ message })
     )
     const choice = new StoreChoice(reading)
-    const { cluster, data, id } = chooseFolder(choice, meant)
+    const { data } = meant
+    checkFolder(choice, meant)
     // an empty variable in a script with the line ends of Windows leaves a carriage return
     if (isBlank(data) && !hasStore(data)) choice.problems.push(`${reading.origins.data} is empty: give it a value`)
-    if (!Object.hasOwn(meant.peers, id)) {
-      choice.problems.push(
-        `the folder is that of the node ${JSON.stringify(id)}: give its id and its peers in --config`
-      )
-    }
     if (create === "false") {
       const canJoin = meant.algorithm !== "pbft" && Object.keys(meant.peers).length > 1
       requireStore(choice, data, { joins: meant.join, joinSetting: canJoin ? "--join" : undefined })
@@ -65,5 +54,5 @@ export const configure = (
     }
     yield* refuse(choice.problems)
     for (const warning of [...reading.warnings, ...choice.warnings]) yield* Effect.logWarning(warning)
-    return { ...meant, cluster, data, id: NodeId.make(id) }
+    return meant
   })

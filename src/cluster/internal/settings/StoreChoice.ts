@@ -4,7 +4,7 @@
  */
 import { visible } from "../../../core/internal/settingText.js"
 import { readSetting } from "../../../input/settings.js"
-import type { Reading } from "./written.js"
+import { byOption, type Reading } from "./written.js"
 
 /** The folders of a machine, or the schemas of a database. */
 export interface Places {
@@ -28,65 +28,30 @@ export class StoreChoice {
 
   constructor(readonly reading: Reading) {}
 
-  /** Returns the name of the folder or the schema to open. `meant` is the clean form of its setting. */
-  place(places: Places, meant: string): string {
-    const name = this.spelling(places, meant)
-    for (const slip of this.reading.slips) {
-      if (places.hasStore(name)) {
-        this.warnings.push(`${slip}. The node opens an existing store, so check that it is the one that you mean`)
-      } else {this.problems.push(
-          `${slip}. These settings lead to no existing store, and the node creates none with them`
-        )}
-    }
-    return name
-  }
-
-  private spelling({ describe, hasStore, near, setting }: Places, meant: string): string {
-    const [doubt, origin] = [this.reading.doubts[setting], this.reading.origins[setting]]
-    if (doubt !== undefined && hasStore(doubt.earlier)) {
-      const [earlier, clean] = [describe(doubt.earlier), describe(meant)]
-      if (doubt.problem === undefined && earlier === clean) return meant
-      if (doubt.problem === undefined && hasStore(meant)) {
-        this.problems.push(
-          `${doubt.oddity}. Now both ${earlier} and ${clean} have a store. To use the second, write ${origin} in ` +
-            `its clean form. To use the first, rename the second to keep it, and start again`
-        )
-      } else {
-        this.warnings.push(
-          `${doubt.oddity}. The node opens ${earlier}, because the store is there. To end this warning, stop all ` +
-            `nodes that use it, give it a plain name, and write that into ${origin}`
-        )
-      }
-      return doubt.earlier
-    }
-    if (doubt?.problem !== undefined) {
-      this.problems.push(doubt.problem)
-    } else if (origin !== undefined && !hasStore(meant)) {
-      const other = near(meant).find(hasStore)
-      if (other === undefined) return meant
-      this.problems.push(
-        `${origin} names ${describe(meant)}, which has no store, but ${describe(other)} has one. To open that ` +
-          `store, set ${origin} to the text ${visible(other)}. For a second store, choose a name that differs more`
-      )
-    }
-    return meant
-  }
-
-  /** Returns the name of the node or of its cluster. `isRecorded` tells whether the store belongs to a name. */
-  identity(setting: "id" | "cluster", meant: string, isRecorded: (name: string) => boolean): string {
-    const doubt = this.reading.doubts[setting]
-    if (doubt === undefined) return meant
-    if (!isRecorded(doubt.earlier)) {
-      if (doubt.problem !== undefined) this.problems.push(doubt.problem)
-      return meant
-    }
-    this.warnings.push(
-      `${doubt.oddity}. The store records the name ${
-        visible(doubt.earlier)
-      }, so the node keeps it. To give that name to a ` +
-        `node with an empty folder, use the option ${setting} in its code or in its configuration file`
+  /** Refuses a folder or a schema if its setting may as well mean another one that has a store. */
+  checkPlace({ describe, hasStore, near, setting }: Places, meant: string): void {
+    const origin = this.reading.origins[setting]
+    if (origin === undefined) return
+    const others = [this.reading.literals[setting] ?? meant, ...hasStore(meant) ? [] : near(meant)]
+    const other = others.find((name) => describe(name) !== describe(meant) && hasStore(name))
+    if (other === undefined) return
+    this.problems.push(
+      `${origin} means ${describe(meant)}, but ${
+        describe(other)
+      } has a store. To open that store, rename it, or take ` +
+        `the name ${visible(other)} and ${byOption(setting)}. For another store, write ${origin} without quotes, ` +
+        "blanks or a byte order mark, and with a name that differs more"
     )
-    return doubt.earlier
+  }
+
+  /** Refuses the name of a node or a cluster if the store records it as it was written. */
+  checkName(setting: "id" | "cluster", meant: string, isRecorded: (name: string) => boolean): void {
+    const literal = this.reading.literals[setting] ?? meant
+    if (literal === meant || !isRecorded(literal)) return
+    this.problems.push(
+      `${this.reading.origins[setting]} means ${visible(meant)}, but the store records the name ${visible(literal)}: ` +
+        `${byOption(setting)}, or in the file of --config`
+    )
   }
 
   /** Refuses to create a store. */

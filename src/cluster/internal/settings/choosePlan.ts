@@ -9,7 +9,7 @@ import { problemsOfEnvFiles } from "../../../input/envFiles.js"
 import { harnessedNode, outsideOfBenchmark } from "../harnessed.js"
 import { simulatedNode } from "../simulated.js"
 import {
-  chooseFolder,
+  checkFolder,
   describeFolder,
   hasActorStore,
   hasOnlyOtherServices,
@@ -19,10 +19,18 @@ import {
 import { unfinishedRestoreIn } from "../unfinishedRestore.js"
 import { isReadByCaller, noHosts, noStoreIn, problemsOfOptions, withFreePort } from "./caller.js"
 import { type Database, databaseOf, type Plan, planOf, sentenceOf } from "./plan.js"
-import { defaults, InvalidSettings, names, type Settings, variableOf, type Variables, variables } from "./settings.js"
-import { slipsInLines } from "./slips.js"
+import {
+  defaults,
+  InvalidSettings,
+  type Name,
+  names,
+  type Settings,
+  variableOf,
+  type Variables,
+  variables
+} from "./settings.js"
 import { StoreChoice } from "./StoreChoice.js"
-import { asVariables, problemsOfNewStore, read, unreadIn, writtenIn } from "./written.js"
+import { asVariables, read, unreadIn, writtenIn } from "./written.js"
 
 /** `chooseSchema` of `storeSchema.ts`, with the error that the layer has for an unreachable database. */
 export type ChooseSchema<E> = (choice: StoreChoice, plan: Plan, database: Database) => Effect.Effect<Plan, E>
@@ -82,18 +90,14 @@ const realPlan = <E>(
     const needed = names.filter((name) => options[name] === undefined && (!isCaller || isReadByCaller(name)))
     const written = writtenIn(all, needed).map((one) => isCaller ? withFreePort(one) : one)
     const reading = read(written)
-    const slips = [...reading.slips, ...slipsInLines(needed, (name) => reading.origins[name] !== undefined)]
-    const choice = new StoreChoice({ ...reading, slips })
+    const choice = new StoreChoice(reading)
     const place = { freshName: yield* freshName, hasOwnNetwork }
-    yield* refuse([
-      ...hasOwnStorage ? problemsOfNewStore(reading) : reading.problems,
-      ...problemsOfEnvFiles(needed.map(variableOf).filter((variable) => all[variable] === undefined))
-    ])
+    const ofFiles = problemsOfEnvFiles(needed.filter((name) => isOfEnvironment(all, name)).map(variableOf))
+    yield* refuse([...reading.problems, ...ofFiles])
     const meant = planOf(options, { ...unreadIn(all, names), ...asVariables(reading.texts) }, place, isCaller)
-    // a text without a clean form is a likelier cause than what follows from it
-    if (meant instanceof InvalidSettings) return yield* refusal([...problemsOfNewStore(reading), ...meant.problems])
-    if (written.some(({ name, wasOverlooked }) => name === "postgresUrl" && wasOverlooked) && hasStore(defaults.data)) {
-      return yield* refusal([overlookedUrl()])
+    if (meant instanceof InvalidSettings) return yield* meant
+    if (written.some(({ hasOddName, name }) => name === "postgresUrl" && hasOddName) && hasStore(defaults.data)) {
+      return yield* refusal([oddUrl()])
     }
     const { store } = meant
     if (isCaller && store._tag !== "Postgres") return meant
@@ -113,14 +117,10 @@ const realPlan = <E>(
   })
 
 const inFolder = (choice: StoreChoice, plan: Plan, store: Exclude<Plan["store"], Database>): Plan => {
-  const { cluster, data, id } = chooseFolder(choice, { ...plan, data: store.data })
+  const { data } = store
+  checkFolder(choice, { ...plan, data })
   const unfinished = unfinishedRestoreIn(data)
   if (unfinished !== undefined) choice.problems.push(unfinished)
-  if (store._tag === "Raft" && !store.nodes.includes(id)) {
-    choice.problems.push(
-      `${describeFolder(data)} is that of the node ${JSON.stringify(id)}: name it in the option peers`
-    )
-  }
   if (plan.create === false) {
     const canJoin = store._tag === "Raft" && plan.algorithm !== "pbft"
     requireStore(choice, data, {
@@ -129,11 +129,14 @@ const inFolder = (choice: StoreChoice, plan: Plan, store: Exclude<Plan["store"],
     })
   }
   const [foundActors, lacksActors] = [hasActorStore(data), hasOnlyOtherServices(data)]
-  return { ...plan, cluster, id, foundActors, lacksActors, store: { ...store, data } }
+  return { ...plan, foundActors, lacksActors }
 }
 
-const overlookedUrl = () =>
-  "SYNOD_POSTGRES_URL has a byte order mark or other text before its name, so earlier releases ignored it, and " +
+/** False for a setting that another provider of `Config` has given. */
+const isOfEnvironment = (all: Variables, name: Name): boolean => all[variableOf(name)] === process.env[variableOf(name)]
+
+const oddUrl = () =>
+  "SYNOD_POSTGRES_URL has a byte order mark or other text before its name, and " +
   `${describeFolder(defaults.data)} has a store. To use that store, remove the variable. To use the database, ` +
   "correct its name"
 

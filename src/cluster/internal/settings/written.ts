@@ -1,14 +1,9 @@
-/**
- * The settings of a node as they were written in variables or flags, and what they mean.
- *
- * Releases up to 0.4.0 took each text literally. So an odd text in a setting that chooses the store may be the real
- * name of a store, and only a look at the disk or the database can tell. Such a setting is a `Doubt`.
- */
-import { isWrapped, plainName, spellingIn, unwrapped, visible } from "../../../core/internal/settingText.js"
+/** The settings of a node as they were written in variables or flags, and what they mean. */
+import process from "node:process"
+import { hasOuterQuote, plainName, spellingIn, unwrapped, visible } from "../../../core/internal/settingText.js"
 import { isBlank } from "../../../input/peers.js"
-import { isReference, type Kind, readSetting } from "../../../input/settings.js"
+import { isReference, type Kind, readSetting, type Unreadable } from "../../../input/settings.js"
 import { defaults, type Name, names as allNames, variableOf, type Variables } from "./settings.js"
-import { slipInName } from "./slips.js"
 
 const kinds: { readonly [name in Name]-?: Kind } = {
   id: "text",
@@ -47,8 +42,8 @@ export interface Written {
   /** The variable or the flag, for messages. */
   readonly origin: string
   readonly text: string
-  /** True if earlier releases overlooked the variable, because something stands before its name. */
-  readonly wasOverlooked?: boolean
+  /** True if something stands before the name of the variable, such as a byte order mark. */
+  readonly hasOddName?: boolean
 }
 
 /** Returns those of the settings that the variables have. */
@@ -58,7 +53,7 @@ export const writtenIn = (variables: Variables, names: ReadonlyArray<Name>): Rea
     const spelling = spellingIn(variables, origin)
     return spelling === undefined
       ? []
-      : [{ name, origin, text: variables[spelling]!, wasOverlooked: !/^SYNOD_/i.test(spelling) }]
+      : [{ name, origin, text: variables[spelling]!, hasOddName: !/^SYNOD_/i.test(spelling) }]
   })
 
 /** Returns those of the settings that the flags of a command have. */
@@ -82,25 +77,15 @@ export const unreadIn = (variables: Variables, names: ReadonlyArray<Name>): Vari
   return Object.fromEntries(unread.map((spelling) => [named(spelling), ""]))
 }
 
-export interface Doubt {
-  /** Says what is odd, as the beginning of a sentence. */
-  readonly oddity: string
-  /** The value that earlier releases used. */
-  readonly earlier: string
-  /** The refusal for a text without a clean form. It applies unless a store has the earlier value. */
-  readonly problem: string | undefined
-}
-
 type Texts = { readonly [name in Name]?: string }
 
 export interface Reading {
-  /** The clean forms. A doubtful setting without one has its earlier value. */
+  /** The clean forms. */
   readonly texts: Texts
   readonly origins: Texts
-  readonly doubts: { readonly [name in keyof typeof defaults]?: Doubt }
+  /** What the settings that choose a store would mean without cleaning. An existing store may have such a name. */
+  readonly literals: Texts
   readonly problems: ReadonlyArray<string>
-  /** What forbids only a new store: see `slips.ts`. */
-  readonly slips: ReadonlyArray<string>
   readonly warnings: ReadonlyArray<string>
 }
 
@@ -109,56 +94,63 @@ const choosesStore = (name: Name): name is keyof typeof defaults => name in defa
 const oddSecret = "has quotes, blanks or a line end around it, or is the name of a variable. The node uses it as it " +
   "is, so all members must have exactly the same text. To correct it, stop all of them first"
 
-/** Returns the refusal of a value that has swallowed the next line of its file. That line may have a secret. */
-const swallowedIn = ({ origin, text }: Written): string | undefined => {
+const swallowed = "has another variable within its value: put each variable on a line of its own, and save the file " +
+  "with LF or CRLF line ends"
+
+/** A second `=`, a URL, or a further variable. A part of a path such as `shard=1` is usual. */
+const noName = /^=|^[a-zA-Z][\w+.-]+:\/|\s\w+=|[^/\\A-Z_][A-Z][A-Z\d_]+=/
+
+const hasEscape = (name: string): boolean => process.platform !== "win32" && name.includes("\\")
+
+/** The two refusals here quote no value, because it may include the next line of its file, with a secret. */
+const meaningOf = ({ name, text }: Written): string | Unreadable => {
+  if (isBlank(text)) return text // the plan refuses an empty setting
   const value = unwrapped(text.replaceAll("\r", "\n"))
-  const other = allNames.map(variableOf).find((variable) => value.includes(`${variable}=`))
-  return other && `${origin} has ${other}= within its value: put each variable on a line of its own, and save the ` +
-      "file with LF or CRLF line ends. If this node has run with that value before, it has used the whole text, so " +
-      "see in its log which store it has used. Rename that store, or give its name as an option in the code"
+  if (allNames.some((other) => value.includes(`${variableOf(other)}=`))) return { cause: swallowed }
+
+  const meant = readSetting(kinds[name], text)
+  const isPlace = name === "data" || name === "postgresSchema"
+  return isPlace && typeof meant === "string" && (noName.test(meant) || hasEscape(meant))
+    ? { cause: "is a URL, or has a stray =, a backslash or another variable in it: write a plain path or name" }
+    : meant
 }
 
 export const read = (settings: ReadonlyArray<Written>): Reading => {
-  const [texts, origins]: [{ [name in Name]?: string }, { [name in Name]?: string }] = [{}, {}]
-  const doubts: { -readonly [name in keyof typeof defaults]?: Doubt } = {}
-  const [problems, warnings]: [Array<string>, Array<string>] = [[], []]
+  const texts: { [name in Name]?: string } = {}
+  const origins: typeof texts = {}
+  const literals: typeof texts = {}
+  const problems: Array<string> = []
+  const warnings: Array<string> = []
   for (const setting of settings) {
-    const { name, origin, text, wasOverlooked = false } = setting
-    const swallowed = swallowedIn(setting)
-    if (swallowed !== undefined) {
-      problems.push(swallowed)
-      continue
-    }
-    const meant = isBlank(text) ? text : readSetting(kinds[name], text) // the plan refuses an empty setting
-    const problem = typeof meant === "string" ? undefined : `${origin} ${meant.cause}`
+    const { hasOddName = false, name, origin, text } = setting
+    const meant = meaningOf(setting)
     origins[name] = origin
-    if (typeof meant === "string") texts[name] = meant
-    if (name === "secret" && (isWrapped(text) || isReference(text))) warnings.push(`${origin} ${oddSecret}`)
-    if (!choosesStore(name)) {
-      if (problem !== undefined) problems.push(problem)
+    if (typeof meant !== "string") {
+      problems.push(`${origin} ${meant.cause}${remedyFor(setting)}`)
       continue
     }
-    const earlier = wasOverlooked ? defaults[name] : text
-    if (meant === earlier) continue
-    const oddity = wasOverlooked
-      ? `${origin} has a byte order mark or other text before its name, so earlier releases ignored it`
-      : `${origin} is ${visible(text)}, which earlier releases took literally`
-    doubts[name] = { oddity, earlier, problem }
-    texts[name] ??= earlier
+
+    texts[name] = meant
+    if (choosesStore(name)) literals[name] = hasOddName ? defaults[name] : text
+    if (name === "secret" && (isWrapped(text) || isReference(text))) warnings.push(`${origin} ${oddSecret}`)
   }
-  const slips = (["data", "postgresSchema"] as const).flatMap((name) => {
-    const slip = doubts[name]?.problem === undefined ? slipInName(texts[name] ?? "") : undefined
-    return slip === undefined ? [] : `${origins[name]} ${slip}`
-  })
-  return { texts, origins, doubts, problems, slips, warnings }
+  return { texts, origins, literals, problems, warnings }
 }
 
-/** Returns all problems of a reading for a store that is new in any case, as that of a restore. */
-export const problemsOfNewStore = ({ doubts, problems, slips }: Reading): ReadonlyArray<string> => [
-  ...problems,
-  ...slips,
-  ...Object.values(doubts).flatMap(({ problem }) => problem ?? [])
-]
+/** Whoever corrects the setting must not leave a store behind. */
+const remedyFor = ({ name, origin }: Written): string => {
+  const start = ". If your store already has that name,"
+  if (choosesStore(name) && origin === variableOf(name)) return `${start} ${byOption(name)}`
+  return name === "data" ? `${start} rename its folder` : ""
+}
+
+const isWrapped = (secret: string): boolean =>
+  secret !== secret.trim() || (hasOuterQuote(secret) && !secret.startsWith(unwrapped(secret)))
+
+/** The remedy for a store with a name that no variable can give. */
+export const byOption = (name: Name): string => `give it as the option ${name} in the code, which is taken literally`
+
+export const problemsOfNewStore = ({ problems }: Reading): ReadonlyArray<string> => problems
 
 /** Returns texts under the names of their variables. */
 export const asVariables = (texts: Texts): Variables =>

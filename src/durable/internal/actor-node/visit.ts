@@ -18,7 +18,8 @@ const patienceSeconds = 30
 export const visitStore = (options: Settings): Effect.Effect<ActorStoreService, StoreError, Scope.Scope> =>
   Effect.gen(function*() {
     const id = `check-${(yield* Random.nextIntBetween(0, 36 ** 5)).toString(36)}`
-    const { texts } = read(writtenIn(yield* variables, names.filter((name) => options[name] === undefined)))
+    const { problems, texts } = read(writtenIn(yield* variables, names.filter((name) => options[name] === undefined)))
+    if (problems.length > 0) return yield* new InvalidSettings({ problems })
     const meant = planOf(options, asVariables(texts), { freshName: id })
     if (meant instanceof InvalidSettings) return yield* meant
     // the folder of a member is not needed, and may be on another machine
