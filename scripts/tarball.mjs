@@ -174,7 +174,7 @@ const lint = (command, ...args) => {
   else failures.push(`${command}:\n${text}`)
 }
 
-const optional = [...Object.keys(manifest.peerDependenciesMeta), ...Object.keys(manifest.optionalDependencies)]
+const optional = Object.keys(manifest.peerDependenciesMeta)
 
 /** The modules that are made for an optional package. */
 const integrations =
