@@ -9,7 +9,7 @@
  * Non-goals: acknowledgements and retransmission.
  *
  * Nodes with different Schemas understand each other (`SchemaChange`). A message that would not keep its meaning is
- * dropped as `incompatible`, with a warning. Nodes of Synod 0.1.0 declare no Schemas, so they need the same ones.
+ * dropped as `incompatible`, with a warning.
  *
  * @example
  * ```ts

@@ -42,8 +42,8 @@ export interface TcpLimits {
   /**
    * How long a connection may be silent before it is closed, in milliseconds. Both sides send a heartbeat three times
    * in this interval. Time during which this process is paused, or a paused endpoint does not read, does not count. For
-   * a peer with longer heartbeats the limit is three times its own interval. Defaults to 1,500, and to 15,000 for peers
-   * of Synod 0.1.0. By default a connection also stays open while the actor systems of both nodes have a session.
+   * a peer with longer heartbeats the limit is three times its own interval. Defaults to 1,500. By default a
+   * connection also stays open while the actor systems of both nodes have a session.
    */
   readonly silenceTimeoutMillis: number
   /**

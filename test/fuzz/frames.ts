@@ -9,7 +9,6 @@ import { PeerSchemas } from "../../src/network/internal/channels/peerSchemas.js"
 import { beat, frame, FrameError, FrameParser, headerBytes } from "../../src/network/internal/tcp/frame.js"
 import * as Handshake from "../../src/network/internal/tcp/handshake.js"
 import { inboundSession } from "../../src/network/internal/tcp/inbound.js"
-import { firstVersion } from "../../src/network/internal/version.js"
 import { text } from "../network/support.js"
 import { messages, naming, said } from "../network/tcpSupport.js"
 import { bent, split } from "./inputs.js"
@@ -65,9 +64,8 @@ const listen = (chunks: Iterable<Uint8Array>, isGreeted: boolean): Verdict => {
     peerSchemas: new PeerSchemas()
   }
   // the members of the host and the socket that a session uses
-  const open = (version: number) =>
-    inboundSession(host as never, { peer: a, version, port: 0 }, { destroyed: false } as never)
-  let read = isGreeted ? open(firstVersion) : undefined
+  const open = () => inboundSession(host as never, { peer: a, process: "", port: 0 }, { destroyed: false } as never)
+  let read = isGreeted ? open() : undefined
   let isRefused = false
   try {
     for (const chunk of chunks) {
@@ -75,7 +73,7 @@ const listen = (chunks: Iterable<Uint8Array>, isGreeted: boolean): Verdict => {
         if (read !== undefined) return read(data, start, end)
         const step = onFrame(data.subarray(start, end))
         isRefused = step._tag === "Refused"
-        if (step._tag === "Done") read = open(step.version)
+        if (step._tag === "Done") read = open()
         return !isRefused
       })
       if (isRefused) return "refused"

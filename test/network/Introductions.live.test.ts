@@ -1,5 +1,5 @@
 /**
- * The information that nodes exchange when they connect over TCP: with other releases, after restarts, and with invalid
+ * The information that nodes exchange when they connect over TCP: after restarts, and with invalid
  * messages.
  */
 import { assert, describe, it } from "@effect/vitest"
@@ -7,83 +7,14 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
-import * as Net from "node:net"
 import * as Codec from "../../src/network/Codec.js"
 import { maxDeclarationLength } from "../../src/network/internal/channels/declarations.js"
-import { frame, FrameParser, headerBytes } from "../../src/network/internal/tcp/frame.js"
-import * as Handshake from "../../src/network/internal/tcp/handshake.js"
-import { firstVersion, ownVersion } from "../../src/network/internal/version.js"
+import { frame, headerBytes } from "../../src/network/internal/tcp/frame.js"
 import { logged } from "./logged.js"
-import { a, at, b, freePort, serviceOf, tcp, text, until } from "./support.js"
-import { identity, impostor, impostorOf, listener, messages, naming, quick, said } from "./tcpSupport.js"
+import { a, b, freePort, serviceOf, tcp, text, until } from "./support.js"
+import { impostor, listener, messages, naming, quick, said } from "./tcpSupport.js"
 
-const speaker = impostorOf(ownVersion)
 const ended = new Uint8Array(headerBytes) // an empty frame ends the connection
-
-/** Listens as b for a release, and keeps the frames that a dialler sends after the handshake. */
-const hearing = (version: number, port: number) =>
-  Effect.gen(function*() {
-    const frames: Array<Buffer> = []
-    const server = Net.createServer((socket) => {
-      const { onFrame } = Handshake.accept({ ...identity, node: b }, () => true, Handshake.makeNonce(version))
-      const parser = new FrameParser(1_000_000)
-      let isGreeted = false
-      socket.on("error", () => {})
-      socket.on("data", (chunk) =>
-        parser.push(chunk, (data, start, end) => {
-          const bytes = Buffer.from(data.subarray(start, end))
-          if (isGreeted) frames.push(bytes)
-          else {
-            const step = onFrame(bytes)
-            if (step._tag === "Continue") socket.write(frame(step.reply))
-            isGreeted = step._tag === "Done"
-          }
-          return true
-        }))
-    })
-    yield* Effect.acquireRelease(
-      Effect.async<void>((resume) => void server.listen(at(port), () => resume(Effect.void))),
-      () => Effect.sync(() => void server.close())
-    )
-    return frames
-  })
-
-describe("layerTcp and Synod 0.1.0", () => {
-  it.scopedLive("a node of Synod 0.1.0 receives only bytes that it can read", () =>
-    Effect.gen(function*() {
-      const ports = { a: yield* freePort, b: yield* freePort }
-      const frames = yield* hearing(firstVersion, ports.b)
-      const network = yield* serviceOf(tcp(a, ports, quick))
-      yield* network.join({ node: a, channel: "silent", codec: text, receive: () => {} })
-      const endpoint = yield* network.join({ node: a, channel: "m", codec: text, receive: () => {} })
-      yield* until(() => endpoint.reachable(b))
-      assert.deepStrictEqual(endpoint.peer!(b), { protocol: 3, declaration: undefined })
-      yield* until(() => frames.length > 0)
-      endpoint.send(b, "x")
-      yield* until(() => frames.some((bytes) => bytes.includes("m")))
-      const told = frames.filter((bytes) => !bytes.includes("\0network"))
-      const second = naming.slice()
-      second[1] = 2 // a message of the network itself has named channel 1
-      const message = said("x")
-      message[0] = 2
-      assert.deepStrictEqual(told, [messages(second, message).subarray(headerBytes)].map((bytes) => Buffer.from(bytes)))
-    }))
-
-  it.scopedLive("messages of a node of Synod 0.1.0 are read, and its version is known", () =>
-    Effect.gen(function*() {
-      const { network, port } = yield* listener()
-      const got: Array<string> = []
-      const endpoint = yield* network.join({
-        node: b,
-        channel: "m",
-        codec: text,
-        receive: (_from, message) => got.push(message)
-      })
-      yield* impostor(port, messages(naming, said("one")), ended)
-      assert.deepStrictEqual(got, ["one"])
-      assert.deepStrictEqual(endpoint.peer!(a), { protocol: 3, declaration: undefined })
-    }))
-})
 
 describe("layerTcp introductions", () => {
   it.scopedLive("the messages of a peer that restarts with another Schema are read, and its declaration is kept while it is away", () =>
@@ -162,7 +93,7 @@ describe("layerTcp introductions", () => {
     return frame(writer.finish())
   }
   const malformed: Record<string, readonly [sentence: string, Uint8Array]> = {
-    "a channel that says nothing of itself": ["the frame ends early", sized(naming)],
+    "a channel that says nothing of itself": ["the frame ends early", sized(naming.subarray(0, -1))],
     "a channel that takes the number of another": [
       "a channel number that is not the next one",
       sized(named(1, "m", ""), named(1, "n", ""))
@@ -182,7 +113,7 @@ describe("layerTcp introductions", () => {
       Effect.gen(function*() {
         const lines: Array<string> = []
         const { network, port } = yield* Effect.provide(listener(), logged(lines))
-        yield* speaker(port, bytes)
+        yield* impostor(port, bytes)
         const { connections, dropped } = yield* network.stats
         assert.deepStrictEqual({ connections, dropped }, { connections: 0, dropped: { malformed: 1 } })
         assert.include(lines[0], sentence)
@@ -210,7 +141,12 @@ describe("layerTcp introductions", () => {
         for (const channel of ["m", "n"]) yield* network.join({ node: b, channel, codec: text, receive })
         const other = said("heard")
         other[0] = 2
-        yield* speaker(port, sized(named(1, "m", declaration), named(2, "n", "")), messages(said("lost"), other), ended)
+        yield* impostor(
+          port,
+          sized(named(1, "m", declaration), named(2, "n", "")),
+          messages(said("lost"), other),
+          ended
+        )
         assert.deepStrictEqual(got, ["heard"])
         assert.deepStrictEqual((yield* network.stats).dropped, { incompatible: 1, malformed: 1 })
         assert.match(lines[0]!, /^WARN a incompatible: network: incompatible \(channel "m": /)

@@ -5,7 +5,6 @@ import * as Schedule from "effect/Schedule"
 import * as Codec from "../../src/network/Codec.js"
 import { frame, headerBytes } from "../../src/network/internal/tcp/frame.js"
 import * as Handshake from "../../src/network/internal/tcp/handshake.js"
-import { ownVersion } from "../../src/network/internal/version.js"
 import type * as Network from "../../src/network/Network.js"
 import { logged } from "./logged.js"
 import { a, b, c, freePort, serviceOf, tcp, text, turn, until } from "./support.js"
@@ -101,7 +100,6 @@ describe("law 53: layerTcp handshake", () => {
       process,
       reply: undefined,
       peer: a,
-      version: ownVersion,
       port: 0
     })
   })
@@ -115,7 +113,7 @@ describe("law 53: layerTcp frames", () => {
     "a message longer than its frame": ["malformed", frame(Uint8Array.of(0, 0, 0, 9, 1))],
     "a message without a channel": ["malformed", messages(Uint8Array.of())],
     "a channel without a name": ["malformed", messages(Uint8Array.of(5, 1))],
-    "a channel named out of turn": ["malformed", messages(Uint8Array.of(0, 9, 2, 65))],
+    "a channel named out of turn": ["malformed", messages(Uint8Array.of(0, 9, 2, 65, 0))],
     "a channel name with bytes behind it": ["malformed", messages(Uint8Array.of(...naming, 0))]
   }
   for (const [name, [reason, bytes]] of Object.entries(sessions)) {
@@ -141,7 +139,7 @@ describe("law 53: layerTcp frames", () => {
         yield* network.join({ node: b, channel: "m", codec: text, receive })
         yield* network.join({ node: b, channel: "n", codec, receive })
         const bad = Uint8Array.of(2, 200, 200)
-        yield* impostor(port, messages(naming, Uint8Array.of(0, 2, 2, 110), said("before"), bad, said("same frame")))
+        yield* impostor(port, messages(naming, Uint8Array.of(0, 2, 2, 110, 0), said("before"), bad, said("same frame")))
         assert.deepStrictEqual(got, ["before"])
         const { connections, dropped, received } = yield* network.stats
         assert.deepStrictEqual({ connections, dropped, received }, {
@@ -163,7 +161,7 @@ describe("law 53: layerTcp frames", () => {
       const other = Uint8Array.of(2, ...Codec.encodeSync(text, "heard"))
       yield* impostor(
         port,
-        messages(naming, Uint8Array.of(0, 2, 2, 110), said("lost"), other),
+        messages(naming, Uint8Array.of(0, 2, 2, 110, 0), said("lost"), other),
         new Uint8Array(headerBytes) // ends the connection
       )
       assert.deepStrictEqual(got, ["heard"])

@@ -5,7 +5,6 @@ import * as Net from "node:net"
 import * as Codec from "../../src/network/Codec.js"
 import { frame, FrameParser, headerBytes } from "../../src/network/internal/tcp/frame.js"
 import * as Handshake from "../../src/network/internal/tcp/handshake.js"
-import { firstVersion } from "../../src/network/internal/version.js"
 import type * as Network from "../../src/network/Network.js"
 import { a, at, b, freePort, serviceOf, tcp, text } from "./support.js"
 
@@ -33,23 +32,19 @@ export const raw = (port: number, ...writes: ReadonlyArray<Uint8Array>): Effect.
     socket.on("close", () => resume(Effect.succeed(Buffer.concat(chunks))))
   })
 
-/** Connects like a real peer of a version, writes the given frames, and waits until the connection is closed. */
-export const impostorOf =
-  (version: number) => (port: number, ...afterwards: ReadonlyArray<Uint8Array>): Effect.Effect<void> =>
-    Effect.async((resume) => {
-      const { hello, onFrame } = Handshake.dial(identity, b, Handshake.makeNonce(version))
-      const socket = Net.connect({ ...at(port) }, () => socket.write(frame(hello)))
-      socket.once("data", (chunk) => {
-        const step = onFrame(chunk.subarray(headerBytes))
-        if (step._tag !== "Refused" && step.reply !== undefined) socket.write(frame(step.reply))
-        for (const bytes of afterwards) socket.write(bytes)
-      })
-      socket.on("error", () => {})
-      socket.on("close", () => resume(Effect.void))
+/** Connects like a real peer, writes the given frames, and waits until the connection is closed. */
+export const impostor = (port: number, ...afterwards: ReadonlyArray<Uint8Array>): Effect.Effect<void> =>
+  Effect.async((resume) => {
+    const { hello, onFrame } = Handshake.dial(identity, b)
+    const socket = Net.connect({ ...at(port) }, () => socket.write(frame(hello)))
+    socket.once("data", (chunk) => {
+      const step = onFrame(chunk.subarray(headerBytes))
+      if (step._tag !== "Refused" && step.reply !== undefined) socket.write(frame(step.reply))
+      for (const bytes of afterwards) socket.write(bytes)
     })
-
-/** A peer of Synod 0.1.0. */
-export const impostor = impostorOf(firstVersion)
+    socket.on("error", () => {})
+    socket.on("close", () => resume(Effect.void))
+  })
 
 /** Listens as node b, completes each handshake like a member, and passes the socket to the test. */
 export const impostorListener = (port: number, onMember: (socket: Net.Socket) => void) =>
@@ -79,8 +74,8 @@ export const impostorListener = (port: number, onMember: (socket: Net.Socket) =>
 export const messages = (...bodies: ReadonlyArray<Uint8Array>): Uint8Array =>
   frame(Buffer.concat(bodies.flatMap((body) => [Uint8Array.of(0, 0, 0, body.length), body])))
 
-/** Names channel 1 "m". */
-export const naming = Uint8Array.of(0, 1, 2, 109)
+/** Names channel 1 "m", without a declaration. */
+export const naming = Uint8Array.of(0, 1, 2, 109, 0)
 export const said = (message: string): Uint8Array => Uint8Array.of(1, ...Codec.encodeSync(text, message))
 
 export const damaged = (bytes: Uint8Array): Uint8Array =>

@@ -145,6 +145,8 @@ export class Services {
   readonly problems = new ProblemTable()
   /** Why no replicated service serves, if a peer has other data. `guardAgainstRivals` sets it. */
   rivalry: () => string | undefined = () => undefined
+  /** Why some peers cannot connect, such as another version of Synod. It explains the problems of the services. */
+  networkProblem: () => string | undefined = () => undefined
   /** Why the state machines refuse a server of PostgreSQL. Durable actors then refuse it too. */
   serverProblem: ((server: Timeline) => string | undefined) | undefined = undefined
 
@@ -224,11 +226,20 @@ export class Services {
     const delay = this.wasReady ? undefined : this.findings.delay()
     const rivalry = this.rivalry()
     // each replicated service reports a rival, and the node names it once
-    const problems = all.flatMap(({ problems }, i) =>
+    const ofServices = all.flatMap(({ problems }, i) =>
       problems.filter((text) => text !== rivalry).map((text) =>
         all.length === 1 ? text : `${entries[i]!.service.name}: ${text}`
       )
-    ).concat(rivalry ?? [], this.findings.problems(), this.problems.all, delay ?? [])
+    )
+    const problems = [
+      this.networkProblem(),
+      ...ofServices,
+      rivalry,
+      ...this.findings.problems(),
+      ...this.problems.all,
+      delay
+    ]
+      .filter((problem) => problem !== undefined)
     const isReady = this.isSettled && rivalry === undefined && delay === undefined &&
       all.every(({ isReady }) => isReady)
     this.wasReady ||= isReady

@@ -139,18 +139,10 @@ export const foundationOf = (
     yield* register(plan)
     const storage = (yield* simulatedNode)?.storage ??
       (store._tag === "Postgres" ? noStorage : yield* Effect.zipRight(tolerateFullLog, folderStorage(store)))
-    return {
-      plan,
-      connections,
-      lostAfter,
-      network,
-      storage,
-      services: new Services(
-        yield* Durations.makeStopwatch,
-        1.5 * lostAfter,
-        (service) => explainRefusal(plan, service)
-      )
-    }
+    const now = yield* Durations.makeStopwatch
+    const services = new Services(now, 1.5 * lostAfter, (service) => explainRefusal(plan, service))
+    if (network.problem !== undefined) services.networkProblem = network.problem
+    return { plan, connections, lostAfter, network, storage, services }
   })
 
 /** Serves the API for operators, if the plan has an address for it. Only such a node loads the server. */

@@ -26,7 +26,7 @@ export type DropReason =
   | "corrupted" // the checksum of a frame is wrong; the connection closes
   | "receiver-failed" // a receiver threw
   | "wrong-secret"
-  | "wrong-version"
+  | "wrong-version" // the peer runs another version of Synod
   | "wrong-cluster"
   | "unknown-peer"
   | "handshake-timeout"
@@ -113,10 +113,7 @@ export interface JoinOptions<M> {
  * @category models
  */
 export interface PeerSpeech {
-  /**
-   * The version of its network protocol. 3 is Synod 0.1.0. From 4 on, nodes declare what the bytes of their
-   * channels mean.
-   */
+  /** The version of its network protocol. Nodes connect only if theirs are equal. */
   readonly protocol: number
   /**
    * What the bytes of its codec mean: `Codec.declaration`, or the description of its Schema. Undefined if the node does
@@ -235,6 +232,12 @@ export interface NetworkService {
    * @internal
    */
   readonly expectEndpoint?: () => () => void
+  /**
+   * Why some peers cannot connect until an operator acts, with the remedy.
+   *
+   * @internal
+   */
+  readonly problem?: () => string | undefined
 }
 
 /**

@@ -24,7 +24,7 @@ const enum Kind {
 
 /**
  * Added to the kind of each packet that the dialler of an inquiry sends. It may ask another process at its own address, and
- * both then get the packets of both. Synod 0.4.0 answers no inquiry, and ignores such packets.
+ * both then get the packets of both.
  */
 const inquiring = 0x80
 

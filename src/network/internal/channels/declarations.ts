@@ -32,8 +32,8 @@ export const declarationOf = <A>(codec: Codec<A>): string | undefined => {
 }
 
 /**
- * The form of a declaration that has at most `most` characters. The details are left out first, so that the hash is the
- * same in releases with and without them.
+ * The form of a declaration that has at most `most` characters. The details are left out first, because peers can
+ * still translate by the rest.
  */
 export const shortened = (declaration: string, most: number): string => {
   const limit = Math.min(most, maxDeclarationLength)

@@ -9,7 +9,6 @@ import { callAll, Deliveries, type Inbox, makeInbox } from "../channels/inbox.js
 import { Incompatible, Line } from "../channels/peerChannel.js"
 import { PeerSchemas } from "../channels/peerSchemas.js"
 import type { DropReason, Endpoint, JoinOptions, MemoryOptions, NetworkService } from "../types.js"
-import { ownVersion } from "../version.js"
 
 interface Member {
   readonly inbox: Inbox
@@ -96,7 +95,7 @@ export const makeMemory = (options: MemoryOptions, limit?: Limit): Effect.Effect
           const member = { inbox, channel, members, declaration: declarationOf(codec), lines: new WeakMap() }
           channels.set(channel, members)
           members.set(node, member)
-          peerSchemas.meet(node, ownVersion)
+          peerSchemas.meet(node)
           peerSchemas.hear(node, channel, member.declaration)
           return Effect.succeed(member)
         }),

@@ -8,6 +8,7 @@ import { CodecError } from "../../Bytes.js"
 import type { TcpLimits } from "../../TcpOptions.js"
 import type { Ledger } from "../channels/counters.js"
 import type { DropReason } from "../types.js"
+import { otherVersionAt } from "../version.js"
 import { beats } from "./controlMessages.js"
 import { beat, frame, FrameError, FrameParser, isBeat } from "./frame.js"
 import { type Established, maxHandshakeBytes, type Step } from "./handshake.js"
@@ -25,7 +26,8 @@ export interface Conversation {
   readonly peer: string
   readonly step: (bytes: Uint8Array) => Step
   readonly onEstablished: (other: Established) => OnFrame
-  readonly onClose: (wasEstablished: boolean) => void
+  /** `refusal` is the reason why one of the two sides has refused the handshake or a frame. */
+  readonly onClose: (wasEstablished: boolean, refusal: DropReason | undefined) => void
   /** Whether any endpoint has paused. */
   readonly isPaused: () => boolean
   readonly isClosing: () => boolean
@@ -36,6 +38,11 @@ export interface Conversation {
 const ofUnknownPeer = "a connection was refused, because the node that opened it expected another node at that " +
   "address, or is not among the peers of the node there. This is harmless in a deploy in which a new node takes the " +
   "address of an old one. Otherwise, compare the names and addresses in the settings of the nodes"
+
+const explain = (reason: DropReason, peer: string): string | undefined => {
+  if (reason === "wrong-version") return otherVersionAt([peer === "unknown" ? "a node that has connected" : peer])
+  return reason === "unknown-peer" ? ofUnknownPeer : undefined
+}
 
 /** A socket that has ended its side is still sending a refusal, and closes afterwards. */
 const stop = (socket: Link): void => {
@@ -57,11 +64,11 @@ export const converse = (socket: Link, conversation: Conversation): void => {
   let session: OnFrame | undefined
   let hasSpoken = false
   let hasGreeted = false
-  let isRefused = false
+  let refusal: DropReason | undefined
   let readThisTurn = 0
 
   const refuse = (reason: DropReason, detail?: string): false => {
-    isRefused = true
+    refusal = reason
     ledger.refuse(peer, reason, detail)
     return false
   }
@@ -88,7 +95,7 @@ export const converse = (socket: Link, conversation: Conversation): void => {
   const onStep = (step: Step): boolean => {
     if (step._tag === "Refused") {
       peer = step.peer
-      refuse(step.reason, step.reason === "unknown-peer" ? ofUnknownPeer : undefined)
+      refuse(step.reason, explain(step.reason, peer))
       if (step.reply !== undefined) socket.end(frame(step.reply), () => socket.destroy())
       return false
     }
@@ -144,7 +151,7 @@ export const converse = (socket: Link, conversation: Conversation): void => {
     clearInterval(pulse)
     isLive = false
     if (session !== undefined) ledger.connections--
-    else if (hasSpoken && !isRefused && !conversation.isClosing()) noteAbort(ledger, peer, hasGreeted)
-    conversation.onClose(session !== undefined)
+    else if (hasSpoken && refusal === undefined && !conversation.isClosing()) noteAbort(ledger, peer, hasGreeted)
+    conversation.onClose(session !== undefined, refusal)
   })
 }

@@ -1,6 +1,6 @@
 /**
  * The nodes that this node is connected to, and the information about addresses and heartbeats that they exchange. See
- * `words` for the protocol.
+ * `controlMessages` for the protocol.
  */
 import { isNodeId, type NodeId } from "../../../core/NodeId.js"
 import type { Address, TcpLimits, TcpOptions } from "../../TcpOptions.js"
@@ -12,7 +12,7 @@ import type { Link } from "./connection.js"
 import { beats, controlChannel, controlCodec, type ControlMessage, forPeer, fromPeer } from "./controlMessages.js"
 import type { Outbound } from "./outbound.js"
 
-/** The time limit for a peer that never sent its heartbeat interval. */
+/** The time limit for a peer that has not yet sent its heartbeat interval. */
 const unknownPatienceMillis = 15_000
 
 /** A node's own address, and its peers with their addresses and connections. */
@@ -40,6 +40,8 @@ export class Contacts {
   private readonly departed = new Set<NodeId>()
   /** The peers at whose address nothing listened at the last attempt. */
   readonly absent = new Set<NodeId>()
+  /** The peers that have refused the last attempt, because they run another version of Synod. */
+  readonly ofOtherVersion = new Set<NodeId>()
   /** For each channel with a `Directory`, the peers that it knows to be running. */
   readonly lists = new Map<string, ReadonlyMap<NodeId, Address | undefined>>()
 
@@ -82,6 +84,7 @@ export class Contacts {
   /** This node has dialled a peer. */
   reached(peer: NodeId): void {
     const { inbound, options: { node }, outbound } = this.host
+    this.ofOtherVersion.delete(peer)
     const nodes: Array<readonly [NodeId, Address]> = [[node, this.ownAddress]]
     for (const other of new Set([...inbound.keys(), ...outbound.keys()])) {
       const address = this.addresses.get(other) ?? this.host.book.of(other)[0]
@@ -123,7 +126,9 @@ export class Contacts {
   /** The address book no longer has this peer. */
   forget(peer: NodeId): void {
     if (this.host.inbound.has(peer)) return
-    for (const known of [this.rhythms, this.addresses, this.departed, this.absent]) known.delete(peer)
+    for (const known of [this.rhythms, this.addresses, this.departed, this.absent, this.ofOtherVersion]) {
+      known.delete(peer)
+    }
   }
 
   private introduce(peer: NodeId, address: Address): void {

@@ -2,8 +2,7 @@
  * The messages about the network itself that a node sends to the peers that it has dialled: its heartbeat interval, its
  * own address, and the addresses of the nodes that it is connected to. Its last message says that it leaves.
  *
- * Such a message uses a channel that no endpoint can join. A node of Synod 0.1.0 drops it, like any message for
- * a channel without an endpoint. The text is JSON, so later releases can add fields.
+ * Such a message uses a channel that no endpoint can join. Its text is JSON.
  *
  * A node passes on only the addresses of connected nodes. So an outdated address is no longer sent, and no clock or
  * counter has to decide which of two is newer.

@@ -143,11 +143,10 @@ const open = (
     isClosing: () => host.isClosing || (outbound.has(peer) && outbound.get(peer) !== writer),
     patienceMillis: (of) => contacts.patienceMillis(of),
     step: onFrame,
-    onEstablished: ({ process, version }) => {
+    onEstablished: ({ process }) => {
       onEstablished()
-      writer.version = version
       writer.process = process
-      peerSchemas.meet(peer, version)
+      peerSchemas.meet(peer)
       outbound.set(peer, writer)
       for (const [channel, { options: { codec } }] of inboxes) writer.introduce(channel, declarationOf(codec))
       contacts.reached(peer)
@@ -157,8 +156,10 @@ const open = (
         return false
       }
     },
-    onClose: (wasEstablished) => {
+    onClose: (wasEstablished, refusal) => {
       writer.close()
+      if (refusal === "wrong-version" && !outbound.has(peer)) contacts.ofOtherVersion.add(peer)
+      else contacts.ofOtherVersion.delete(peer)
       if (outbound.get(peer) === writer) outbound.delete(peer)
       if (!isConnected && !outbound.has(peer) && host.book.of(peer).length > 0) contacts.absent.add(peer)
       onClose(wasEstablished)

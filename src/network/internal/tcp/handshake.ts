@@ -10,18 +10,17 @@
  * replayed to the other side or in another handshake. The mac of HELLO only lets the listener detect a wrong secret
  * immediately. Non-goal: secrecy. Frames after the handshake are not authenticated individually.
  *
- * Synod 0.1.0 uses version 3 and refuses a HELLO with any other version. So every HELLO contains 3, and a later
- * release marks the end of its nonce with its own version, as a TLS 1.3 server does (RFC 8446, 4.1.3). The macs cover
- * the nonces. For Synod 0.1.0 a marked nonce is a nonce like any other.
+ * A listener refuses a HELLO with another version than its own, so such nodes exchange no frame. HELLO and REFUSAL must
+ * keep their layout in every version, or the two nodes could not tell their operator why.
  *
- * A nonce begins with the id of its process, and 16 random bytes follow. Up to Synod 0.3.0 all these bytes are random.
+ * A nonce begins with the id of its process, and random bytes follow.
  */
 import { Buffer } from "node:buffer"
 import { createHmac, randomBytes, timingSafeEqual } from "node:crypto"
 import { isNodeId, type NodeId } from "../../../core/NodeId.js"
 import { Reader, Writer } from "../../Bytes.js"
 import type { DropReason } from "../types.js"
-import { firstVersion, ownVersion } from "../version.js"
+import { ownVersion } from "../version.js"
 
 /** Maximum size of a handshake frame. */
 export const maxHandshakeBytes = 4_096
@@ -29,9 +28,6 @@ export const maxHandshakeBytes = 4_096
 const magic = 0x53594e44 // "SYND"
 const nonceBytes = 32
 const macBytes = 32
-
-/** The last bytes of a marked nonce, before the version in two bytes. */
-const mark = Buffer.from("synod+")
 
 const processBytes = 8
 const timeDigits = 11
@@ -44,25 +40,13 @@ export const makeProcess = (timeOfDay: number): string =>
 export const startOf = (process: string): string =>
   new Date(Number.parseInt(process.slice(0, timeDigits), 16)).toISOString()
 
-/** `version` is a parameter for tests. */
-export const makeNonce = (version = ownVersion, process = ""): Uint8Array => {
+const makeNonce = (process = ""): Uint8Array => {
   const nonce = randomBytes(nonceBytes)
   nonce.write(process, "hex")
-  if (version === firstVersion) return nonce
-  mark.copy(nonce, nonceBytes - mark.length - 2)
-  nonce.writeUInt16BE(version, nonceBytes - 2)
   return nonce
 }
 
-const versionOf = (nonce: Uint8Array): number => {
-  const end = Buffer.from(nonce).subarray(nonceBytes - mark.length - 2)
-  return mark.equals(end.subarray(0, mark.length)) ? end.readUInt16BE(mark.length) : firstVersion
-}
-
-const senderOf = (nonce: Uint8Array): Pick<Established, "process" | "version"> => ({
-  version: versionOf(nonce),
-  process: Buffer.from(nonce).toString("hex", 0, processBytes)
-})
+const processOf = (nonce: Uint8Array): string => Buffer.from(nonce).toString("hex", 0, processBytes)
 
 const enum Kind {
   Hello = 1,
@@ -86,8 +70,6 @@ export interface Identity {
 /** The other side of a connection after the handshake. */
 export interface Established {
   readonly peer: NodeId
-  /** The version of the peer. */
-  readonly version: number
   readonly process: string
   /** For a dialler: the port on which it listens, or 0. */
   readonly port: number
@@ -121,11 +103,11 @@ const refusal = (reason: Refusal, peer: string, answer: boolean): Step => ({
 })
 
 /** The side of the dialler. `nonce` is a parameter for tests. */
-export const dial = (self: Identity, to: NodeId, nonce = makeNonce(ownVersion, self.process)) => {
+export const dial = (self: Identity, to: NodeId, nonce = makeNonce(self.process)) => {
   const writer = new Writer()
   writer.u8(Kind.Hello)
   writer.u32(magic)
-  writer.u16(firstVersion)
+  writer.u16(ownVersion)
   writer.string(self.cluster)
   writer.string(self.node)
   writer.string(to)
@@ -144,7 +126,7 @@ export const dial = (self: Identity, to: NodeId, nonce = makeNonce(ownVersion, s
       return refusal("wrong-secret", to, false)
     }
     const proof = Buffer.concat([Uint8Array.of(Kind.Proof), mac(self.secret, "dialler", hello, bytes)])
-    return { _tag: "Done", reply: proof, peer: to, ...senderOf(challenge.subarray(1)), port: 0 }
+    return { _tag: "Done", reply: proof, peer: to, process: processOf(challenge.subarray(1)), port: 0 }
   }
   return { hello, onFrame }
 }
@@ -153,29 +135,31 @@ export const dial = (self: Identity, to: NodeId, nonce = makeNonce(ownVersion, s
 export const accept = (
   self: Identity,
   isPeer: (node: NodeId) => boolean,
-  nonce = makeNonce(ownVersion, self.process)
+  nonce = makeNonce(self.process)
 ) => {
   let awaiting: Established & { readonly proof: Uint8Array } | undefined
 
   const onHello = (bytes: Uint8Array): Step => {
     const reader = new Reader(bytes)
     if (reader.u8() !== Kind.Hello || reader.u32() !== magic) return refusal("malformed", "unknown", false)
-    if (reader.u16() !== firstVersion) return refusal("wrong-version", "unknown", true)
+    const version = reader.u16()
     const cluster = reader.string()
     const from = reader.string()
     const to = reader.string()
     const port = reader.u16()
-    const sender = senderOf(reader.raw(nonceBytes))
-    const signed = reader.offset
+    const process = processOf(reader.raw(nonceBytes))
+    const isSigned = isMac(mac(self.secret, "hello", bytes.subarray(0, reader.offset)), bytes.subarray(reader.offset))
+    if (version !== ownVersion) {
+      // an inquiry comes under the name of this node
+      return refusal("wrong-version", isSigned && isNodeId(from) && from !== self.node ? from : "unknown", true)
+    }
     if (reader.remaining !== macBytes || !isNodeId(from)) return refusal("malformed", "unknown", true)
     if (cluster !== self.cluster) return refusal("wrong-cluster", "unknown", true)
     if (!isPeer(from) || to !== self.node) return refusal("unknown-peer", "unknown", true)
-    if (!isMac(mac(self.secret, "hello", bytes.subarray(0, signed)), bytes.subarray(signed))) {
-      return refusal("wrong-secret", from, true)
-    }
+    if (!isSigned) return refusal("wrong-secret", from, true)
     const challenge = Buffer.concat([Uint8Array.of(Kind.Challenge), nonce])
     const reply = Buffer.concat([challenge, mac(self.secret, "listener", bytes, challenge)])
-    awaiting = { peer: from, ...sender, port, proof: mac(self.secret, "dialler", bytes, reply) }
+    awaiting = { peer: from, process, port, proof: mac(self.secret, "dialler", bytes, reply) }
     return { _tag: "Continue", reply }
   }
 

@@ -1,7 +1,7 @@
 /**
  * The frames of an authenticated peer. A frame contains messages: u32 length, varint channel, body. Channel 0 names a
- * channel (varint id, string) before its first use. A peer of version 4 also sends the declaration of the channel's
- * bytes (string, empty if it has none), and may name a channel again when the declaration changes.
+ * channel (varint id, string) before its first use, with the declaration of the channel's bytes (string, empty if it
+ * has none). A peer names a channel again when the declaration changes.
  *
  * A message that should be readable but is not ends the connection, because the following bytes could be misread. A
  * message of another Schema that has no meaning here is dropped alone.
@@ -10,14 +10,13 @@ import { CodecError, Reader } from "../../Bytes.js"
 import { maxDeclarationLength } from "../channels/declarations.js"
 import { receive } from "../channels/inbox.js"
 import { Incompatible, Line } from "../channels/peerChannel.js"
-import { firstVersion } from "../version.js"
 import type { Link, OnFrame } from "./connection.js"
 import { controlChannel, readControl } from "./controlMessages.js"
 import { FrameError } from "./frame.js"
 import type { Established } from "./handshake.js"
 import type { Host } from "./wire.js"
 
-export const inboundSession = (host: Host, { peer: from, version }: Established, socket: Link): OnFrame => {
+export const inboundSession = (host: Host, { peer: from }: Established, socket: Link): OnFrame => {
   const { contacts, deliveries, inboxes, ledger, limits, peerSchemas } = host
   /** By the number that the peer assigned, starting with 1. */
   const lines: Array<Line | undefined> = [undefined]
@@ -44,8 +43,8 @@ export const inboundSession = (host: Host, { peer: from, version }: Established,
   const name = (reader: Reader, end: number): void => {
     const id = reader.varint()
     const channel = reader.string()
-    const declaration = version === firstVersion ? undefined : reader.string() || undefined
-    const isAgain = version > firstVersion && lines[id]?.channel === channel
+    const declaration = reader.string() || undefined
+    const isAgain = lines[id]?.channel === channel
     if (!isAgain && (id !== lines.length || id > limits.maxChannels)) {
       malformed("a channel number that is not the next one")
     }

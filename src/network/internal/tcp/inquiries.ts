@@ -3,7 +3,7 @@
  * connection of no other process with that name, and it can ask such a process too.
  *
  * The asker names the listener as both ends of the handshake. The listener then sends an invitation, the asker its question,
- * and the listener its answer. Synod 0.4.0 sends no invitation, and so gets no frame that it cannot read.
+ * and the listener its answer.
  */
 import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"

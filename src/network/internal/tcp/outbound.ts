@@ -11,7 +11,6 @@ import type { TcpLimits } from "../../TcpOptions.js"
 import { shortened } from "../channels/declarations.js"
 import { callAll } from "../channels/inbox.js"
 import type { DropReason } from "../types.js"
-import { firstVersion } from "../version.js"
 import type { Link } from "./connection.js"
 import { beat, headerBytes, seal } from "./frame.js"
 
@@ -40,8 +39,7 @@ export class Outbound {
   private isEager = true
   private isOpen = true
   private readonly drains = new Set<() => void>()
-  /** The version and the process of the peer, from the handshake. */
-  version = firstVersion
+  /** The process of the peer, from the handshake. */
   process = ""
 
   constructor(
@@ -85,10 +83,10 @@ export class Outbound {
     return undefined
   }
 
-  /** Sends the declaration of a channel to a peer that asks for it. The peer uses it from the next message on. */
+  /** Sends the declaration of a channel. The peer uses it from the next message on. */
   introduce(channel: string, declaration: string | undefined): void {
     const id = this.channels.get(channel) ?? this.channels.size + 1
-    if (!this.isOpen || this.version === firstVersion || id > this.limits.maxChannels) return
+    if (!this.isOpen || id > this.limits.maxChannels) return
     const start = this.begin()
     this.name(id, channel, declaration)
     this.channels.set(channel, id)
@@ -153,14 +151,12 @@ export class Outbound {
 
   /** Channel 0 names the others. A name is sent once per connection, with the declaration of the channel. */
   private name(id: number, channel: string, declaration: string | undefined): void {
-    const { limits, version, writer } = this
+    const { limits, writer } = this
     const at = writer.skip(sizeBytes)
     writer.varint(0)
     writer.varint(id)
     writer.string(channel)
-    if (version > firstVersion) {
-      writer.string(declaration === undefined ? "" : shortened(declaration, limits.maxFrameBytes >> 2))
-    }
+    writer.string(declaration === undefined ? "" : shortened(declaration, limits.maxFrameBytes >> 2))
     writer.patchU32(at, writer.length - at - sizeBytes)
   }
 

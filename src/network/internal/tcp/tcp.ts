@@ -20,7 +20,7 @@ import { Deliveries, type Inbox, makeInbox } from "../channels/inbox.js"
 import { PeerSchemas } from "../channels/peerSchemas.js"
 import { tlsProblem } from "../tls.js"
 import type { Endpoint, Identified, JoinOptions, NetworkService } from "../types.js"
-import { ownVersion } from "../version.js"
+import { otherVersionAt } from "../version.js"
 import { AddressBook } from "./addressBook.js"
 import * as Remembered from "./addressFile.js"
 import { Admission } from "./Admission.js"
@@ -105,7 +105,7 @@ export const makeLinked = <E>(
     const onLost = (detail: string): void => void Deferred.unsafeDone(lost, Effect.succeed(detail))
     const twins = new Twins(uninformed, wire.hasAddresses, yield* makeStopwatch, onLost)
     const host: Host = Object.assign(uninformed, { contacts: new Contacts(uninformed), twins })
-    host.peerSchemas.meet(options.node, ownVersion)
+    host.peerSchemas.meet(options.node)
     const listening = wire.listen(host, (link) => serve(host, link))
     const stopListening = yield* Effect.acquireRelease(listening, (stop) => close(host, stop))
     const dials = yield* FiberMap.make<NodeId>()
@@ -149,6 +149,10 @@ export const makeLinked = <E>(
     return {
       join: (joining) => join(host, joining),
       expectEndpoint: host.admission.expect,
+      problem: () => {
+        const peers = [...host.contacts.ofOtherVersion].sort()
+        return peers.length === 0 ? undefined : otherVersionAt(peers)
+      },
       stats: Effect.sync(() => ledger.snapshot()),
       maxMessageBytes: host.limits.maxFrameBytes
     }
@@ -222,7 +226,7 @@ const serve = (host: Host, socket: Link): void => {
     patienceMillis: (of) => contacts.patienceMillis(of),
     step: Handshake.accept(identity, isWelcome).onFrame,
     onEstablished: (other) => {
-      const { peer: from, port, version } = other
+      const { peer: from, port } = other
       peer = from
       host.greeting.delete(endsOf(socket))
       if (from === options.node) return answerInquiry(host, socket)
@@ -230,7 +234,7 @@ const serve = (host: Host, socket: Link): void => {
       // a peer that dials again has lost its old connection, and frames of both could arrive in the wrong order
       inbound.get(from)?.destroy()
       inbound.set(from, socket)
-      peerSchemas.meet(from, version)
+      peerSchemas.meet(from)
       contacts.met(from, socket, port)
       host.awaited.get(from)?.()
       return inboundSession(host, other, socket)

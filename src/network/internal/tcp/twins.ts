@@ -1,6 +1,5 @@
 /**
  * Runs `twinRules` on the connections of a node. A report is the only frame that a listener sends, besides heartbeats.
- * Synod 0.3.0 and earlier never get one: they seem to be a new process in each handshake.
  */
 import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"

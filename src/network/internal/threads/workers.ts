@@ -16,7 +16,6 @@ import { Deliveries, type Inbox, makeInbox } from "../channels/inbox.js"
 import { Incompatible, Line } from "../channels/peerChannel.js"
 import { PeerSchemas } from "../channels/peerSchemas.js"
 import type { DropReason, Endpoint, JoinOptions, NetworkService, WorkersOptions } from "../types.js"
-import { ownVersion } from "../version.js"
 
 /** Maximum number of messages that wait for a paused endpoint. */
 const capacity = 65_536
@@ -50,7 +49,7 @@ export const makeWorkers = (
     const deliveries = new Deliveries(ledger, capacity, undefined)
     const open = new Map<NodeId, MessagePort>()
     const peerSchemas = new PeerSchemas()
-    peerSchemas.meet(node, ownVersion)
+    peerSchemas.meet(node)
     const arrivals = new Arrivals(ledger, inboxes, deliveries, peerSchemas)
 
     yield* Effect.acquireRelease(
@@ -59,7 +58,7 @@ export const makeWorkers = (
           if (!isNodeId(id) || id === node) continue
           open.set(id, port)
           ledger.connections++
-          peerSchemas.meet(id, ownVersion)
+          peerSchemas.meet(id)
           port.on("message", arrivals.listen(id)) // only this module writes to the port
           port.once("close", () => {
             open.delete(id)
