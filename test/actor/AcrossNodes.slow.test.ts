@@ -97,22 +97,6 @@ describe("listings", () => {
         expect(paths(there)).toEqual(paths(here))
       })
   )
-
-  it.scoped("nodes that speak the protocol of 0.2.0 exchange whole lists", () =>
-    Effect.gen(function*() {
-      const { here, there } = yield* cluster({}, (network) => ({
-        ...network,
-        join: (options) =>
-          Effect.map(network.join(options), (endpoint) => ({
-            ...endpoint,
-            peer: (node) => ({ ...endpoint.peer!(node)!, protocol: 4 })
-          }))
-      }))
-      const [first] = yield* Effect.replicateEffect(enrol(here), 3)
-      yield* here.stop(first!)
-      yield* pass("1 second")
-      expect(paths(there)).toEqual(["/diary-2", "/diary-3"])
-    }))
 })
 
 describe("routers", () => {

@@ -152,7 +152,9 @@ describe("listings", () => {
             break
           case "hear": {
             const refs = one.who.map((n) => theirs[one.node as "m" | "n"][n]!)
-            listings.replace(NodeId.make(one.node), one.key, refs)
+            for (const ref of theirs[one.node as "m" | "n"]) {
+              listings.set(NodeId.make(one.node), one.key, ref, refs.includes(ref))
+            }
             words.set(`${one.node} ${one.key}`, refs)
             break
           }
@@ -170,7 +172,6 @@ describe("listings", () => {
           expect(all.toSorted(byPath)).toEqual([...new Set(here), ...others].toSorted(byPath))
           expect(listings.members(key).toSorted(byPath)).toEqual(all.toSorted(byPath))
         }
-        expect(new Set(listings.ownKeys())).toEqual(owned)
         expect(new Set(announced.keys())).toEqual(owned)
         expect(new Set((Reflect.get(listings, "byKey") as Map<string, unknown>).keys())).toEqual(kept)
       }

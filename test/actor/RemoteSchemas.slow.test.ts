@@ -191,34 +191,4 @@ describe("actors of nodes with changed classes", () => {
       )
       expect(yield* ActorRef.ask(account, new old.Balance({ currency: "EUR" }))).toEqual({ amount: 0, cents: 0 })
     }))
-
-  it.scoped("a node of Synod 0.1.0 receives only frames that it knows", () =>
-    Effect.gen(function*() {
-      const network = yield* memory({ serialise: true })
-      const frames: Array<string> = []
-      /**
-       * A network that, like Synod 0.1.0, does not report the protocol version of its peers. It records the
-       * received frames.
-       */
-      const first: Network.NetworkService = {
-        ...network,
-        join: (options) =>
-          Effect.map(
-            network.join({
-              ...options,
-              receive: (from, message) => {
-                frames.push((message as unknown as { readonly frame: Actor.Tagged }).frame._tag)
-                options.receive(from, message)
-              }
-            }),
-            (endpoint) => ({ ...endpoint, peer: () => ({ protocol: 3, declaration: undefined }) })
-          )
-      }
-      const [here, there] = yield* pair(first)
-      const account = far<InstanceType<typeof old.Deposit | typeof old.Balance>>(yield* there.spawn(old.Account), here)
-      yield* ActorRef.tell(account, new old.Deposit({ amount: 1, cents: 2 }))
-      expect(yield* ActorRef.ask(account, new old.Balance({ currency: "EUR" }))).toEqual({ amount: 1, cents: 2 })
-      expect(frames).toContain("Tell")
-      for (const tag of ["Meaning", "Meant", "Unknown"]) expect(frames).not.toContain(tag)
-    }))
 })

@@ -57,7 +57,7 @@ describe("layerTcp after an outage", () => {
       yield* until(() => endpoint.reachable(b))
     }))
 
-  it.scopedLive("a peer of an earlier release, which does not send its heartbeat interval, may be silent for longer", () =>
+  it.scopedLive("a peer that has not sent its heartbeat interval yet may be silent for longer", () =>
     Effect.gen(function*() {
       const ports = { a: yield* freePort, b: yield* freePort, c: yield* freePort }
       const toC = yield* proxyTo(ports.c)

@@ -113,20 +113,6 @@ export class Listings implements ReceptionistService {
     return this.byKey.get(key)?.members ?? nobody
   }
 
-  /** Returns the keys under which actors of this node are registered. */
-  ownKeys(): ReadonlyArray<string> {
-    return [...this.byKey].filter(([, { own }]) => own.size > 0).map(([key]) => key)
-  }
-
-  own(key: string): Refs {
-    return [...this.byKey.get(key)?.own.keys() ?? []]
-  }
-
-  /** Returns the keys under which actors of another node are registered. */
-  keys(node: NodeId): ReadonlyArray<string> {
-    return [...this.keysAt.get(node) ?? []]
-  }
-
   /** Tells an observer of all present registrations. */
   replay(observer: Observer): void {
     for (const [key, { others, own }] of this.byKey) {
@@ -153,18 +139,11 @@ export class Listings implements ReceptionistService {
     this.tidy(key)
   }
 
-  /** Replaces the registrations of another node under a key. */
-  replace(node: NodeId, key: string, refs: Refs): void {
-    const staying = new Set(refs)
-    for (const ref of this.byKey.get(key)?.others.get(node) ?? []) {
-      if (!staying.has(ref)) this.set(node, key, ref, false)
-    }
-    for (const ref of refs) this.set(node, key, ref, true)
-  }
-
   /** Removes the registrations of a lost node. */
   lose(node: NodeId): void {
-    for (const key of this.keys(node)) this.replace(node, key, nobody)
+    for (const key of this.keysAt.get(node) ?? []) {
+      for (const ref of this.byKey.get(key)?.others.get(node) ?? []) this.set(node, key, ref, false)
+    }
   }
 
   /** Removes all registrations of a terminated actor. */

@@ -19,8 +19,6 @@
  * each new number would cause the next one. An open side answers an unexpected `Hello` with `Ready`, and learns from
  * `Over` that its session has ended.
  *
- * Synod 0.1.0 and 0.2.0 have no handshake. They send ordinary frames without the receiver's number, and such a frame
- * opens a session at once.
  * Source: the three-way handshake of TCP (RFC 9293), with the challenge of RFC 5961.
  */
 import type { NodeId } from "../../core/NodeId.js"
@@ -47,19 +45,18 @@ export type Session<C extends Content> =
 export const protocol = <C extends Content>(config: Credits.Config): Session<C> => ({
   name: "actor session",
   durable: { empty: 0, fold: (_, own) => own },
-  start: ({ id, nodes }, last, out) => closed(nodes.find((node) => node !== id) ?? id, last + 1, 0, out),
+  start: ({ id, nodes }, last, out) => closed(nodes.find((node) => node !== id) ?? id, last + 1, out),
   onMessage: (state, _, message, out) => receive(state, message, out),
   onRequest: (state, _, request, out) => perform(config, state, request, out)
 })
 
-const closed = <C extends Content>(peer: NodeId, own: number, former: number, out: Out<C>): State<C> => {
+const closed = <C extends Content>(peer: NodeId, own: number, out: Out<C>): State<C> => {
   out.persist(own)
   const none = PersistentMap.empty<never>()
   return {
     peer,
     own,
     theirs: 0,
-    former,
     queue: undefined,
     watches: none,
     unconfirmed: none,
@@ -111,18 +108,10 @@ const receive = <C extends Content>(state: State<C>, message: Message<C>, out: O
     case "Welcome":
       return theirs === 0 && to === own ? send(open(state, session, out), { _tag: "Ready" }, out) : state
     case "Over":
-      if (frame.session !== own) return state
-      if (theirs !== 0) return greet(close(state, false, out), out)
-      // an earlier release refuses a number for good, although nothing but Hello was sent with it
-      out.persist(own + 1)
-      return greet({ ...state, own: own + 1 }, out)
+      return frame.session === own && theirs !== 0 ? greet(close(state, false, out), out) : state
   }
-  if (session === theirs && (to === own || to === 0)) return handle(state, frame, out)
+  if (session === theirs && to === own) return handle(state, frame, out)
   if (theirs === 0 && to === own) return handle(open(state, session, out), frame, out)
-  if (to === 0 && session !== state.former) {
-    const next = theirs === 0 ? state : close(state, false, out)
-    return handle(open(next, session, out), frame, out)
-  }
   if ("data" in frame) out.emit({ _tag: "Refused", data: frame.data })
   return frame._tag === "Goodbye" ? state : answer(state, session, { _tag: "Over", session }, out)
 }
@@ -158,11 +147,11 @@ const open = <C extends Content>(state: State<C>, theirs: number, out: Out<C>): 
 
 /** Ends the session, or the attempt to open one. A number that has had no session stays in use. */
 const close = <C extends Content>(state: State<C>, hasLeft: boolean, out: Out<C>): State<C> => {
-  const { former, own, peer, theirs } = state
+  const { own, peer, theirs } = state
   out.emit({ _tag: "Closed", hasLeft })
   for (const frame of queued(state)) if ("data" in frame) out.emit({ _tag: "Unsent", data: frame.data })
   Watches.end(state, out)
-  return theirs === 0 ? closed(peer, own, former, out) : closed(peer, own + 1, theirs, out)
+  return closed(peer, theirs === 0 ? own : own + 1, out)
 }
 
 const queued = <C extends Content>({ queue }: State<C>): ReadonlyArray<Frame<C>> => {

@@ -111,8 +111,6 @@ export interface State<C extends Content> {
   readonly own: number
   /** The other side's number, or 0 while no session is open. */
   readonly theirs: number
-  /** The other side's number in the last session. */
-  readonly former: number
   readonly queue: Queue<C> | undefined
 
   /** The watches of this node by their ids. `unconfirmed` has those that the other node may not know. */

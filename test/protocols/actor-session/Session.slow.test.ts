@@ -3,7 +3,7 @@ import * as Catalog from "synod/catalogue/Catalog"
 import { check } from "synod/lab/checker/Checker"
 
 /** Checks the session to exhaustion. Returns the number of states, and the claims that do not hold. */
-const checkSession = (parameters: { readonly [name: string]: number | string }) =>
+const checkSession = (parameters: { readonly [name: string]: number }) =>
   Catalog.build(Catalog.find("actor-session")!, { parameters }, {
     system: () => undefined,
     actions: (model) => {
@@ -16,9 +16,7 @@ describe("the session between actor systems, checked to exhaustion", () => {
   it.each([
     [{}, 1_874],
     [{ watches: 0, messages: 3, losses: 0 }, 720],
-    [{ watches: 0, drops: 0, losses: 2, restarts: 1, delays: 1 }, 3_492],
-    [{ watches: 0, drops: 0, delays: 2, released: "a" }, 996],
-    [{ released: "b" }, 1_993]
+    [{ watches: 0, drops: 0, losses: 2, restarts: 1, delays: 1 }, 3_492]
   ])("%j: both sides agree, each watch fires once, and all is told", (parameters, distinctStates) => {
     expect(checkSession(parameters)).toEqual({ distinctStates, end: "exhausted", wrong: [] })
   })

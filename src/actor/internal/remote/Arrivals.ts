@@ -16,7 +16,7 @@ import { arrived } from "../Tracing.js"
 import type { Tagged } from "../types.js"
 import { addressOf, type Location, reading } from "./addressCodec.js"
 import { Backlog, deliver, isFull } from "./Backlog.js"
-import type { Frame, Of, Trace } from "./frames.js"
+import type { Frame, Of, Payload, Trace } from "./frames.js"
 import { type Link, windows } from "./Link.js"
 import {
   type AnyClass,
@@ -31,9 +31,9 @@ import {
 import { RemoteRef } from "./RemoteRef.js"
 import { threadToward } from "./threadNames.js"
 
-/** What a frame says about its messages. Nodes of Synod 0.1.0 send no `senderSchema`. */
+/** What a frame says about its messages. */
 export interface Origin {
-  readonly senderSchema: SenderSchema | undefined
+  readonly senderSchema: SenderSchema
   readonly trace: Trace | undefined
 }
 
@@ -147,7 +147,7 @@ export class Arrivals {
   }
 
   /** Reports the messages of a frame as dead letters, because their actor or their session has ended. */
-  refuse(frame: Frame): void {
+  refuse(frame: Frame | Payload): void {
     switch (frame._tag) {
       case "Meant":
       case "Traced":
@@ -255,15 +255,15 @@ export class Arrivals {
   ): Tagged | Refusal {
     const { host, node } = this.link
     try {
-      const message = (Class === Sealed || Class === Routed) && senderSchema !== undefined
+      const message = Class === Sealed || Class === Routed
         ? new (Class as typeof Sealed)(written._tag, written.bytes.slice(start, end), senderSchema.schema())
-        : read(Class === Sealed ? undefined : Class as AnyClass | undefined, written, senderSchema, start, end)
+        : read(Class as AnyClass | undefined, written, senderSchema, start, end)
       if (host.system.isTraced) arrived(message, trace && Spans.fromTrace(trace))
       this.onArrival?.(cell, message)
       return message
     } catch (error) {
       // the sender of a `tell` does not learn it otherwise
-      if (senderSchema !== undefined) host.warn(`actors: a message of ${node} is refused: ${String(error)}`)
+      host.warn(`actors: a message of ${node} is refused: ${String(error)}`)
       host.system.deadLetter(cell, partOf(written, start, end), "undecodable")
       return new Refusal({ _tag: "Failed", cause: Cause.die(error) })
     }

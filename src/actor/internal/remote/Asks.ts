@@ -84,7 +84,7 @@ export class Asks {
       if (this.received.get(id) !== asker) return // the asker no longer waits
       this.received.delete(id)
       // the asker measures the same time itself
-      if (!hasExpired(ask, exit)) this.answer(id, ask, writeOutcome(message, exit, incarnation, link.isCurrent), origin)
+      if (!hasExpired(ask, exit)) this.answer(id, ask, writeOutcome(message, exit, incarnation), origin)
     }
     const ask = new Ask(cell, message, resume, asker, deadlines, now + millis)
     arrivals.deliver(cell, ask)
@@ -133,8 +133,7 @@ export class Asks {
       link.send({ _tag: "Answer", id, outcome: { _tag: "Terminated", reason: writeReason(obstacle.reason) } })
     }
     const frame = { _tag: "Answer", id, outcome } as const
-    const { senderSchema } = origin
-    const isShared = senderSchema === undefined || senderSchema.as === schemaOf(ask.message).of
+    const isShared = origin.senderSchema.as === schemaOf(ask.message).of
     if (isShared) link.request({ _tag: "Send", data: { frame, onDrop } })
     else link.sendPayload(ask.message, frame, undefined, onDrop)
   }

@@ -12,8 +12,6 @@
  *
  * A node also announces the actors of its threads, and tells its threads of the actors of all other nodes.
  *
- * Nodes of 0.2.0 and earlier exchange `Listing` frames instead, which replace all actors of one key, or of all keys.
- *
  * The two directions of a connection open at different times. Frames that arrive before this node can answer are held
  * back, so that every actor that is found can be reached.
  */
@@ -27,7 +25,6 @@ import type { Frame, Of } from "./frames.js"
 import type { Host } from "./Link.js"
 import { threadToward } from "./threadNames.js"
 
-type Announcement = Of<"Changes"> | Of<"Listing">
 type Change = Of<"Changes">["entries"][number]
 
 /** The maximum number of unconfirmed frames. */
@@ -43,20 +40,8 @@ const maxHeld = 1_024
 interface Connection {
   readonly node: NodeId
   readonly isReachable: boolean
-  /** Whether the other node understands `Changes`. */
-  readonly isCurrent: boolean
   send(frame: Frame): void
   awaitLink(): void
-}
-
-/** Announces the actors of this node during one session. */
-interface Announcer {
-  readonly observer: Observer
-  confirm(number: number): void
-  /** Sends again what may have been lost. */
-  repeat(): void
-  /** The number of the last frame that was sent. */
-  readonly sent: number
 }
 
 export class Directory {
@@ -64,7 +49,7 @@ export class Directory {
   /** The number of the last frame of the other node that was applied. */
   private known: number | undefined = undefined
   /** Frames that arrived while the other node was unreachable. */
-  private held: Array<Announcement> = []
+  private held: Array<Of<"Changes">> = []
 
   private readonly waiters = new Set<{ readonly number: number; readonly resume: () => void }>()
 
@@ -88,12 +73,8 @@ export class Directory {
   repeat(): void {
     const { host: { isThreadLink, maxMessageBytes = Infinity, system }, peer } = this
     if (!peer.isReachable) return
-    // before its first frame, the other node may be replaced by one of another release
-    if (this.announcer === undefined || this.announcer instanceof ChangeAnnouncer !== peer.isCurrent) {
-      if (this.announcer !== undefined) system.receptionist.observers.delete(this.announcer.observer)
-      this.announcer = peer.isCurrent
-        ? new ChangeAnnouncer(system, peer, isThreadLink, Math.min(batchBytes, maxMessageBytes / 2))
-        : new ListAnnouncer(system, peer)
+    if (this.announcer === undefined) {
+      this.announcer = new Announcer(system, peer, isThreadLink, Math.min(batchBytes, maxMessageBytes / 2))
       system.receptionist.observers.add(this.announcer.observer)
     }
     this.announcer.repeat()
@@ -103,12 +84,11 @@ export class Directory {
     this.announcer?.confirm(number)
   }
 
-  receive(frame: Announcement): void {
+  receive(frame: Of<"Changes">): void {
     if (this.peer.isReachable) {
       this.release()
       return this.take(frame)
     }
-    if (frame._tag === "Listing" && frame.isWhole) this.held = []
     if (this.held.length < maxHeld) this.held.push(frame)
     this.peer.awaitLink()
   }
@@ -130,8 +110,7 @@ export class Directory {
     receptionist.lose(this.peer.node)
   }
 
-  private take(frame: Announcement): void {
-    if (frame._tag === "Listing") return this.takeListing(frame)
+  private take(frame: Of<"Changes">): void {
     const { host: { system: { receptionist, refAt } }, peer: { node } } = this
     if (frame.number === (this.known ?? 0) + 1) {
       this.known = frame.number
@@ -139,31 +118,22 @@ export class Directory {
         receptionist.set(node, entry.key, refAt(addressOf(entry, node)), entry.isListed)
       }
     }
-    this.peer.send({ _tag: "Listed", version: this.known ?? 0 })
+    this.peer.send({ _tag: "Listed", number: this.known ?? 0 })
     for (const waiter of this.waiters) {
       if (waiter.number <= (this.known ?? 0) && this.waiters.delete(waiter)) waiter.resume()
     }
   }
-
-  private takeListing({ entries, isWhole, version }: Of<"Listing">): void {
-    const { host: { system: { receptionist, refAt } }, peer: { node } } = this
-    if (version !== this.known && (isWhole || version - 1 === this.known)) {
-      this.known = version
-      const lists = new Map(entries.map(({ key, places }) => [key, places]))
-      for (const key of isWhole ? receptionist.keys(node) : []) if (!lists.has(key)) receptionist.replace(node, key, [])
-      for (const [key, places] of lists) receptionist.replace(node, key, places.map((at) => refAt({ node, ...at })))
-    }
-    if (version === this.known) this.peer.send({ _tag: "Listed", version })
-  }
 }
 
-class ChangeAnnouncer implements Announcer {
+/** Announces the actors of this node during one session. */
+class Announcer {
   /** The changes that were not sent yet, by actor and key. */
   private readonly waiting = new Map<
     string,
     { readonly key: string; readonly ref: ActorRef<never>; readonly isListed: boolean }
   >()
   private readonly unconfirmed = new Ring<Of<"Changes">>()
+  /** The number of the last frame that was sent. */
   sent = 0
   /** The last frame that had been sent at the previous heartbeat. */
   private overdue = 0
@@ -194,6 +164,7 @@ class ChangeAnnouncer implements Announcer {
     this.flush()
   }
 
+  /** Sends again what may have been lost. */
   repeat(): void {
     const oldest = this.unconfirmed.peek()
     // the first frame is sent even without changes, because it tells the other node about this one
@@ -230,35 +201,5 @@ class ChangeAnnouncer implements Announcer {
     const frame: Of<"Changes"> = { _tag: "Changes", number: ++this.sent, entries }
     this.unconfirmed.push(frame)
     this.peer.send(frame)
-  }
-}
-
-/** For nodes of 0.2.0 and earlier. If the other node missed a change, it receives all lists until it confirms them. */
-class ListAnnouncer implements Announcer {
-  sent = 0
-  private confirmed: number | undefined = undefined
-
-  constructor(private readonly system: SystemImpl, private readonly peer: Connection) {}
-
-  readonly observer: Observer = (key, _ref, _isListed, source) => {
-    if (source !== undefined) return
-    this.sent++
-    if (this.peer.isReachable) this.send([key], false)
-  }
-
-  confirm(version: number): void {
-    this.confirmed = version
-  }
-
-  repeat(): void {
-    if (this.confirmed !== this.sent) this.send(this.system.receptionist.ownKeys(), true)
-  }
-
-  private send(keys: ReadonlyArray<string>, isWhole: boolean): void {
-    const entries = keys.map((key) => ({
-      key,
-      places: this.system.receptionist.own(key).map(({ address }) => address)
-    }))
-    this.peer.send({ _tag: "Listing", version: this.sent, isWhole, entries })
   }
 }

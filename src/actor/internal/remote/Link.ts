@@ -36,14 +36,12 @@ export interface Link {
   readonly transit: Passage
   /** Whether the network could send a frame at this moment. */
   readonly isLinked: boolean
-  /** Whether the other node speaks `currentVersion`. */
-  readonly isCurrent: boolean
   /** Whether senders should wait: much waits to be sent, or the session has lost its connection. */
   readonly isBusy: boolean
   /** Returns the number of messages that may be told to the actor with this incarnation now. */
   creditOf(lane: number): number
   request(request: Request<Content>): void
   send(frame: Frame): void
-  /** Sends a frame with an encoded message or answer, with its description and span if the other node can read them. */
+  /** Sends a frame with an encoded message or answer, with its description and span. */
   sendPayload(message: Tagged, frame: Payload, span: Tracer.AnySpan | undefined, onDrop: OnDrop): void
 }

@@ -33,11 +33,10 @@ import type { RemoteNode } from "./RemoteRef.js"
 import { Tells } from "./Tells.js"
 import { Transit } from "./Transit.js"
 import { Watchers } from "./Watchers.js"
-import { type Content, currentVersion, describingVersion, fromWire, type OnDrop, type Parcel, toWire } from "./wire.js"
+import { type Content, fromWire, type OnDrop, type Parcel, toWire } from "./wire.js"
 
 const session = Session.protocol<Content>(windows)
 const anyRequest = requestId(0, 0) // no request has a reply
-const undescribed: Origin = { senderSchema: undefined, trace: undefined }
 
 /** While the session opens, senders wait above the first size, and messages are dropped above the second. */
 const busyBytes = 1024 * 1024
@@ -82,7 +81,7 @@ export class Peer implements Link, RemoteNode {
   readonly arrivals = new Arrivals(this)
   private readonly asks = new Asks(this, this.arrivals)
   private readonly watchers = new Watchers(this, this.arrivals)
-  private readonly receipts = new Receipts(this, () => this.send({ _tag: "Receipt", heard: this.heard }))
+  private readonly receipts = new Receipts(() => this.send({ _tag: "Receipt", heard: this.heard }))
   readonly directory: Directory
   readonly transit: Transit
 
@@ -118,20 +117,12 @@ export class Peer implements Link, RemoteNode {
     return this.isLinked && (!detector.isSuspected(this.node) || endpoint.isRunning?.(this.node) === true)
   }
 
-  get isCurrent(): boolean {
-    return this.version >= currentVersion
-  }
-
   get isBusy(): boolean {
     if (this.burst.isWaiting && this.isLinked) return true
     if (!this.isOpen) return this.queuedBytes > busyBytes && this.isLinked
     if (!this.isInterrupted) return this.host.endpoint.isBusy?.(this.node, this.onDrain) === true
     this.awaitLink()
     return true
-  }
-
-  private get version(): number {
-    return this.host.endpoint.peer?.(this.node)?.protocol ?? 0
   }
 
   // ---- from this node
@@ -171,14 +162,10 @@ export class Peer implements Link, RemoteNode {
     span: Tracer.AnySpan | undefined,
     onDrop: OnDrop
   ): void {
-    const { version } = this
-    let frame: Frame = payload
-    if (version >= describingVersion) {
-      const as = this.schemas.introduce(message)
-      frame = span === undefined || version < currentVersion
-        ? { _tag: "Meant", as, frame: payload }
-        : { _tag: "Traced", as, trace: Spans.toTrace(span), frame: payload }
-    }
+    const as = this.schemas.introduce(message)
+    const frame: Frame = span === undefined
+      ? { _tag: "Meant", as, frame: payload }
+      : { _tag: "Traced", as, trace: Spans.toTrace(span), frame: payload }
     if (this.isOpen || payload._tag === "Answer") return this.request({ _tag: "Send", data: { frame, onDrop } })
     if (this.queuedBytes > maxQueuedBytes) return onDrop(overflow)
     this.queue(payload.message.bytes, payload._tag === "Tell")
@@ -280,7 +267,7 @@ export class Peer implements Link, RemoteNode {
     const { frame, session, to } = message
     const sequence = ++this.sent
     const parcel = frame._tag === "Data" || frame._tag === "Tells" ? frame.data : undefined
-    this.host.endpoint.send(this.node, { session, to, sequence, frame: toWire(message, this, this.heard), parcel })
+    this.host.endpoint.send(this.node, { session, to, sequence, frame: toWire(frame, this.heard), parcel })
     if (parcel !== undefined && parcel.isDropped !== true) this.receipts.onSent(sequence, parcel)
   }
 
@@ -362,10 +349,8 @@ export class Peer implements Link, RemoteNode {
         return this.receipts.confirm(frame.heard)
       case "Tells":
         return this.arrivals.deliverBatch(frame)
-      case "Tell":
-      case "Ask":
       case "Answer":
-        return this.handlePayload(frame, undescribed)
+        return this.asks.onAnswer(frame, undefined)
       case "Meant":
         return this.handlePayload(frame.frame, { senderSchema: this.schemas.senderSchema(frame.as), trace: undefined })
       case "Traced":
@@ -380,10 +365,9 @@ export class Peer implements Link, RemoteNode {
       case "Withdraw":
         return this.asks.onWithdraw(frame.id)
       case "Changes":
-      case "Listing":
         return this.directory.receive(frame)
       case "Listed":
-        return this.directory.confirm(frame.version)
+        return this.directory.confirm(frame.number)
       case "Detect":
         return this.host.detector.receive(this.node, frame.message)
     }

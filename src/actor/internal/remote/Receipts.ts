@@ -31,10 +31,10 @@ export class Receipts {
   /** The weight that has arrived after the last receipt. */
   private owed = 0
 
-  constructor(private readonly link: { readonly isCurrent: boolean }, private readonly sendReceipt: () => void) {}
+  constructor(private readonly sendReceipt: () => void) {}
 
   onSent(sequence: number, parcel: Parcel): void {
-    if (weightOf(parcel.frame) === 0 || !this.link.isCurrent) return
+    if (weightOf(parcel.frame) === 0) return
     this.kept.push({ sequence, parcel })
     if (this.kept.length > maxKept) this.kept.shift()
   }
@@ -48,7 +48,7 @@ export class Receipts {
   repeat(): void {
     if (this.owed === 0) return
     this.owed = 0
-    if (this.link.isCurrent) this.sendReceipt()
+    this.sendReceipt()
   }
 
   /** The other node has received the frame with this number. */

@@ -168,7 +168,7 @@ export class Tells {
     this.flush()
     const mayWait = message.constructor !== Sealed
     if (mayWait && link.isBusy) return false
-    if (!link.isLinked || !link.isCurrent) {
+    if (!link.isLinked) {
       this.tell(to, message, span)
       return true
     }

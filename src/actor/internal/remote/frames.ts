@@ -26,7 +26,7 @@ const Outcome = Schema.Union(
   Schema.TaggedStruct("Defect", { fault: Fault }),
   Schema.TaggedStruct("Terminated", { reason: Reason }),
   Schema.TaggedStruct("Full", { capacity: Schema.Number }),
-  // since 0.3.0: the error of an ask to another actor, with which the handler has failed
+  // the error of an ask to another actor, with which the handler has failed
   Schema.TaggedStruct("Relayed", {
     node: Node,
     ...Location,
@@ -65,8 +65,7 @@ const Trace = Schema.Struct({ traceId: Schema.String, spanId: Schema.String })
 export type Trace = typeof Trace.Type
 
 const Frame = Schema.Union(
-  Tell,
-  Ask,
+  // an answer needs no description if both nodes have the same class
   Answer,
   Schema.TaggedStruct("Withdraw", { id: Id }),
   Schema.TaggedStruct("Watch", { id: Id, ...Location, stop: Stop }),
@@ -74,22 +73,16 @@ const Frame = Schema.Union(
   Schema.TaggedStruct("Ended", { id: Id, reason: Reason }),
   Schema.TaggedStruct("Unwatch", { id: Id }),
   Schema.TaggedStruct("Over", { session: Id }),
-  Schema.TaggedStruct("Listing", {
-    version: Id,
-    isWhole: Schema.Boolean,
-    entries: Schema.Array(Schema.Struct({ key: Schema.String, places: Schema.Array(Schema.Struct(Location)) }))
-  }),
-  Schema.TaggedStruct("Listed", { version: Id }),
   Schema.TaggedStruct("Detect", { message: Detection }),
-  // see `MessageSchemas`; Synod 0.1.0 does not know these frames, and new ones must be added after them
+  // see `MessageSchemas`
   Schema.TaggedStruct("Meaning", { of: Id, message: Schema.String, success: Schema.String, failure: Schema.String }),
   Schema.TaggedStruct("Unknown", { of: Id }),
   Schema.TaggedStruct("Meant", { as: Id, frame: Payload }),
-  // since 0.3.0
   Schema.TaggedStruct("Changes", {
     number: Id,
     entries: Schema.Array(Schema.Struct({ key: Schema.String, ...Location, isListed: Schema.Boolean }))
   }),
+  Schema.TaggedStruct("Listed", { number: Id }),
   Schema.TaggedStruct("Hello", {}),
   Schema.TaggedStruct("Welcome", {}),
   Schema.TaggedStruct("Ready", {}),
@@ -110,7 +103,7 @@ const Frame = Schema.Union(
   Schema.TaggedStruct("Traced", { as: Id, trace: Trace, frame: Payload })
 )
 export type Frame = typeof Frame.Type
-export type Of<Tag extends Frame["_tag"]> = Extract<Frame, { readonly _tag: Tag }>
+export type Of<Tag extends (Frame | Payload)["_tag"]> = Extract<Frame | Payload, { readonly _tag: Tag }>
 
 const Envelope = Schema.Struct({
   /** The sender's session. */

@@ -113,8 +113,8 @@ byClass.set(Sealed, {
 byClass.set(Routed, byClass.get(Sealed)!)
 
 /** Whether the sender has encoded a message with another class than this one. */
-export const isForeign = (Class: AnyClass | undefined, senderSchema: SenderSchema | undefined): boolean =>
-  senderSchema !== undefined && (Class === undefined || codecsOf(Class).schema.of !== senderSchema.as)
+export const isForeign = (Class: AnyClass | undefined, senderSchema: SenderSchema): boolean =>
+  Class === undefined || codecsOf(Class).schema.of !== senderSchema.as
 
 /** A writer that is reused, because a new one costs more than the encoding of a small message. */
 let spare: Codec.Writer | undefined
@@ -142,7 +142,7 @@ export const classOf = (classes: ReadonlyArray<AnyClass>, tag: string): AnyClass
 
 /**
  * Decodes a message from a range of bytes. Throws `CodecError` if the actor has no class for it, if the bytes are
- * invalid, or if its class does not accept the sender's encoding.
+ * invalid, or if its class does not accept the sender's encoding. Without `senderSchema`, the same class wrote it.
  */
 export const read = (
   Class: AnyClass | undefined,

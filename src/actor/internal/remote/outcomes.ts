@@ -34,13 +34,12 @@ export const readReason = (reason: WrittenReason): Reason =>
 
 /**
  * Encodes the result of an ask to the actor with the number `incarnation`. The error of an ask to another actor keeps
- * its address if the asker's node `isCurrent`.
+ * its address.
  */
 export const writeOutcome = (
   request: Tagged,
   exit: Exit.Exit<unknown, unknown>,
-  incarnation: number,
-  isCurrent: boolean
+  incarnation: number
 ): Outcome => {
   if (Exit.isSuccess(exit)) return written(request, "Success", exit.value)
   const failure = Cause.failureOption(exit.cause)
@@ -50,8 +49,8 @@ export const writeOutcome = (
     return written(request, "Failure", error)
   }
   const part = writeError(error)
-  if (part._tag !== "Timeout" && (!isCurrent || error.address.incarnation === incarnation)) return part
-  return isCurrent ? { _tag: "Relayed", ...error.address, error: part } : written(request, "Failure", error)
+  if (part._tag !== "Timeout" && error.address.incarnation === incarnation) return part
+  return { _tag: "Relayed", ...error.address, error: part }
 }
 
 type AskError = ActorTerminated | AskTimeout | MailboxFull

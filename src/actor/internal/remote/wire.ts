@@ -20,20 +20,8 @@ export interface Content {
   readonly reason: WrittenReason
 }
 
-/** The first version of the network protocol in which nodes send descriptions of their encodings. */
-export const describingVersion = 4
-/** The first version with the handshake, credits, traces, and changes of listings. */
-export const currentVersion = 5
-
-/** A frame that every release knows, and that has no effect: no ask has this id. */
-const nothing: Frame = { _tag: "Withdraw", id: 0 }
-
-/** A node that is not current gets only frames that it knows. `heard` is the number of its last frame. */
-export const toWire = (
-  { frame, to }: Session.Message<Content>,
-  link: { readonly isCurrent: boolean },
-  heard: number
-): Frame => {
+/** `heard` is the number of the last frame of the other node. */
+export const toWire = (frame: Session.Frame<Content>, heard: number): Frame => {
   switch (frame._tag) {
     case "Data":
       return frame.data.frame
@@ -41,15 +29,10 @@ export const toWire = (
       return { ...frame.data.frame as Of<"Tells">, position: frame.position } // only `Tells` are sent with credit
     case "Watch":
       return { _tag: "Watch", id: frame.id, ...frame.target }
-    case "Watching":
-    case "Unwatch":
-    case "Ended":
-    case "Over":
-      return frame
     case "Goodbye":
-      return link.isCurrent ? { _tag: "Goodbye", heard } : { _tag: "Over", session: to }
+      return { _tag: "Goodbye", heard }
     default:
-      return link.isCurrent ? frame : nothing
+      return frame
   }
 }
 

@@ -11,12 +11,12 @@ import * as NodeIds from "../../../core/NodeId.js"
 import { requestId } from "../../../core/Protocol.js"
 import { Recorder } from "../../../core/Recorder.js"
 import type { Action, ActionModel, Property } from "../../../lab/model/ActionModel.js"
-import { actionEntry, type Entry, whole, word } from "../../../lab/model/Entry.js"
+import { actionEntry, type Entry, whole } from "../../../lab/model/Entry.js"
 import { each } from "../../../lab/model/Fairness.js"
 import { creditOf } from "../../../protocols/actor-session/Credits.js"
 import { protocol, type Session } from "../../../protocols/actor-session/Session.js"
 import type { Event, Message, Out, Request, SessionTypes, State } from "../../../protocols/actor-session/Types.js"
-import { mutants, planted, released } from "./ActorSessionBugs.js"
+import { mutants, planted } from "./ActorSessionBugs.js"
 
 interface Plain {
   readonly data: "beat" | "message"
@@ -50,8 +50,6 @@ type Variables = {
   readonly hasClosed: boolean
 }
 
-type Sessions = Readonly<Record<Name, Session<Plain>>>
-
 const config = { leastWindow: 2 }
 const id = 1
 const lane = 1
@@ -60,7 +58,7 @@ const linkCapacity = 6
 
 /** Performs a step of a node, and then what its driver does about the events. */
 const step = (
-  sessions: Sessions,
+  session: Session<Plain>,
   before: Variables,
   name: Name,
   run: (state: State<Plain>, out: Out<Plain>) => State<Plain>
@@ -71,24 +69,24 @@ const step = (
   const sent = out.effects.flatMap((effect) => effect._tag === "Send" ? [effect.message] : [])
   const links = { ...before.links, [other]: [...before.links[other], ...sent].slice(0, linkCapacity) }
   return out.effects.reduce(
-    (v, effect) => effect._tag === "Emit" ? observe(sessions, v, name, effect.event) : v,
+    (v, effect) => effect._tag === "Emit" ? observe(session, v, name, effect.event) : v,
     { ...before, sides: { ...before.sides, [name]: state }, links }
   )
 }
 
-const request = (sessions: Sessions, v: Variables, name: Name, wish: Request<Plain>): Variables =>
-  step(sessions, v, name, (state, out) => sessions[name].onRequest(state, requestId(0, 0), wish, out))
+const request = (session: Session<Plain>, v: Variables, name: Name, wish: Request<Plain>): Variables =>
+  step(session, v, name, (state, out) => session.onRequest(state, requestId(0, 0), wish, out))
 
 const terminate: Request<Plain> = { _tag: "Terminate", id, reason: "stopped" }
 
-const observe = (sessions: Sessions, v: Variables, name: Name, event: Event<Plain>): Variables => {
+const observe = (session: Session<Plain>, v: Variables, name: Name, event: Event<Plain>): Variables => {
   switch (event._tag) {
     case "Closed":
       return { ...v, hasClosed: true, waiting: name === "b" ? 0 : v.waiting }
     case "Told":
       return { ...v, waiting: v.waiting + event.count }
     case "Watched":
-      return v.isRunning ? { ...v, isWatched: true } : request(sessions, v, name, terminate)
+      return v.isRunning ? { ...v, isWatched: true } : request(session, v, name, terminate)
     case "Unwatched":
       return { ...v, isWatched: false }
     case "Notified":
@@ -102,8 +100,8 @@ const observe = (sessions: Sessions, v: Variables, name: Name, event: Event<Plai
 const renumber = (v: Variables, name: Name): Variables => {
   const other = otherOf(name)
   const { links, sides } = v
-  const { former, theirs } = sides[other]
-  const used = new Set([sides[name].own, former, theirs])
+  const { theirs } = sides[other]
+  const used = new Set([sides[name].own, theirs])
   for (const { session } of links[other]) used.add(session)
   for (const { frame, to } of links[name]) used.add(to).add(frame._tag === "Over" ? frame.session : 0)
   const rank = (number: number): number => number <= 0 ? number : [...used].filter((n) => n > 0 && n <= number).length
@@ -112,7 +110,7 @@ const renumber = (v: Variables, name: Name): Variables => {
     sides: {
       ...sides,
       [name]: { ...sides[name], own: rank(sides[name].own) },
-      [other]: { ...sides[other], theirs: rank(theirs), former: rank(former) }
+      [other]: { ...sides[other], theirs: rank(theirs) }
     },
     links: {
       ...links,
@@ -151,10 +149,10 @@ const fault = (kind: Fault, name: string, next: (v: Variables) => ReadonlyArray<
 const start = (session: Session<Plain>, name: Name, last: number): State<Plain> =>
   session.start({ id: NodeIds.make(name), nodes }, last, new Recorder<SessionTypes<Plain>>(() => 0))
 
-const actionsOfNode = (sessions: Sessions, name: Name): ReadonlyArray<Action<Variables>> => {
+const actionsOfNode = (session: Session<Plain>, name: Name): ReadonlyArray<Action<Variables>> => {
   const tick = (v: Variables): Variables => {
-    const repeated = request(sessions, v, name, { _tag: "Repeat" })
-    return v.sides[name].theirs === 0 ? repeated : request(sessions, repeated, name, { _tag: "Send", data: "beat" })
+    const repeated = request(session, v, name, { _tag: "Repeat" })
+    return v.sides[name].theirs === 0 ? repeated : request(session, repeated, name, { _tag: "Send", data: "beat" })
   }
   const isQuiet = ({ links }: Variables): boolean => links.a.length + links.b.length === 0
   return [
@@ -163,7 +161,7 @@ const actionsOfNode = (sessions: Sessions, name: Name): ReadonlyArray<Action<Var
       if (message === undefined) return []
       const from = v.sides[name].peer
       const taken = { ...v, links: { ...v.links, [name]: rest } }
-      return [step(sessions, taken, name, (state, out) => sessions[name].onMessage(state, from, message, out))]
+      return [step(session, taken, name, (state, out) => session.onMessage(state, from, message, out))]
     }),
     action(`${name} repeats`, (v) => isQuiet(v) ? [tick(v)] : []),
     fault("delays", `${name} repeats early`, (v) => isQuiet(v) ? [] : [tick(v)]),
@@ -172,27 +170,27 @@ const actionsOfNode = (sessions: Sessions, name: Name): ReadonlyArray<Action<Var
       `a frame to ${name} is lost`,
       (v) => v.links[name].length === 0 ? [] : [{ ...v, links: { ...v.links, [name]: v.links[name].slice(1) } }]
     ),
-    fault("losses", `${name} gives up`, (v) => [request(sessions, v, name, { _tag: "Lose" })]),
+    fault("losses", `${name} gives up`, (v) => [request(session, v, name, { _tag: "Lose" })]),
     fault("restarts", `${name} restarts`, (v) => [{
       ...v,
-      sides: { ...v.sides, [name]: start(sessions[name], name, v.sides[name].own) },
+      sides: { ...v.sides, [name]: start(session, name, v.sides[name].own) },
       ...name === "a" ? { pending: 0 } : { isRunning: false, isWatched: false, waiting: 0 }
     }])
   ]
 }
 
-const actionsOfPrograms = (sessions: Sessions): ReadonlyArray<Action<Variables>> => [
+const actionsOfPrograms = (session: Session<Plain>): ReadonlyArray<Action<Variables>> => [
   action("a watches", (v) =>
     v.toWatch === 0
       ? []
-      : [request(sessions, { ...v, toWatch: 0, pending: 1 }, "a", { _tag: "Watch", id, target: "actor" })]),
+      : [request(session, { ...v, toWatch: 0, pending: 1 }, "a", { _tag: "Watch", id, target: "actor" })]),
   action("a tells", (v) =>
     v.toTell === 0 || creditOf(config, v.sides.a, lane) <= 0
       ? []
-      : [request(sessions, { ...v, toTell: v.toTell - 1 }, "a", { _tag: "Tell", lane, count: 1, data: "message" })]),
+      : [request(session, { ...v, toTell: v.toTell - 1 }, "a", { _tag: "Tell", lane, count: 1, data: "message" })]),
   action("the mailbox admits", (v) =>
     v.waiting === 0 ? [] : [
-      request(sessions, { ...v, waiting: v.waiting - 1 }, "b", {
+      request(session, { ...v, waiting: v.waiting - 1 }, "b", {
         _tag: "Admit",
         lane,
         count: 1,
@@ -202,7 +200,7 @@ const actionsOfPrograms = (sessions: Sessions): ReadonlyArray<Action<Variables>>
   action("the actor terminates", (v) => {
     if (!v.isRunning || v.toWatch + v.pending === 0) return []
     const ended = { ...v, isRunning: false, isWatched: false }
-    return [v.isWatched ? request(sessions, ended, "b", terminate) : ended]
+    return [v.isWatched ? request(session, ended, "b", terminate) : ended]
   })
 ]
 
@@ -243,8 +241,7 @@ export const actorSessionEntry: Entry = actionEntry({
     drops: whole("maximum number of lost frames", 1, 0, 4),
     losses: whole("how often a node gives up on the other", 1, 0, 4),
     restarts: whole("maximum number of restarts", 0, 0, 3),
-    delays: whole("how often a node repeats while frames are under way", 0, 0, 4),
-    released: word("the node that has the handshake of Synod 0.2.0, and no credits", ["none", "a", "b"])
+    delays: whole("how often a node repeats while frames are under way", 0, 0, 4)
   },
   mutants,
   bounds: {
@@ -256,14 +253,12 @@ export const actorSessionEntry: Entry = actionEntry({
 }, (values, mutant): ActionModel<Variables> => {
   const { delays, drops, losses, messages, restarts, watches } = values
   const session = planted(protocol<Plain>(config), mutant)
-  const sessionOf = (name: Name) => values.released === name ? released(session) : session
-  const sessions = { a: sessionOf("a"), b: sessionOf("b") }
   const initial: Variables = {
-    sides: { a: start(sessions.a, "a", 0), b: start(sessions.b, "b", 0) },
+    sides: { a: start(session, "a", 0), b: start(session, "b", 0) },
     links: { a: [], b: [] },
     faults: { delays, drops, losses, restarts },
     toWatch: watches,
-    toTell: values.released === "none" ? messages : 0,
+    toTell: messages,
     pending: 0,
     isRunning: true,
     isWatched: false,
@@ -273,7 +268,7 @@ export const actorSessionEntry: Entry = actionEntry({
   return {
     name: "actor session",
     initial: [initial],
-    actions: [...names.flatMap((name) => actionsOfNode(sessions, name)), ...actionsOfPrograms(sessions)],
+    actions: [...names.flatMap((name) => actionsOfNode(session, name)), ...actionsOfPrograms(session)],
     properties: propertiesOf(initial),
     fairness: [
       ...each("weak", ["a receives", "b receives", "a watches", "a tells", "the mailbox admits"]),

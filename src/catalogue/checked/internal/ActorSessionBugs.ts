@@ -1,10 +1,10 @@
-/** Planted bugs of the session between actor systems, and the handshake of Synod 0.2.0. */
+/** Planted bugs of the session between actor systems. */
 import { requestId } from "../../../core/Protocol.js"
 import type { Session } from "../../../protocols/actor-session/Session.js"
 import type { Content, Out, State } from "../../../protocols/actor-session/Types.js"
 
 export const mutants = {
-  "renew-in-turn": "each side takes a new number when it sees a new one of the other, as in Synod 0.2.0",
+  "renew-in-turn": "each side takes a new number when it sees a new one of the other",
   "keep-number": "a side keeps its number when its session ends",
   "watch-once": "a watch or a termination that was lost is not sent again",
   "notify-again": "a watch fires for each `Ended` that arrives",
@@ -29,7 +29,7 @@ export const planted = <C extends Content>(session: Session<C>, mutant: Mutant |
   })
   switch (mutant) {
     case "renew-in-turn":
-      return released(session)
+      return withoutHandshake(session)
     case "keep-number":
       return {
         ...session,
@@ -66,16 +66,15 @@ export const planted = <C extends Content>(session: Session<C>, mutant: Mutant |
 const unknown = -1
 
 /**
- * The handshake of Synod 0.2.0, with today's watches. A side sends at once, accepts any number that it has not ended,
- * and ends its session when it sees another one. `Ready` stands for the listing that it sends to a new number.
+ * A side sends at once, accepts any number, and ends its session when it sees another one. It greets a new number with
+ * `Ready`.
  */
-export const released = <C extends Content>(session: Session<C>): Session<C> => {
+const withoutHandshake = <C extends Content>(session: Session<C>): Session<C> => {
   const blind = (out: Out<C>): Out<C> =>
     sending(out, (to, message) => out.send(to, { ...message, to: Math.max(0, message.to) }))
   const lose = (state: State<C>, out: Out<C>): State<C> => ({
     ...session.onRequest(state, requestId(0, 0), { _tag: "Lose" }, out),
-    theirs: unknown,
-    former: state.theirs === unknown ? state.former : state.theirs
+    theirs: unknown
   })
   return {
     ...session,
@@ -84,7 +83,7 @@ export const released = <C extends Content>(session: Session<C>): Session<C> => 
       request._tag === "Lose" ? lose(state, out) : session.onRequest(state, id, request, blind(out)),
     onMessage: (state, from, { frame, session: theirs, to }, out) => {
       if (frame._tag === "Over") return frame.session === state.own ? lose(state, out) : state
-      if ((to !== 0 && to !== state.own) || theirs === state.former) {
+      if (to !== 0 && to !== state.own) {
         blind(out).send(from, { session: state.own, to: state.theirs, frame: { _tag: "Over", session: theirs } })
         return state
       }

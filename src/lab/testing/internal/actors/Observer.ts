@@ -16,7 +16,7 @@ import { Ask, Note } from "../../../../actor/internal/Envelope.js"
 import { type AnyFiber, RemoteAsker } from "../../../../actor/internal/fiber.js"
 import { textOf } from "../../../../actor/internal/remote/addressCodec.js"
 import { Refusal } from "../../../../actor/internal/remote/Arrivals.js"
-import type { Frame } from "../../../../actor/internal/remote/frames.js"
+import type { Frame, Payload } from "../../../../actor/internal/remote/frames.js"
 import type { Link } from "../../../../actor/internal/remote/Link.js"
 import type { Written } from "../../../../actor/internal/remote/messageCodec.js"
 import { RemoteRef } from "../../../../actor/internal/remote/RemoteRef.js"
@@ -377,7 +377,7 @@ export class Observer {
   }
 
   /** Called when a frame arrives for an actor or a session that has ended. */
-  onRefusal(frame: Frame): void {
+  onRefusal(frame: Frame | Payload): void {
     for (const send of this.post.cargoOf(frame)) this.lose(send, "the actor or the session with its node has ended")
   }
 

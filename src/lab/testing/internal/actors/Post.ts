@@ -5,7 +5,7 @@
 import type { Address } from "../../../../actor/DeathWatch.js"
 import type { Cell } from "../../../../actor/internal/Cell.js"
 import type { Ask } from "../../../../actor/internal/Envelope.js"
-import type { Envelope, Frame } from "../../../../actor/internal/remote/frames.js"
+import type { Envelope, Frame, Payload } from "../../../../actor/internal/remote/frames.js"
 import type { Link } from "../../../../actor/internal/remote/Link.js"
 import type { Written } from "../../../../actor/internal/remote/messageCodec.js"
 import { RemoteRef } from "../../../../actor/internal/remote/RemoteRef.js"
@@ -99,7 +99,7 @@ export class Post {
   }
 
   /** Returns the messages that a frame has brought. */
-  cargoOf(frame: Frame): ReadonlyArray<Send> {
+  cargoOf(frame: Frame | Payload): ReadonlyArray<Send> {
     const written = frame._tag === "Tells"
       ? frame.messages
       : frame._tag === "Tell" || frame._tag === "Ask"
@@ -172,4 +172,5 @@ export class Post {
 
 const routeOf = (from: string, to: string, what: string | number): string => JSON.stringify([from, to, what])
 
-const payloadOf = (frame: Frame): Frame => frame._tag === "Meant" || frame._tag === "Traced" ? frame.frame : frame
+const payloadOf = (frame: Frame): Frame | Payload =>
+  frame._tag === "Meant" || frame._tag === "Traced" ? frame.frame : frame

@@ -8,7 +8,7 @@ import type { Cell } from "../../../../actor/internal/Cell.js"
 import type { Ask } from "../../../../actor/internal/Envelope.js"
 import type { Table } from "../../../../actor/internal/Handlers.js"
 import { Arrivals } from "../../../../actor/internal/remote/Arrivals.js"
-import type { Frame } from "../../../../actor/internal/remote/frames.js"
+import type { Frame, Payload } from "../../../../actor/internal/remote/frames.js"
 import type { Link } from "../../../../actor/internal/remote/Link.js"
 import type { Written } from "../../../../actor/internal/remote/messageCodec.js"
 import { RemoteRef } from "../../../../actor/internal/remote/RemoteRef.js"
@@ -81,7 +81,7 @@ const install = Globals.shared(() => {
     }),
     before(system, "ended", (observer, _: SystemImpl, cell: Cell) => observer.onTerminated(cell)),
     ...watchSends(RemoteRef.prototype),
-    before(Arrivals.prototype, "refuse", (observer, _: Arrivals, frame: Frame) => observer.onRefusal(frame)),
+    before(Arrivals.prototype, "refuse", (observer, _: Arrivals, frame: Frame | Payload) => observer.onRefusal(frame)),
     after(Arrivals.prototype, "decode", onDecoded)
   ]
 })
