@@ -95,25 +95,26 @@ describe("ClusterStorage", () => {
       expect(yield* storage.unprocessedMessages(shards)).toHaveLength(1)
     }))
 
-  story("works while a member runs release 0.2.0, and upgrades the state afterwards", () =>
-    Effect.gen(function*() {
-      let isMixed = true
-      const { state, storage } = yield* storageOf(({ propose }) => ({
-        propose: (command) =>
-          Effect.suspend(() =>
-            isMixed && !["Save", "Control", "Reply", "Reset", "Clear"].includes(command._tag)
-              ? new Unavailable({ reason: "Unsupported" })
-              : propose(command)
-          )
-      }))
-      const request = yield* order(1)
-      yield* storage.saveRequest(request)
-      yield* storage.saveReply(yield* answer(request, 1))
-      expect((yield* state).reserve).toBe(0)
-      isMixed = false
-      expect(yield* storage.saveRequest(yield* order(1))).toMatchObject({ _tag: "Duplicate" })
-      expect((yield* state).reserve).toBeGreaterThan(0)
-    }))
+  story(
+    "upgrades the state before its first request, also if the consensus has yet to meet its members",
+    () =>
+      Effect.gen(function*() {
+        let refusals = 3
+        const proposed: Array<string> = []
+        const { state, storage } = yield* storageOf(({ propose }) => ({
+          propose: (command) =>
+            Effect.suspend(() => {
+              if (refusals-- > 0) return new Unavailable({ reason: "Unsupported" })
+              proposed.push(command._tag)
+              return propose(command)
+            })
+        }))
+        yield* storage.saveRequest(yield* order(1))
+        expect(yield* storage.saveRequest(yield* order(1))).toMatchObject({ _tag: "Duplicate" })
+        expect(proposed).toEqual(["Upgrade", "Tick", "Submit", "Submit"])
+        expect((yield* state).reserve).toBeGreaterThan(0)
+      })
+  )
 
   story(
     "stays within small limits of the consensus, with messages of any size, through restarts",

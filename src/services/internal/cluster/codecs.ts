@@ -216,7 +216,7 @@ const thirdState: StateCodec<Tables.State> = stateCodec(
 
 const codecOf = ({ minute, reserve }: Tables.State) => minute > 0 ? thirdState : reserve > 0 ? secondState : firstState
 
-/** A state has the bytes and the digest of release 0.2.0 until `Upgrade`, and those of 0.3.0 until the first `Tick`. */
+/** A state has the bytes and the digest of format 2 until `Upgrade`, and those of format 3 until the first `Tick`. */
 const messageState: Codec<Tables.State> = {
   encode: (state, writer) => codecOf(state).encode(state, writer),
   steps: (state, writer) => codecOf(state).steps(state, writer),

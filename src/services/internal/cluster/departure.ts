@@ -161,8 +161,8 @@ export const isByServer = (cause: Cause.Cause<unknown>): boolean =>
 const interruptMillis = 10_000
 
 /**
- * Returns a storage that ignores an `Interrupt` which is no cancellation. A server still interrupts its callers if it
- * runs release 0.2.0, or if `preemptiveShutdown` is off.
+ * Returns a storage that ignores an `Interrupt` which is no cancellation. A server still interrupts its callers if
+ * `preemptiveShutdown` is off.
  */
 export const withoutFalseInterrupts = (
   storage: Storage,

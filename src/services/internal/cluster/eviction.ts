@@ -31,7 +31,7 @@ export const makeRoom = (tables: Tables, maxBytes: number, needed = 0): void => 
     if (id === undefined) return
     const request = tables.requests.get(id)!
     if (tables.isUpgraded) examine(tables, id, request)
-    // the rule of release 0.2.0, whose replicas and logs must give the same state
+    // the rule of format 2, whose logs must give the same state
     else if (tables.isOpen(request.heldBy)) tables.move(id, request, tables.finished)
     else tables.remove(id)
   }
@@ -149,7 +149,7 @@ export const close = (tables: Tables, workflow: string): void => {
   }
 }
 
-/** Finds the children and clocks of open workflows in a state of release 0.2.0. */
+/** Finds the children and clocks of open workflows in a state of format 2. */
 export const adopt = (tables: Tables): void => {
   for (const [id, request] of tables.requests.finish()) keepFor(tables, storedParentOf(request), id)
 }

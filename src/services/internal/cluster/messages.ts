@@ -4,9 +4,9 @@
  * A request is unfinished until it has its final reply. Finished requests are kept for callers that repeat them with
  * the same primary key, as long as `clusterEviction` allows.
  *
- * Until the command `Upgrade` the machine behaves as in release 0.2.0, and its state has the same bytes. The consensus
- * refuses that command while a member runs that release. It is a command and not a `version`, because over PBFT version
- * 1 stays in force. In the same way it behaves as in release 0.3.0 until the first `Tick`.
+ * Stored logs must replay with their old results. So the machine has the rules of format 2 (release 0.2.0) until the
+ * command `Upgrade`, and those of format 3 until the first `Tick`. These are commands and not a `version`, because over
+ * PBFT version 1 stays in force.
  *
  * @internal
  */
@@ -47,7 +47,7 @@ export interface Reply {
 export type Store = Submit | Reply
 
 export type Command =
-  /** `Submit` of release 0.2.0. */
+  /** `Submit` in a log of format 2. It is no longer written. */
   | ({ readonly _tag: "Save" } & Content)
   /** `reply` is the acknowledged chunk. */
   | {
@@ -62,7 +62,7 @@ export type Command =
   | { readonly _tag: "Reset"; readonly id: string }
   /** Removes all requests of an entity. */
   | { readonly _tag: "Clear"; readonly address: string }
-  /** Puts the rules of release 0.3.0 in force, and sets the size of the reserve. */
+  /** Puts the rules of format 3 in force, and sets the size of the reserve. */
   | { readonly _tag: "Upgrade"; readonly reserve: number }
   | Submit
   /** Removes evicted requests and results up to a place in their queues, and abandoned parts up to a revision. */
@@ -71,7 +71,7 @@ export type Command =
   | { readonly _tag: "Part"; readonly message: string; readonly number: number; readonly text: string }
   /** Executes a command whose text is empty with the text of its parts. */
   | { readonly _tag: "Join"; readonly count: number; readonly command: Store }
-  /** A minute has passed since its sender saw the minute before. Minute 1 puts the rules of this release in force. */
+  /** A minute has passed since its sender saw the minute before. Minute 1 puts the present rules in force. */
   | { readonly _tag: "Tick"; readonly minute: number }
 
 export type CommandOf<Tag extends Command["_tag"]> = Extract<Command, { readonly _tag: Tag }>

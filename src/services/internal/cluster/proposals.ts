@@ -1,9 +1,10 @@
 /**
- * Proposes the commands of the machine of `clusterMessages`, in the form that all members understand.
+ * Proposes the commands of the machine of `messages.ts`. The first request or reply puts the present rules in force.
  *
  * @internal
  */
 import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
 import { Buffer } from "node:buffer"
 import * as Durations from "../../../time/Durations.js"
@@ -14,7 +15,6 @@ import { signalDays } from "./eviction.js"
 import type { Command, Result, State, Store } from "./messages.js"
 import { messageOf, textOf, withText } from "./messages.js"
 import { isFull, isGivenUp, isTransient, isUnknown } from "./retry.js"
-import { isRun } from "./workflows.js"
 
 export type Messages = Replica<State, Command, Result>
 type Proposal = Effect.Effect<Result, Unavailable | OutcomeUnknown>
@@ -38,6 +38,12 @@ const maxReserveBytes = 33_554_432
 /** An evicted request stays in the reserve for one to two of these intervals. */
 const sweepMillis = 60_000
 
+/**
+ * After a start on data with other Schemas, the consensus refuses new commands until it has met each member, or for at
+ * most 10 seconds.
+ */
+const untilMet = Schedule.intersect(Schedule.spaced(250), Schedule.recurs(60))
+
 export const make = (replica: Messages, wishedBytes: number): Effect.Effect<Proposals, never, Scope.Scope> =>
   Effect.gen(function*() {
     const { sizes } = yield* replica.status
@@ -54,22 +60,16 @@ export const make = (replica: Messages, wishedBytes: number): Effect.Effect<Prop
     const reserve = Math.min(maxReserveBytes, Math.floor(stateBytes / 16))
 
     let isUpgraded = false
-    let remembers = false
     const upgrade = Effect.gen(function*() {
-      if (!isUpgraded) yield* replica.propose({ _tag: "Upgrade", reserve })
-      isUpgraded = true
+      yield* replica.propose({ _tag: "Upgrade", reserve })
       yield* replica.propose({ _tag: "Tick", minute: 1 })
-      remembers = true
-    }).pipe(
-      Effect.catchIf(isUnsupported, () => Effect.void)
-    )
+      isUpgraded = true
+    }).pipe(Effect.retry({ while: isUnsupported, schedule: untilMet }))
     const attempt = (command: Store): Proposal =>
       Effect.suspend(() => {
         const propose = () =>
-          isUpgraded
-            ? Effect.catchIf(replica.propose(command), isTooLarge, () => inParts(replica, command, partBytes))
-            : replica.propose(earlierFormOf(command))
-        return Effect.catchIf(remembers ? propose() : Effect.flatMap(upgrade, propose), isFull, refuseHuge(command))
+          Effect.catchIf(replica.propose(command), isTooLarge, () => inParts(replica, command, partBytes))
+        return Effect.catchIf(isUpgraded ? propose() : Effect.flatMap(upgrade, propose), isFull, refuseHuge(command))
       })
     // The package repeats a reply with another id, which the machine takes for the reply of another run. The same
     // command is harmless.
@@ -125,15 +125,6 @@ const inParts = (replica: Messages, command: Store, partBytes: number): Proposal
   })
 
 const isInsideCharacter = (byte: number): boolean => (byte & 0xc0) === 0x80
-
-/** The command for a cluster with members of release 0.2.0. */
-const earlierFormOf = (command: Store): Command => {
-  // that release evicts a large reply in the command that stores it, unless there is no limit
-  if (command._tag === "Reply") return { ...command, maxBytes: Number.MAX_SAFE_INTEGER }
-  const { parent, sender: _sender, ...content } = command
-  const isOfWorkflow = parent !== undefined || (content.heldBy !== undefined && !isRun(content))
-  return { ...content, _tag: "Save", maxBytes: isOfWorkflow ? Number.MAX_SAFE_INTEGER : content.maxBytes }
-}
 
 /** Waits for one interval, and removes the evicted requests and the parts from before it. It also counts the minutes. */
 const sweep = (replica: Messages): Effect.Effect<void, Unavailable | OutcomeUnknown> =>

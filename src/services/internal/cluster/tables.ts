@@ -75,7 +75,7 @@ export interface Span {
 }
 
 /**
- * The state of release 0.2.0. `unfinished` has request ids by shard, `addresses` by entity, `keys` by primary key, and
+ * The state of format 2. `unfinished` has request ids by shard, `addresses` by entity, `keys` by primary key, and
  * `finished` by place. `bytes` is the size that `maxBytes` limits.
  */
 export interface FirstState extends Span {
@@ -88,7 +88,7 @@ export interface FirstState extends Span {
 }
 
 /**
- * The state of release 0.3.0.
+ * The state of format 3.
  *
  * - `reserve`: the maximum size of `recent`. It is 0 until the command `Upgrade`, and until then
  *   the other fields are empty.
@@ -270,7 +270,7 @@ export class Tables {
     return this.reserve > 0
   }
 
-  /** Whether the keys of evicted requests and all early signals are kept. Release 0.3.0 drops them. */
+  /** Whether the keys of evicted requests and all early signals are kept. Format 3 drops them. */
   get remembers(): boolean {
     return this.digests.minute > 0
   }
