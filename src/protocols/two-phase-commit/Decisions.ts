@@ -30,7 +30,6 @@ export interface Decisions {
  * - `Decide`: `lowest` is the floor of the coordinator, if the coordinator asks.
  * - `Forget`: all participants have carried it out. With the sequence 0, which no transaction has, the coordinator has
  *   left. If its floor is still at this position, it becomes part of one floor for all coordinators without their own.
- *   Releases before 0.6.0 ignore that, so it must not enter a log that they may read.
  *
  * @since 0.1.0
  * @category models

@@ -44,7 +44,7 @@ export interface Command {
   readonly by: NodeId
   readonly request: Exclude<Request, { readonly _tag: "Held" }>
   /**
-   * A number that grows with each process of the node. Only replicas that know version 2 can read it. Defaults to 0.
+   * A number that grows with each process of the node. Defaults to 0.
    *
    * @since 0.4.0
    */

@@ -45,7 +45,7 @@ const records: ReadonlyArray<Durable.Record> = [
 ]
 
 describe("the codec of Paxos Commit", () => {
-  it("law: base and floors are written where Synod 0.3.0 ignores them", () => {
+  it("law: base and floors are written as records of unused sequences, and at the end of a checkpoint", () => {
     const ignored: ReadonlyArray<Durable.Record> = [
       { _tag: "Done", transaction: "base:999999990000000:900000000000000" },
       { _tag: "Repaired", transaction: "a:1:900000000000002" }
@@ -57,7 +57,7 @@ describe("the codec of Paxos Commit", () => {
     expect(checkpointOf(records).slice(0, released.length)).toEqual(released)
   })
 
-  it("law: a partial roster is written as one whose coordinator is no member, which Synod 0.4.0 cannot lead", () => {
+  it("law: a partial roster is written as one whose coordinator is no member", () => {
     const foreign = { coordinator: NodeId.make("\u{FFFF}partial roster"), participants: [a, b] }
     const bytesOf = (roster: Durable.Roster) => encodeSync(messageCodec, { _tag: "Lead", transaction, roster, ballot })
     expect(bytesOf(partial)).toEqual(bytesOf(foreign))

@@ -1,6 +1,6 @@
 /**
  * Each disk has a range of epochs of its own. So a node on a new disk repeats no id, and can tell the transactions of a
- * former disk from those that it has aborted. Disks from before version 0.4.0 have the range 0.
+ * former disk from those that it has aborted. A disk that has recorded no range has the range 0.
  *
  * @internal
  */

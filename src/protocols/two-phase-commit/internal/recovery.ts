@@ -34,7 +34,7 @@ export const inherited = (transactions: ReadonlyArray<TxId>): ReadonlyArray<TxId
   transactions.filter((one) => partsOf(one).sequence < firstAlone)
     .sort((a, b) => isBefore(partsOf(a), partsOf(b)) ? -1 : 1)
 
-/** The floor under this name has the epoch 1 while a log decides for the node. Earlier releases ignore it. */
+/** The floor under this name has the epoch 1 while a log decides for the node. */
 const log = nodeId("two-phase-commit-decisions")
 
 /**

@@ -41,11 +41,11 @@ export const status = oneOf<Status>("status", ["pending", "committed", "aborted"
 export const heuristic = struct<Heuristic>({ resolved: decision, decision: optional(decision) })
 
 /**
- * Adds optional fields to a released layout, which stays as it was while they are absent. Otherwise they come first,
- * after a `mark` with which no released value begins.
+ * Adds optional fields to a layout. While they are absent, they take no bytes. Otherwise they come first,
+ * after a `mark` with which no value of `plain` begins.
  */
 export const extended = <A, B>(
-  released: Layout<A>,
+  plain: Layout<A>,
   mark: ReadonlyArray<number>,
   added: Layout<B>,
   isPresent: (value: B) => boolean
@@ -55,14 +55,14 @@ export const extended = <A, B>(
       for (const byte of mark) writer.u8(byte)
       added.encode(value, writer)
     }
-    released.encode(value, writer)
+    plain.encode(value, writer)
   },
   decode: (reader) => {
     // the added fields are optional
-    if (mark.some((byte, i) => reader.bytes[reader.offset + i] !== byte)) return released.decode(reader) as A & B
+    if (mark.some((byte, i) => reader.bytes[reader.offset + i] !== byte)) return plain.decode(reader) as A & B
     for (const _ of mark) reader.u8()
     const fields = added.decode(reader)
-    return { ...released.decode(reader), ...fields }
+    return { ...plain.decode(reader), ...fields }
   }
 })
 

@@ -72,8 +72,8 @@ const clear = (node: TwoPhaseNode, decider: Decider, name: NodeId): Effect.Effec
   })
 
 /**
- * Only nodes on PostgreSQL forget the name. Their names never stop coming, and no release before 0.6.0 reads their log.
- * A member with a disk leaves one floor behind, so that its cluster can still return to such a release.
+ * Only nodes on PostgreSQL forget the name, because their names never stop coming. That raises the floor of all future
+ * coordinators, and new disks would use up the epochs much faster. So a member with a disk leaves one floor behind.
  */
 const fence = (decider: Decider, name: NodeId, forgetsName: boolean): Effect.Effect<void> =>
   Effect.gen(function*() {

@@ -1,7 +1,7 @@
 /**
  * A commit in the log lists its nodes, and then a label for each participant at each of them. Without the labels, no node
- * could tell whether it sees all the participants of one that has left. They have the form of names of nodes, so that
- * the log keeps the Schema of earlier releases.
+ * could tell whether it sees all the participants of one that has left. They have the form of names of nodes, and
+ * share one list with them.
  *
  * @internal
  */

@@ -31,11 +31,7 @@ const nodes = list(nodeId)
 /** Stands in the place of the coordinator of a partial roster. No cluster has a member of this name. */
 const nobody = NodeIds.make("\u{FFFF}partial roster")
 
-/**
- * A partial roster is written with the coordinator `nobody`, and with its real coordinator before its participants.
- * Synod 0.4.0 would take any other form for a whole roster, or close the connection. It finds no acceptors for this
- * one. So it ignores a ballot for a transaction that it does not know, and can never lead with such a roster.
- */
+/** A partial roster is written with the coordinator `nobody`, and with its real coordinator before its participants. */
 const roster = convert(
   struct<Omit<Roster, "isPartial">>({ coordinator: nodeId, participants: nodes, voteTimeout: optional(varint) }),
   (written): Roster => {
@@ -66,9 +62,9 @@ export const messageCodec = union<Message<Work>>("message", {
   Status: [11, { transaction, status }]
 })
 
-type Released = Exclude<Record, { readonly _tag: "Began" | "Floor" }>
+type Written = Exclude<Record, { readonly _tag: "Began" | "Floor" }>
 
-const releasedRecord = union<Released>("record", {
+const writtenRecord = union<Written>("record", {
   Prepared: [0, { transaction, roster }],
   Accepted: [1, { transaction, instances }],
   Outcome: [2, { transaction, decision, isOver: boolean }],
@@ -83,16 +79,13 @@ const unused = 9 * TxIds.firstAlone
 
 const shifted = (name: string, by: number): string => name.replace(/\d+$/, (sequence) => `${Number(sequence) + by}`)
 
-/**
- * The records of the journal. `Began` and `Floor` are written as `Done` and `Repaired` of an unused sequence. These have
- * no effect in Synod 0.3.0, so a node can return to it.
- */
-export const recordCodec = convert(releasedRecord, (record): Record => {
+/** The records of the journal. `Began` and `Floor` are written as `Done` and `Repaired` of an unused sequence. */
+export const recordCodec = convert(writtenRecord, (record): Record => {
   const parts = TxIds.parse(record.transaction)
   if (parts === undefined || parts.sequence < unused) return record
   if (record._tag === "Done") return { _tag: "Began", base: parts.epoch }
   return record._tag === "Repaired" ? { _tag: "Floor", transaction: shifted(record.transaction, -unused) } : record
-}, (record): Released => {
+}, (record): Written => {
   if (record._tag === "Began") return { _tag: "Done", transaction: `base:${record.base}:${unused}` }
   return record._tag === "Floor" ? { _tag: "Repaired", transaction: shifted(record.transaction, unused) } : record
 })
@@ -100,7 +93,7 @@ export const recordCodec = convert(releasedRecord, (record): Record => {
 const byTransaction = <A>(value: Layout<A>): Layout<PersistentMap<A>> =>
   convert(list(pair<string, A>(transaction, value)), (pairs) => PersistentMap.from(pairs), (all) => [...all])
 
-const releasedDurable = struct<Durable>({
+const required = struct<Durable>({
   prepared: byTransaction(roster),
   instances: byTransaction(instances),
   recent: byTransaction(decision),
@@ -109,16 +102,16 @@ const releasedDurable = struct<Durable>({
   heuristics: byTransaction(heuristic)
 })
 
-const added = struct<Pick<Durable, "base" | "floors">>({
+const trailer = struct<Pick<Durable, "base" | "floors">>({
   base: optional(varint),
   floors: optional(map(string, position))
 })
 
-/** The content of a checkpoint. Synod 0.3.0 stops reading before the added fields. */
+/** The content of a checkpoint. It ends before `base` and `floors` if it has neither. */
 export const durableCodec: Layout<Durable> = {
   encode: (durable, writer) => {
-    releasedDurable.encode(durable, writer)
-    if (durable.base !== undefined || durable.floors !== undefined) added.encode(durable, writer)
+    required.encode(durable, writer)
+    if (durable.base !== undefined || durable.floors !== undefined) trailer.encode(durable, writer)
   },
-  decode: (reader) => ({ ...releasedDurable.decode(reader), ...(reader.remaining > 0 && added.decode(reader)) })
+  decode: (reader) => ({ ...required.decode(reader), ...(reader.remaining > 0 && trailer.decode(reader)) })
 }

@@ -78,10 +78,7 @@ const read = (declaration: string): Layouts => {
   return layouts
 }
 
-/**
- * The fingerprint with its prefix, followed by the id of the participant. Synod 0.1.0 does not know such a
- * participant, and votes no.
- */
+/** The fingerprint with its prefix, followed by the id of the participant. */
 const marked = /^\0([0-9a-f]{16})/
 
 export const nameOf = (participant: string, { layout }: WrittenPayload): string =>

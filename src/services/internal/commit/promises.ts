@@ -182,7 +182,7 @@ const labelOf = (id: string): string => isNodeId(id) ? id : `${id.replace(/\W/g,
 /** No transaction has a sequence from here on. Paxos Commit decodes those that it uses before this codec sees them. */
 const unused = 8 * TxIds.firstAlone
 
-/** A record is written as two `Repaired` of unused sequences. Synod 0.3.0 ignores these, so a node can return to it. */
+/** A record is written as two `Repaired` of unused sequences: one for its transaction, and one for its participant. */
 const recordCodec = <R extends Committing["record"]>(inner: Codec<R>): Codec<R | Promised> => {
   const repaired = (name: string, epoch: number, sequence: number) =>
     ({ _tag: "Repaired", transaction: `${name}:${epoch}:${unused + sequence}` }) as R // see `Committing`

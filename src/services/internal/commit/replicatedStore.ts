@@ -23,7 +23,6 @@ import {
 import type { NodeId } from "../../../core/NodeId.js"
 import type { Codec } from "../../../network/Codec.js"
 import { combine } from "../../../network/Codec.js"
-import { firstComparing } from "../../../node/internal/identity/formats.js"
 import type { Command, Result, State } from "../../../protocols/two-phase-commit/ReplicatedStore.js"
 import { apply, idOf, initial } from "../../../protocols/two-phase-commit/ReplicatedStore.js"
 import type { Reply, Request } from "../../../protocols/two-phase-commit/StoreNode.js"
@@ -84,7 +83,7 @@ const parts = combine<State, readonly [number, State["store"]["store"], State["s
 )
 
 /**
- * Without `digest`, because replicas of Synod 0.1.0 compute a digest of the bytes of the whole state.
+ * Without `digest`: the digest of a state is that of all its bytes, and must stay the same.
  *
  * @internal
  */
@@ -125,17 +124,6 @@ export const replicate = (name: string): Effect.Effect<Log, StartError, Consensu
       )
   )
 
-/** Whether all members can read a command with `process`. After the first such command, they have to. */
-const readsProcesses = (log: Log, self: NodeId): Effect.Effect<boolean, Transient> =>
-  Effect.flatMap(
-    log.status,
-    ({ members, version = 1 }) =>
-      version >= 2 ||
-        (members.length > 0 && members.every(({ node, protocol = 0 }) => node === self || protocol >= firstComparing))
-        ? Effect.succeed(true)
-        : Effect.mapError(log.read(({ processes }) => processes !== undefined, { level: "stale" }), transient)
-  )
-
 /**
  * Returns the function by which this process makes requests to the store. The store remembers each node that has
  * numbered its processes, so a node without `hasLastingName` does not begin that. Its commit layer fences former
@@ -151,11 +139,11 @@ export const asking = (
   const numbered = Effect.flatMap(
     Effect.suspend(() =>
       hasLastingName()
-        ? readsProcesses(log, by)
+        ? Effect.succeed(true)
         : Effect.mapError(log.read(({ processes }) => processes?.has(by) === true, { level: "stale" }), transient)
     ),
-    (isRead) =>
-      !isRead ?
+    (isNumbered) =>
+      !isNumbered ?
         Effect.succeed(undefined) :
         Effect.mapBoth(log.propose({ by, request: { _tag: "Read", keys: [] } }), {
           onFailure: transient,

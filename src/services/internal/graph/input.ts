@@ -2,7 +2,7 @@
  * Ties each job to the graph and the nodes that it began with. Its task carries their checksum, and so do its messages
  * and its checkpoints. A node with another input takes no part in the job, and drops its checkpoints.
  *
- * The checksum is one more parameter, which releases up to 0.5.0 pass on unread. Their own jobs have none.
+ * The checksum is one more parameter. A checkpoint that 0.5.0 or an earlier release has stored has none.
  *
  * @internal
  */
