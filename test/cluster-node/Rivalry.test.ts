@@ -11,7 +11,7 @@ const nodeOf = (node: string, history: number | undefined, members: string, more
   members: [...members],
   hasLeader: true,
   isRunning: true,
-  isReleased: false,
+  isBare: false,
   peers: [..."abcde"],
   tokens: [],
   meetings: [],
@@ -25,7 +25,7 @@ const look = (self, ...others) => {
   const peers = others.map((peer) => ({
     node: peer.node,
     historyOf: () => peer.history,
-    rivals: peer.isReleased ? undefined : { peers: peer.peers, standings: standingsOf(peer), meetings: peer.meetings }
+    rivals: peer.isBare ? undefined : { peers: peer.peers, standings: standingsOf(peer), meetings: peer.meetings }
   }))
   self.meetings = advance(self.meetings, {
     self: self.node,
@@ -65,9 +65,9 @@ describe("a rival", () => {
     }
   })
 
-  it("may run the released version", () => {
-    expect(look(nodeOf("a", 1, "ac"), nodeOf("b", 2, "b", { isReleased: true }))).toContain("the data of b")
-    expect(look(nodeOf("a", 1, "ac"), nodeOf("c", 1, "ac", { isReleased: true }))).toBeUndefined()
+  it("may run on a bare Consensus", () => {
+    expect(look(nodeOf("a", 1, "ac"), nodeOf("b", 2, "b", { isBare: true }))).toContain("the data of b")
+    expect(look(nodeOf("a", 1, "ac"), nodeOf("c", 1, "ac", { isBare: true }))).toBeUndefined()
   })
 
   it("is no node whose replica has stopped, and no node of unknown history", () => {
@@ -80,7 +80,7 @@ describe("a member with another history", () => {
   it.each([
     ["is alone", nodeOf("c", 2, "c", { peers: [] })],
     ["has the folder of a twin cluster", nodeOf("c", 2, "abc", { hasLeader: false })],
-    ["runs the released version", nodeOf("c", 2, "c", { isReleased: true })]
+    ["runs on a bare Consensus", nodeOf("c", 2, "c", { isBare: true })]
   ])("does not stop the majority if it %s", (_, stray) => {
     expect(look(nodeOf("a", 1, "abc"), stray)).toBeUndefined()
   })
@@ -129,15 +129,15 @@ describe("a decision", () => {
   })
 })
 
-describe("a rival on 0.4.0, which keeps serving,", () => {
-  const old = nodeOf("b", 2, "bd", { isReleased: true })
+describe("a rival on a bare Consensus, which keeps serving,", () => {
+  const bare = nodeOf("b", 2, "bd", { isBare: true })
 
   it("must be stopped before a token is offered or counts", () => {
     const a = nodeOf("a", 1, "ac")
-    const problem = look(a, old)
+    const problem = look(a, bare)
     expect([tokensIn(problem), problem]).toEqual([undefined, expect.stringContaining("stop all its nodes first")])
     a.tokens = tokensIn(look(a))
-    expect(look(a, old)).toContain("ignores SYNOD_ACCEPT_DISK")
+    expect(look(a, bare)).toContain("ignores SYNOD_ACCEPT_DISK")
     // after a restart, the rival may only not have connected yet
     expect(look(Object.assign(a, { isStarting: true }))).toContain("stop all its nodes first")
     expect(look(Object.assign(a, { isStarting: false }))).toBeUndefined()
@@ -145,10 +145,10 @@ describe("a rival on 0.4.0, which keeps serving,", () => {
 
   it("stops each member of the side that was kept when it returns, until a new token is given", () => {
     const [a, c] = [nodeOf("a", 1, "ac"), nodeOf("c", 1, "ac")]
-    look(a, old)
+    look(a, bare)
     c.tokens = tokensIn(look(c, a))
     expect([look(c, a), look(a, c)]).toEqual([undefined, undefined])
-    expect([look(a, c, old), look(c, a)]).toEqual(Array(2).fill(expect.stringContaining("the data of b")))
+    expect([look(a, c, bare), look(c, a)]).toEqual(Array(2).fill(expect.stringContaining("the data of b")))
     c.tokens = tokensIn(look(c, a))
     expect([look(c, a), look(a, c)]).toEqual([undefined, undefined])
   })

@@ -190,7 +190,7 @@ describe("a stand-alone ActorNode", () => {
   )
 
   it.sim(
-    "removes members as in 0.4.0 if the application keeps journals of its own in the folder",
+    "removes members if the application keeps journals of its own in the folder",
     sim(),
     Effect.gen(function*() {
       const five = [..."abcde"]

@@ -93,12 +93,9 @@ export const takeInventory = (
     const findings: Findings = {
       isKnownElsewhere,
       hadData: pastData.hadData,
-      isMissingElsewhere: ({ data, machine }) =>
+      isMissingElsewhere: ({ machine }) =>
         others().some(([, heard]) =>
-          heard._tag === "Declared"
-            ? heard.declaration.machines.every(({ name }) => name !== machine)
-            // a node that declares nothing is an `ActorNode` of 0.4.0
-            : heard._tag === "Undeclared" && data !== "actor store"
+          heard._tag === "Declared" && heard.declaration.machines.every(({ name }) => name !== machine)
         ),
       // a rollout that replaces the disks one by one would otherwise destroy each copy of those data
       delay: () => {

@@ -64,7 +64,7 @@ const mostMachines = 512
 
 /**
  * The time of the last backup also only grows, and must reach all members. So it is stored as the generation of a
- * machine that does not exist, which earlier releases pass on too. It is doubled, because an even one claims no data.
+ * machine that does not exist. It is doubled, because an even one claims no data.
  */
 const lastBackup = "synod/last-backup"
 

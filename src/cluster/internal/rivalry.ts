@@ -12,11 +12,11 @@
  * Each number of a meeting only grows, and nodes merge two copies by taking the greater one. They therefore agree
  * whatever is lost or repeated, and a node that was down cannot bring back a meeting that is over.
  *
- * A rival on Synod 0.4.0 knows none of this, and keeps serving. While it is connected, no token counts, and an earlier
- * decision for this side is void.
+ * A rival whose layers are composed by hand knows none of this, and keeps serving. While it is connected, no token
+ * counts, and an earlier decision for this side is void.
  *
  * Guarantee: of two nodes that reach each other and have different histories, at most one serves, if one of them runs
- * this release.
+ * these rules.
  * Non-goals: to choose the right history, and to notice a rival that no node reaches.
  */
 import { acceptance, foreignData } from "../../node/internal/identity/policy.js"
@@ -28,7 +28,7 @@ export interface Peer {
   readonly node: string
   /** `undefined` if it has no data of this machine, or has not opened them yet. */
   readonly historyOf: (machine: string) => History | undefined
-  /** `undefined` if it runs Synod 0.4.0, which declares only histories. */
+  /** `undefined` if it runs on a bare `Consensus`, which declares only histories. */
   readonly rivals: Rivals | undefined
 }
 
@@ -138,8 +138,8 @@ const closed = (meeting: Meeting, { peers }: View): Meeting => {
   return isBlank || areOne(history, own) ? { ...meeting, generation: generation + 1 } : meeting
 }
 
-/** Notes which release a rival runs, while it is connected. */
-const withRelease = (meeting: Meeting, { peers }: View): Meeting => {
+/** Notes whether a rival follows these rules, while it is connected. */
+const withConduct = (meeting: Meeting, { peers }: View): Meeting => {
   const peer = peers.find(({ node }) => node === meeting.node)
   if (peer === undefined || !areOne(peer.historyOf(meeting.machine), meeting.history)) return meeting
   return { ...meeting, neverStops: peer.rivals === undefined }
@@ -182,7 +182,7 @@ const bounded = (meetings: Meetings): Meetings => {
 export const advance = (known: Meetings, view: View): Meetings => {
   const { isStarting = false, peers, tokens } = view
   const seen = peers.reduce((meetings, peer) => opened(meetings, peer, view), merged(known, view))
-  const decided = withDecisions(seen.map((meeting) => closed(withRelease(meeting, view), view)), peers)
+  const decided = withDecisions(seen.map((meeting) => closed(withConduct(meeting, view), view)), peers)
   // a token arrives with a restart, and so before the connection that would show that the rival still runs
   const mayStillServe = decided.some((meeting) =>
     isDefied(meeting, peers) || (isStarting && stops(meeting) && meeting.neverStops === true)
@@ -204,20 +204,22 @@ export const problemOf = (meetings: Meetings, peers: View["peers"]): string | un
   if (lost.length > 0) {
     return `${cause}. An operator has kept the data of ${namesIn(lost).join(", ")}. On this side, ${ofGivingUp}`
   }
-  const old = stopping.filter((meeting) => meeting.neverStops === true || isDefied(meeting, peers))
-  const ofOld = old.length === 0 ?
+  const defiant = stopping.filter((meeting) => meeting.neverStops === true || isDefied(meeting, peers))
+  const ofDefiant = defiant.length === 0 ?
     "" :
-    ` The side of ${namesIn(old).join(", ")} runs Synod 0.4.0, which does not stop ` +
+    ` The side of ${namesIn(defiant).join(", ")} has layers composed by hand, and does not stop ` +
     "by itself, so stop all its nodes first."
   const choice = `Choose the side whose data stay. On the other side, ${ofGivingUp}`
-  if (old.some((meeting) => isDefied(meeting, peers))) {
-    return `${cause}.${ofOld} Until then, this node ignores ${acceptance}. ${choice}`
+  if (defiant.some((meeting) => isDefied(meeting, peers))) {
+    return `${cause}.${ofDefiant} Until then, this node ignores ${acceptance}. ${choice}`
   }
   const needed = stopping.reduce<Meetings>(
     (chosen, meeting) => chosen.some((one) => decides(one, meeting)) ? chosen : [...chosen, meeting],
     []
   )
   const twice = stopping.some(({ kept }) => kept > 0) ? " Both sides have been kept, so decide again." : ""
-  return `${cause}.${ofOld || twice} ${choice}. To let this side serve before that, start one of its nodes once with ` +
+  return `${cause}.${
+    ofDefiant || twice
+  } ${choice}. To let this side serve before that, start one of its nodes once with ` +
     `${acceptance}=${needed.map(tokenOf).join()}`
 }

@@ -111,7 +111,7 @@ const absent = ({ services }: Operated, route: keyof Handlers): Effect.Effect<ne
 
 const hasActors = (services: Services): boolean => services.all.some(({ data }) => data === "actor store")
 
-/** The first word of a log line. Scripts and alerts of 0.4.0 look for "durable actors". */
+/** The first word of a log line. Alerts look for "durable actors". */
 export const subjectOf = (services: Services): string => hasActors(services) ? "durable actors" : "synod"
 
 const withoutActors = ({ node }: Operated): Overview => ({
@@ -161,7 +161,7 @@ const scrape = (
       add(gauge("synod_service_ready", "1 if the service can serve calls.", isReady), { node, service })
     }
     for (const { data, name: service, status } of all) {
-      // the series of the actor store had no label in 0.4.0, and dashboards select them so
+      // the series of the actor store have no label, so they are the same as at an `ActorNode`
       const labels = data === "actor store" ? {} : { service }
       for (const family of status === undefined ? [] : Prometheus.statusFamilies(yield* status)) add(family, labels)
     }

@@ -5,7 +5,7 @@
  * backup --Pause--> each member: new writes wait          backup --Resume--> member --Resumed(its services)--> backup
  * ```
  * Guarantee: a pause ends after its time, whatever happens to the node that takes the backup, and it fails no write.
- * Non-goal: to keep writes out for certain. A member may miss the message, restart, or run an earlier release. The backup
+ * Non-goal: to keep writes out for certain. A member may miss the message, or restart. The backup
  * finds such a write itself (`moment.ts`), so only its liveness depends on the pause.
  */
 import * as Duration from "effect/Duration"

@@ -1,6 +1,6 @@
 /**
  * The time of the last backup of nodes on PostgreSQL that run no durable actors. Like the notes about the server, it is
- * a row of the table `piece` under a number that no log has, so earlier releases never read it.
+ * a row of the table `piece` under a number that no log has.
  */
 import { PgClient } from "@effect/sql-pg/PgClient"
 import * as Effect from "effect/Effect"

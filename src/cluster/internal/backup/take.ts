@@ -186,8 +186,7 @@ const noMoment = (obstacle: string, silent: ReadonlyArray<string>): string =>
   `the backup found no moment at which all services were at rest: ${obstacle}. ` +
   (silent.length === 0
     ? "Try again. On slow machines, raise lostAfter, which bounds the pause of the writes"
-    : `The request to pause got no answer from ${silent.join(", ")}. Try again when all members are connected, and ` +
-      "run Synod 0.6.0 or later")
+    : `The request to pause got no answer from ${silent.join(", ")}. Try again when all members are connected`)
 
 /** The actors come first, because their snapshot ends if nobody reads it for a minute. */
 const framesOf = (manifest: Manifest, { actors, captures, commits }: Moment): Frames => {
@@ -208,7 +207,7 @@ const framesOf = (manifest: Manifest, { actors, captures, commits }: Moment): Fr
     Effect.zipRight(turn, next),
     (step) => step.done === true ? Effect.fail(Option.none<BackupFailed>()) : Effect.succeed(step.value)
   ))
-  // earlier releases can read the backup of a node that has only durable actors
+  // the backup of a node that has only durable actors is an archive of actors
   const hasOnlyActors = captures.length + manifest.omitted.length === 0
   return Stream.fromIterable<Frame>(hasOnlyActors ? [] : [{ _tag: "Manifest", manifest }]).pipe(
     Stream.concat(actors ?? Stream.empty),
