@@ -429,10 +429,12 @@ export const bugs = [
         Peer.prototype.step.call(this, request)
       },
       receive: (envelope) => {
-        const [{ frame, session, to }, { former, own, theirs }] = [envelope, this.state]
+        const [{ frame, session, to }, { own, theirs }] = [envelope, this.state]
         const plain = frame._tag === "Hello" ? { _tag: "Ready" } : frame
-        const isNew = frame._tag !== "Over" && (to === 0 || to === own) && session !== theirs && session !== former
-        Peer.prototype.receive.call(this, { ...envelope, frame: plain, to: isNew ? 0 : to })
+        const isNew = frame._tag !== "Over" && (to === 0 || to === own) && session !== this.heardIn
+        if (isNew && theirs !== 0) Peer.prototype.step.call(this, { _tag: "Lose" })
+        const isTaken = isNew || (to === 0 && session === theirs)
+        Peer.prototype.receive.call(this, { ...envelope, frame: plain, to: isTaken ? this.state.own : to })
       }
     })`,
     needs: ["actors", "long faults"]
@@ -483,14 +485,14 @@ export const bugs = [
   {
     name: "declared-failure-changes",
     file: `${actor}/remote/outcomes.ts`,
-    at: "(«!isCurrent || error.address.incarnation === incarnation»)",
+    at: "&& «error.address.incarnation === incarnation»",
     bug: "true",
     needs: ["actors"]
   },
   {
     name: "trace-stops-at-the-border",
     file: `${actor}/remote/Peer.ts`,
-    at: "«span === undefined || version < currentVersion»",
+    at: "Frame = «span === undefined»",
     bug: "true",
     needs: ["actors", "tracing"]
   },
@@ -524,10 +526,11 @@ export const bugs = [
   },
   {
     name: "registration-sends-the-whole-list",
-    file: `${actor}/remote/Peer.ts`,
-    at: "new Directory(host, «this»)",
-    bug:
-      "host.isThreadLink ? this : Object.create(this, { isCurrent: { value: false }, send: { value: (frame) => this.send(frame) }, awaitLink: { value: () => this.awaitLink() } })",
+    file: `${actor}/remote/Directory.ts`,
+    at: "«this.add(key, ref, isListed)»",
+    bug: `(this.add(key, ref, isListed), this.isThreadLink || this.system.receptionist.replay((other, one, _, from) => {
+      if (other === key && from === undefined) this.waiting.set(one, { key, ref: one, isListed: true })
+    }))`,
     needs: ["actors", "registrations"]
   },
   {

@@ -14,9 +14,9 @@ const checkSession = (parameters: { readonly [name: string]: number }) =>
 
 describe("the session between actor systems, checked to exhaustion", () => {
   it.each([
-    [{}, 1_874],
+    [{}, 1_373],
     [{ watches: 0, messages: 3, losses: 0 }, 720],
-    [{ watches: 0, drops: 0, losses: 2, restarts: 1, delays: 1 }, 3_492]
+    [{ watches: 0, drops: 0, losses: 2, restarts: 1, delays: 1 }, 1_921]
   ])("%j: both sides agree, each watch fires once, and all is told", (parameters, distinctStates) => {
     expect(checkSession(parameters)).toEqual({ distinctStates, end: "exhausted", wrong: [] })
   })
