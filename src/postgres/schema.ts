@@ -25,6 +25,8 @@ export interface Layout {
   readonly otherTables?: ReadonlyArray<string>
   /** The statements that create each version. Never change a released one. Add another one instead. */
   readonly migrations: ReadonlyArray<ReadonlyArray<string>>
+  /** Runs in the transaction of a migration, under its lock, before existing tables of a lower version are changed. */
+  readonly beforeMigration?: (sql: SqlClient.SqlClient) => Effect.Effect<void, Refusal | SqlError>
 }
 
 /** Throws a `RangeError` if PostgreSQL would refuse or shorten the name. */
@@ -43,7 +45,8 @@ export const prepare = (sql: SqlClient.SqlClient, layout: Layout): Effect.Effect
     const [found, newest] = [yield* versionOf(sql, layout), layout.migrations.length]
     if (found > newest) {
       const detail = `the tables in the schema ${identifier(layout.schema)} have version ${found}, ` +
-        `and this release knows version ${newest}`
+        `and this release knows version ${newest}. A newer release of Synod has migrated them. ` +
+        "Start this node with that release, or restore a backup from before the upgrade"
       return yield* new Refusal({ reason: "Version", detail })
     }
     if (found < newest) yield* migrate(sql, layout)
@@ -189,6 +192,8 @@ const migrate = (sql: SqlClient.SqlClient, layout: Layout) =>
       if (found === undefined) yield* sql.unsafe(`CREATE SCHEMA ${schema}`)
       yield* sql.unsafe(`CREATE TABLE IF NOT EXISTS ${layout.version} (version int PRIMARY KEY)`)
       const first = yield* reading(sql.unsafe<Row>(`SELECT max(version) AS version FROM ${layout.version}`), versionIn)
+      const isUpgrade = first > 0 && first < layout.migrations.length
+      if (isUpgrade && layout.beforeMigration !== undefined) yield* layout.beforeMigration(sql)
       for (let version = first; version < layout.migrations.length; version++) {
         for (const statement of layout.migrations[version]!) yield* sql.unsafe(statement)
         yield* sql.unsafe(`INSERT INTO ${layout.version} VALUES (${version + 1})`)
@@ -197,11 +202,11 @@ const migrate = (sql: SqlClient.SqlClient, layout: Layout) =>
   )
 
 /** Changes a schema in one transaction, while no other node does. */
-export const exclusively = (
+export const exclusively = <E>(
   sql: SqlClient.SqlClient,
   { schema }: Layout,
-  change: Effect.Effect<void, SqlError>
-): Effect.Effect<void, SqlError> =>
+  change: Effect.Effect<void, E>
+): Effect.Effect<void, E | SqlError> =>
   sql.withTransaction(Effect.gen(function*() {
     // at a higher level, a node that has waited for the lock would not see what the other one did
     yield* sql.unsafe("SET TRANSACTION ISOLATION LEVEL READ COMMITTED")
