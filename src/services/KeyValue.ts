@@ -100,10 +100,7 @@ export interface KeyValueService {
   ) => Effect.Effect<Comparison, Unavailable | OutcomeUnknown>
   /** Returns a key with its value, and with its revisions if the store keeps them: from its first transaction on. */
   readonly entry: (key: string, options?: ReadOptions) => Effect.Effect<Option.Option<Entry>, Unavailable>
-  /**
-   * Executes `success` if all comparisons hold, and `failure` otherwise, as one command. It is refused with the reason
-   * `Unsupported` while a member runs Synod 0.1.0. That release cannot read the data afterwards.
-   */
+  /** Executes `success` if all comparisons hold, and `failure` otherwise, as one command. */
   readonly transact: (
     transaction: Transaction,
     options?: ProposeOptions

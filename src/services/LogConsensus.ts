@@ -53,6 +53,7 @@ import { Lookahead } from "./internal/shared-log/Lookahead.js"
 import { keepName, nameOf } from "./internal/shared-log/name.js"
 import { logNetwork } from "./internal/shared-log/network.js"
 import type { Greeting } from "./internal/shared-log/notes.js"
+import { refusalOfOtherProtocol } from "./internal/shared-log/otherProtocols.js"
 import { findRunning } from "./internal/shared-log/peers.js"
 import { programsOf } from "./internal/shared-log/programs.js"
 import { Receipts } from "./internal/shared-log/Receipts.js"
@@ -180,6 +181,7 @@ const start = <S, C, R>(
   Effect.gen(function*() {
     const written = new SchemaReader(machine, { isOnSharedLog: true })
     const service = yield* SharedLog
+    yield* assertOneProtocol(service, settings, machine.name)
     const { entries, logs, schemas } = yield* open(service, settings, machine, written)
     yield* assertUnused(logs.notes, settings, written)
     const openPart = (part: string) => Effect.suspend(() => service.open(nameOf(settings.cluster, machine.name, part)))
@@ -217,6 +219,21 @@ const start = <S, C, R>(
       Effect.provideService(Storage, Context.get(storage, Storage))
     )
   })
+
+/** Refuses the start while a node of another version of Synod runs the machine. It precedes every write to its logs. */
+const assertOneProtocol = ({ open }: SharedLogService, { cluster, node, timeout }: Settings, machine: string) => {
+  const look = Effect.flatMap(
+    open(nameOf(cluster, machine, "notes")),
+    (notes) => refusalOfOtherProtocol(notes, node, (other) => open(nameOf(cluster, "", other)))
+  )
+  return persistently(Effect.scoped(look), timeout).pipe(
+    // notes that cannot be read keep no node from serving, and the opening of the logs reports any other error
+    Effect.orElseSucceed(() => undefined),
+    Effect.flatMap((detail) =>
+      detail === undefined ? Effect.void : new RecoveryFailed({ node, detail, isHalted: true })
+    )
+  )
+}
 
 /**
  * Refuses the start while another node has a field of the state that this release would drop without declaring it, or has classes

@@ -136,9 +136,9 @@ export interface Difference extends SchemaChange.Difference {
  * `warnings` is present if the release loses values, or if its replicas may differ depending on what `apply` does: a
  * field has vanished without a declaration, an edit needs a new `version`, or the edition of Effect changes.
  *
- * `rollback` (since 0.5.0) is present if you can go back only under conditions. Each difference names one.
+ * `rollback` is present if you can go back only under conditions. Each difference names one.
  *
- * `conditions` (since 0.5.0) names each filter of your own. Its code cannot be compared, so the verdict holds only if it
+ * `conditions` names each filter of your own. Its code cannot be compared, so the verdict holds only if it
  * accepts the same values in both releases, even under a new version. Without a new version, `conditions` also names
  * each wider type in the state or the result.
  *

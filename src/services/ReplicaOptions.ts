@@ -58,10 +58,8 @@ export interface ReplicaOptions {
   readonly checkpointBytes?: number | undefined
   /**
    * Maximum size of a snapshot in bytes that is written as a whole. A larger one is written into pages, of which the
-   * next snapshot writes only those that have changed, if every member supports this. Synod 0.1.0 cannot read
-   * pages: to return to it, start each member with `Infinity`, and stop it when `rollbackObstacles` in its status is
-   * empty. Shared logs do not use this option. Defaults to 4 MiB, and to 1 MiB for PBFT, whose replicas take snapshots
-   * more often.
+   * next snapshot writes only those that have changed. Shared logs do not use this option. Defaults to 4 MiB, and to
+   * 1 MiB for PBFT, whose replicas take snapshots more often.
    */
   readonly pagedImageBytes?: number | undefined
   /** @internal */

@@ -30,14 +30,11 @@ export interface PeerStatus {
 export interface MemberStatus {
   readonly node: NodeId
   readonly role: "voter" | "learner" | "leaving"
-  /**
-   * The version of the member's network protocol. 3 is Synod 0.1.0. Absent if this node has never been connected
-   * to the member.
-   */
+  /** The version of the member's network protocol. Absent if this node has never been connected to the member. */
   readonly protocol?: number | undefined
   /**
    * Whether the member has the same Schemas of commands, results and state as this node. Absent if the member has not
-   * declared them. Synod 0.1.0 does not declare them.
+   * declared them.
    */
   readonly hasSameSchemas?: boolean | undefined
   /**
@@ -154,11 +151,6 @@ export interface Status {
   readonly version?: number | undefined
   /** The latest version that this node knows, if it is not in force yet. */
   readonly versionChange?: VersionChange | undefined
-  /**
-   * Why Synod 0.1.0 would refuse the data of this node, as sentences. Empty if the node can return to that
-   * release. Absent while the node restarts.
-   */
-  readonly rollbackObstacles?: ReadonlyArray<string> | undefined
   /**
    * Set if members have different states and no majority has the same one, so that the correct state is unknown. An
    * unverified copy of a state on disk counts for no majority. Absent after a comparison without a difference.

@@ -5,13 +5,13 @@
  */
 import { type Codec, fromSchema } from "../network/Codec.js"
 import type { BackupRule } from "./internal/cluster-node/backup.js"
-import type { Later, Machine, Step, Untyped } from "./internal/replica/machine.js"
+import type { Machine, Step, Untyped } from "./internal/replica/machine.js"
 import type { Shape } from "./internal/replica/shape.js"
 import { withDeclared } from "./internal/replica/upgrade/edits.js"
 import { assertSound } from "./internal/replica/upgrade/stages.js"
 import { assertSynchronous, synchronous } from "./internal/replica/values/synchronous.js"
 
-export type { Later, Machine } from "./internal/replica/machine.js"
+export type { Machine } from "./internal/replica/machine.js"
 
 export type { Shape } from "./internal/replica/shape.js"
 
@@ -160,7 +160,6 @@ export interface Definition<S, C, R, SI, CI, RI, S0 = never, C0 = never, R0 = ne
    * state is then computed as without `growth`. Defaults to false.
    */
   readonly isGrowthVague?: boolean | undefined
-  readonly later?: Later<NoInfer<S>, NoInfer<C>> | undefined
 }
 
 /**
@@ -190,8 +189,7 @@ export const machine = <const S, C, const R, SI, CI, RI, S0 = never, C0 = never,
   name: string,
   definition: Definition<S, C, R, SI, CI, RI, S0, C0, R0>
 ): Machine<S, C, R> => {
-  const { apply, applyAll, command, growth, initial, isGrowthVague, later, result, state, version: known = 1 } =
-    definition
+  const { apply, applyAll, command, growth, initial, isGrowthVague, result, state, version: known = 1 } = definition
   if (!Number.isSafeInteger(known) || known < 1) {
     throw new RangeError(`machine ${JSON.stringify(name)}: version must be a positive integer, got ${known}`)
   }
@@ -216,7 +214,6 @@ export const machine = <const S, C, const R, SI, CI, RI, S0 = never, C0 = never,
         applyAll(before, commands, Math.max(version, minVersion), revision, series)),
     growth,
     isGrowthVague,
-    later: migration === undefined ? later : undefined, // Synod 0.1.0 knows no versions
     command: codecOf(command),
     result: codecOf(result),
     state: withDeclared(name, codecOf(state), definition)

@@ -12,7 +12,7 @@
  * @since 0.2.0
  */
 import type * as Effect from "effect/Effect"
-import type { Page, PageLost, PageName, PageReader, PageWriter } from "../core/Pages.js"
+import type { PageLost, PageName, PageReader, PageWriter } from "../core/Pages.js"
 import type { Salvage } from "./internal/Salvage.js"
 import type { StorageClosed, StorageFailed } from "./StorageError.js"
 
@@ -52,8 +52,6 @@ export interface Pages extends PageReader, PageWriter {
    * at most `bytes`, or one page. Missing pages are skipped.
    */
   readonly preload: (names: ReadonlyArray<PageName>, bytes: number) => Effect.Effect<void>
-  /** @deprecated It does nothing. Handing a page to another thread costs more than the hash that `write` computes. */
-  readonly prepare: (pages: ReadonlyArray<Page>) => Effect.Effect<void>
   /**
    * Adds a page unless it exists, and returns its name. The page is durable when the next `flush` completes. Writing is
    * cheap, because the disk works outside the event loop: wait for `room` between two slices of writes.

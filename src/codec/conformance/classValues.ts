@@ -136,7 +136,7 @@ const defaultsOf = (ast: AST.AST): ReadonlyArray<string> => {
     .flatMap(({ from, to }) => isOptional(ast.from, from) && !isOptional(ast.to, to) ? String(from) : [])
 }
 
-/** Returns what a machine adds to the description of a codec. It is no part of the fingerprint, and Synod 0.4.0 ignores it. */
+/** Returns what a machine adds to the description of a codec. It is no part of the fingerprint. */
 export const classNotesOf = <A>(codec: Codec<A>): { readonly classNotes?: ClassNotes } => {
   const parts = [...allPartsOf(...schemasOf(codec))]
   const measured = parts.filter((ast) => isClass(ast) && hasFilterIn(ast))

@@ -5,8 +5,7 @@
 import type * as AST from "effect/SchemaAST"
 import { combinations, compositions, derivations, originalOf } from "../derivations.js"
 import { AnnotationId } from "../schema/declaredCodec.js"
-import { type Defaults, defaultsOf, noDefaults, partsOf } from "../schema/defaults.js"
-import { isOverlapping } from "../schema/overlaps.js"
+import { type Defaults, defaultsOf, noDefaults } from "../schema/defaults.js"
 import type { Codec } from "../types.js"
 import { detailed } from "./detail.js"
 import { type Described, unnamed } from "./shape.js"
@@ -25,22 +24,6 @@ export const isDescribed = <A>(codec: Codec<A>): boolean => codec.format !== und
 
 const hasParts = <A>(codec: Codec<A>): boolean =>
   derivations.has(originalOf(codec)) || (compositions.get(originalOf(codec))?.parts.some(isDescribed) ?? false)
-
-/**
- * Whether a codec has a union in which one member may drop a part of a value that another keeps. Release 0.2.0 writes
- * such a value under the first member that accepts it, so its digests are not comparable.
- */
-export const hasOverlap = <A>(codec: Codec<A>): boolean => {
-  const root = derivations.get(originalOf(codec))?.ast
-  if (root === undefined) return compositions.get(originalOf(codec))?.parts.some(hasOverlap) ?? false
-  const all = new Set([root])
-  for (const ast of all) {
-    const own = ast.annotations[AnnotationId] as Codec<unknown> | undefined // the annotation exists for this
-    if (own === undefined ? ast._tag === "Union" && isOverlapping(ast) : hasOverlap(own)) return true
-    for (const part of partsOf(ast)) all.add(part)
-  }
-  return false
-}
 
 const sides = new WeakMap<object, Side>()
 

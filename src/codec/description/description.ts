@@ -26,7 +26,7 @@ export interface Description {
   /**
    * What the Schema says besides the layout: the identifiers of transformations, the brands and filters of both sides,
    * and the encoded names of fields. `edits` turn `[type, definitions]` into those with the details. Absent if there is
-   * nothing to add. Version 0.2.0 neither writes nor reads it.
+   * nothing to add. A description of format 2 has none.
    */
   readonly detail?: { readonly fingerprint: string; readonly edits: ReadonlyArray<notation.Edit> }
 }

@@ -1,6 +1,6 @@
 /**
  * Codecs and descriptions that have the `removed` and `renamed` of their release. A description has them in `declares`,
- * so a release that goes back finds a renamed field. They are no part of its fingerprint, and Synod 0.3.0 ignores them.
+ * so a release that goes back finds a renamed field. They are no part of its fingerprint.
  */
 import * as Either from "effect/Either"
 import { sideOf } from "../description/composition.js"

@@ -177,7 +177,7 @@ export const names = ["none", "crash", "network", "gray", "byzantine", "all", "d
  *
  * - `mixed`: most seeds let requests overlap, and add bursts of faults that follow the steps of the nodes. Some of them
  *   stay within the faults that their model declares. The others are those of `random`.
- * - `random`: faults follow the clock. Each seed has the run that it had up to version 0.7.0.
+ * - `random`: faults follow the clock.
  *
  * @since 0.8.0
  * @category constants

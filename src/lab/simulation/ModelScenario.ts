@@ -382,7 +382,7 @@ class Run<P extends Vocabulary, H> {
     return undefined
   }
 
-  /** Adds the states of the nodes to a finding. A run of `random` keeps the detail that 0.7.0 reports for it. */
+  /** Adds the states of the nodes to a finding. A run of `random` has none, as in its saved tapes. */
   private detailOf(finding: string, members: ReadonlyArray<Member<P>>): string {
     return this.strategy === "random" ? finding : `${finding.replace(/^is /, "it is ")}; ${statesOf(members)}`
   }

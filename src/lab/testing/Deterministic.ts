@@ -64,7 +64,7 @@ export interface Schedule {
    *
    * - `mixed` lets each seed pick a strategy. Most seeds keep some fibers, actors, requests or links slow, and aim the
    *   faults of a nemesis at messages and writes.
-   * - `random` chooses any ready fiber. It was the default up to 0.7.0, and gives each seed the run that it had there.
+   * - `random` chooses any ready fiber.
    * - `pct` always chooses the fiber with the highest random priority, and changes the priorities at `depth - 1` turns.
    */
   readonly strategy?: "mixed" | "random" | "pct"

@@ -3,8 +3,8 @@
  * between two pieces, the frame does not exist.
  *
  * Format: a frame of the journal has two or three parts: a kind, bytes, and notes. The pieces of a frame follow each
- * other without a gap, because a journal has one writer. Synod 0.1.0 reads the first two parts, and ignores
- * the third. A fourth part is the identity of the disk (`identity/formats.ts`).
+ * other without a gap, because a journal has one writer. A fourth part is the identity of the disk
+ * (`identity/formats.ts`).
  *
  * @internal
  */

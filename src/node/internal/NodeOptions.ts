@@ -39,8 +39,7 @@ export interface NodeOptions<P extends Vocabulary> {
       readonly steps?: ((durable: P["durable"], writer: Writer) => Iterable<void>) | undefined
     }
     /**
-     * Whether a record is a note. Releases that do not know a note ignore it, because it is written where they do not
-     * look. Notes are read before the other records of their frame.
+     * Whether a record is a note. Notes are a part of their own in a frame, and are read before its other records.
      */
     readonly isNote?: ((record: P["record"]) => boolean) | undefined
     /**

@@ -13,7 +13,6 @@ import type { Counting } from "./Entries.js"
  * @category models
  */
 export type LeaseRequest =
-  /** Synod 0.2.0 cannot read a request with an `owner`. Propose one only if no member runs that release. */
   | { readonly _tag: "Grant"; readonly ttl: number; readonly owner?: string | undefined }
   | { readonly _tag: "Renew"; readonly lease: number }
   | { readonly _tag: "Revoke"; readonly lease: number }

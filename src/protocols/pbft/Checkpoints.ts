@@ -9,7 +9,7 @@ import type { RequestId } from "../../core/Protocol.js"
 import type { SnapshotMade } from "../replication/Types.js"
 import { isSigned, textOf } from "./Certificates.js"
 import type { Config } from "./Config.js"
-import { kindOf, statementOf } from "./Digests.js"
+import { statementOf } from "./Digests.js"
 import { requestImage } from "./Images.js"
 import type { Draft, Out } from "./Node.js"
 import { accuse, broadcast, copy, persist } from "./Node.js"
@@ -30,7 +30,7 @@ type Signed = State<never, never, never>["checkpoints"][number]
  * @internal
  */
 export const signCheckpoint = <S, C, R>(config: Config<S, C, R>, draft: Draft<S, C, R>, out: Out<S, C, R>): void => {
-  const own = { sequence: draft.executed, digests: [], asked: undefined }
+  const own = { sequence: draft.executed, digest: undefined, asked: undefined }
   const image = { state: draft.machine, sessions: draft.sessions }
   if (config.snapshotsBy === "protocol") {
     const data = config.machine.encode(image)
@@ -50,9 +50,7 @@ const signState = <S, C, R>(
   out: Out<S, C, R>
 ): void => {
   const signature = config.authenticator.sign(textOf(statementOf({ sequence, digest })))
-  draft.images = draft.images.map((own) =>
-    own.sequence === sequence ? { ...own, digests: [...own.digests, digest] } : own
-  )
+  draft.images = draft.images.map((own) => own.sequence === sequence ? { ...own, digest } : own)
   note(draft, { signer: draft.self, sequence, digest, signature })
   broadcast(config, draft, { _tag: "Checkpoint", sequence, digest, signature }, out)
   if (draft.transfer !== undefined) adopt(config, draft, draft.transfer.checkpoint, out)
@@ -78,19 +76,17 @@ export const onSnapshotMade = <S, C, R>(
   }
   const draft = copy(state)
   draft.due = undefined
-  if (own.data === undefined) {
-    draft.images = state.images.map((one) => one === own ? { ...own, data, asked: id } : one)
-  } else out.now.reply(id, { _tag: "SnapshotUnwanted" }) // only the digest was missing
-  if (!own.digests.includes(digest)) signState(config, draft, index, digest, out)
+  draft.images = state.images.map((one) => one === own ? { ...own, data, asked: id } : one)
+  signState(config, draft, index, digest, out)
   requestImage(config, draft, out)
   return draft
 }
 
 const note = <S, C, R>(draft: Draft<S, C, R>, signed: Signed): void => {
-  const isAlike = (one: Signed) => one.signer === signed.signer && kindOf(one.digest) === kindOf(signed.digest)
-  const own = [...draft.checkpoints.filter(isAlike), signed]
+  const isOfSigner = (one: Signed) => one.signer === signed.signer
+  const own = [...draft.checkpoints.filter(isOfSigner), signed]
     .sort((a, b) => a.sequence - b.sequence).slice(-keptOfOne)
-  draft.checkpoints = [...draft.checkpoints.filter((one) => !isAlike(one)), ...own]
+  draft.checkpoints = [...draft.checkpoints.filter((one) => !isOfSigner(one)), ...own]
     .sort((a, b) => a.signer < b.signer ? -1 : a.signer > b.signer ? 1 : a.sequence - b.sequence)
 }
 
@@ -104,7 +100,6 @@ const stabilise = <S, C, R>(config: Config<S, C, R>, draft: Draft<S, C, R>, out:
     best = { sequence, digest, vouchers: alike.map(({ signature, signer }) => ({ signer, signature })) }
   }
   if (best !== undefined) adopt(config, draft, best, out)
-  else requestImage(config, draft, out) // others may use another kind of digest
 }
 
 /**
@@ -121,9 +116,7 @@ export const onCheckpoint = <S, C, R>(
 ): State<S, C, R> => {
   if (sequence <= state.durable.checkpoint.sequence || sequence % config.checkpointEvery !== 0) return state
   const statement = statementOf({ sequence, digest, signature })
-  const known = state.checkpoints.find((one) =>
-    one.signer === from && one.sequence === sequence && kindOf(one.digest) === kindOf(digest)
-  )
+  const known = state.checkpoints.find((one) => one.signer === from && one.sequence === sequence)
   if (known !== undefined) {
     const one = statementOf(known)
     if (known.digest !== digest) accuse(config, { _tag: "Equivocation", signer: from, one, other: statement }, out)
@@ -150,7 +143,7 @@ export const adopt = <S, C, R>(
 ): void => {
   const { sequence } = checkpoint
   if (sequence <= draft.durable.checkpoint.sequence) return
-  const own = draft.images.find((one) => one.sequence === sequence && one.digests.includes(checkpoint.digest))
+  const own = draft.images.find((one) => one.sequence === sequence && one.digest === checkpoint.digest)
   if (own?.data !== undefined) return moveTo(config, draft, checkpoint, own.data, out)
   // a replica that fetches or restores a state installs it first; otherwise it would never catch up with a busy cluster
   if (draft.arrived !== undefined || (draft.transfer?.age ?? 0) > 0) return

@@ -2,17 +2,20 @@
  * The digests of checkpoints. There are two kinds: the hash of the encoded image, and a hash over the tree of the
  * state, which costs only what has changed.
  *
- * A quorum must sign the same kind, and Synod 0.1.0 knows only one. So a replica that has signed one kind also
- * signs the other one if f + 1 replicas did. The view of the statement is the kind, so the two signatures of a replica
- * do not contradict each other.
+ * All replicas sign the same kind, but a stored certificate may have the other one. The view of the statement is the
+ * kind, so what a replica has signed with one kind does not contradict what it signs with the other.
  *
  * @since 0.2.0
  */
-import type { Kind } from "./internal/checkpointImages.js"
 import type { Statement } from "./Types.js"
 
-/** @since 0.2.0 */
-export type { Kind } from "./internal/checkpointImages.js"
+/**
+ * `Whole`: the hash of the encoded image. `Tree`: a hash over the tree of the state.
+ *
+ * @since 0.2.0
+ * @category models
+ */
+export type Kind = "Whole" | "Tree"
 
 /** No hash contains a colon. */
 const prefix = "tree:"

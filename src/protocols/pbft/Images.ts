@@ -14,26 +14,10 @@
  * @since 0.2.0
  */
 import type { Config } from "./Config.js"
-import { kindOf } from "./Digests.js"
-import type { Kind, Own } from "./internal/checkpointImages.js"
 import type { Draft, Out } from "./Node.js"
 
 /** @since 0.2.0 */
 export type { Asking, Due, Own } from "./internal/checkpointImages.js"
-
-/** Returns the kind of digest that others use for this checkpoint, if this replica has not signed that kind. */
-const lacking = <S, C, R>(
-  { rules, weak }: Config<S, C, R>,
-  { checkpoints, transfer }: Draft<S, C, R>,
-  { digests, sequence }: Own<S, R>
-): Kind | undefined => {
-  const isSigned = (digest: string) => digests.some((own) => kindOf(own) === kindOf(digest))
-  const proved = transfer?.checkpoint.sequence === sequence ? transfer.checkpoint.digest : undefined
-  if (proved !== undefined && !isSigned(proved)) return kindOf(proved)
-  const alike = checkpoints.filter((one) => one.sequence === sequence)
-  const found = alike.find(({ digest }) => !isSigned(digest) && rules.isVouched(weak, alike, digest))
-  return found && kindOf(found.digest)
-}
 
 /**
  * Whether the application still computes the digest that decides if this replica has the state of a proved checkpoint.
@@ -42,10 +26,7 @@ const lacking = <S, C, R>(
  */
 export const isComparing = <S, C, R>(config: Config<S, C, R>, draft: Draft<S, C, R>): boolean =>
   config.snapshotsBy === "application" &&
-  draft.images.some((own) => own.sequence === draft.transfer?.checkpoint.sequence && isWanted(config, draft, own))
-
-const isWanted = <S, C, R>(config: Config<S, C, R>, draft: Draft<S, C, R>, own: Own<S, R>): boolean =>
-  own.data === undefined || lacking(config, draft, own) !== undefined
+  draft.images.some((own) => own.sequence === draft.transfer?.checkpoint.sequence && own.data === undefined)
 
 /**
  * Requests the next image from the application, unless it makes one. Images before a proved checkpoint that this
@@ -57,10 +38,8 @@ export const requestImage = <S, C, R>(config: Config<S, C, R>, draft: Draft<S, C
   if (config.snapshotsBy === "protocol" || draft.due !== undefined) return
   const { images, transfer } = draft
   const first = images.find(({ sequence }) => sequence === transfer?.checkpoint.sequence)?.sequence ?? 0
-  const own = images.find((one) => one.sequence >= first && isWanted(config, draft, one))
+  const own = images.find((one) => one.sequence >= first && one.data === undefined)
   if (own?.image === undefined) return
-  const settled = lacking(config, draft, own)
-  const kind = settled ?? kindOf(draft.durable.checkpoint.digest)
-  draft.due = { index: own.sequence, image: own.image, kind, isSettled: settled !== undefined }
+  draft.due = { index: own.sequence, image: own.image }
   out.now.emit({ _tag: "SnapshotDue", ...draft.due })
 }

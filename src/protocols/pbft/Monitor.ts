@@ -10,7 +10,6 @@ import type { Report } from "../replication/Snapshots.js"
 import type { Reply, Request, SnapshotReply } from "../replication/Types.js"
 import type { Cluster } from "./Certificates.js"
 import { isSound, isStable } from "./Certificates.js"
-import { kindOf } from "./Digests.js"
 import { batchOf, slotAt } from "./Durable.js"
 import type { Asking } from "./Images.js"
 import type { Violation } from "./Invariants.js"
@@ -194,7 +193,7 @@ export class Monitor {
 
   private checkpoint(id: NodeId, { checkpoint }: Durable<unknown>): void {
     const { digest, sequence } = checkpoint
-    this.once("PbftAgreement", `the state at ${sequence} by its ${kindOf(digest)} digest`, digest)
+    this.once("PbftAgreement", `the state at ${sequence}`, digest)
     if (!isStable(this.cluster, checkpoint)) {
       this.violate("StableHasCertificate", `${id} has no certificate for ${checkpoint.sequence}`)
     }

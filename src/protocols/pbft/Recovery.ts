@@ -30,21 +30,6 @@ import { ageLoans, followSource, goOn } from "./Transfers.js"
 import type { Batch, Message, State, Waiting } from "./Types.js"
 import { leaveInDoubt } from "./Views.js"
 
-export {
-  /**
-   * @deprecated Import it from `Transfers`.
-   * @since 0.1.0
-   * @category handlers
-   */
-  onFetchImage,
-  /**
-   * @deprecated Import it from `Transfers`.
-   * @since 0.1.0
-   * @category handlers
-   */
-  onImage
-} from "./Transfers.js"
-
 type Msg<C, Tag extends string> = Extract<Message<C>, { readonly _tag: Tag }>
 
 /** Maximum number of sequences in the answer to one status, and of orders that one status timer repeats. */

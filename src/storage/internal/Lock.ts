@@ -19,7 +19,7 @@ import { dirname } from "node:path"
 import * as process from "node:process"
 import { StorageLocked } from "../StorageError.js"
 import { codeOf, type FileSystem, staleFile, writePromise } from "./FileSystem.js"
-import { beat, contentOf, hasHeartbeat, type Holder, holderOf } from "./LockHolder.js"
+import { beat, contentOf, hasHeartbeat, holderOf } from "./LockHolder.js"
 import { replacedFolder } from "./pinnedFolder.js"
 
 /** The folders that journals of this thread have open. */
@@ -97,7 +97,7 @@ const take = async (files: FileSystem, folder: string, own: string): Promise<str
       (holder.is !== "silent" || before === beating || await hasHeartbeat(files, before))
     if (isHeld) {
       if (holder.is === "silent") beating = before
-      if (++looks > maxLooks) throw lockedBy(before, holder)
+      if (++looks > maxLooks) throw new StorageLocked({ file: before, pid: holder.pid })
       await new Promise((resolve) => setTimeout(resolve, lookMillis))
       attempt = -1
       continue
@@ -125,17 +125,6 @@ const take = async (files: FileSystem, folder: string, own: string): Promise<str
   }
   throw new StorageLocked({ file: folder, pid: 0 })
 }
-
-const lockedBy = (file: string, { is, pid }: Holder): StorageLocked =>
-  new StorageLocked({
-    file,
-    pid,
-    ...is === "untestable" && {
-      detail: "an older version of Synod has locked it, and this process cannot test whether that one still runs in " +
-        "another container. Install the package fs-native-extensions or the command flock. Or make sure that the " +
-        "process has ended, and delete this file"
-    }
-  })
 
 /** Removes the files of processes that died while they were taking the lock. One that is still alive is refused. */
 const sweep = async (files: FileSystem, folder: string, own: string): Promise<void> => {

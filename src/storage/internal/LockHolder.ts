@@ -11,8 +11,8 @@
  * ```
  * 4711                process id
  * 93817@3f2a...       start time and boot, or "?" without /proc
- * process             for Synod 0.4 and older, see `contentOf`
- * fcntl               the kind of lock, or "none"; missing in the files of those versions
+ * process             always this word
+ * fcntl               the kind of lock, or "none", which also stands for a missing line
  * pid:[4026531836]    the PID namespace, or "?"
  * ```
  */
@@ -54,22 +54,18 @@ const isAlive = (pid: number, start: string): boolean => {
 
 const kindOf = (files: FileSystem): string => files.neighbours?.lockKind() ?? "private"
 
-/**
- * Returns the content of this process's lock file. Older versions trust their own kind of lock if the third line is
- * "kernel", and look for the process otherwise. They should look for it, unless a reused id could mislead them.
- */
+/** Returns the content of this process's lock file. */
 export const contentOf = (files: FileSystem, isLocked: boolean): Uint8Array => {
   const start = startOf(process.pid)
-  const forOlder = isLocked && start === "?" ? "kernel" : "process"
   const kind = isLocked ? kindOf(files) : "none"
-  return Buffer.from(`${process.pid}\n${start}\n${forOlder}\n${kind}\n${namespace()}\n`)
+  return Buffer.from(`${process.pid}\n${start}\nprocess\n${kind}\n${namespace()}\n`)
 }
 
 export interface Holder {
   /** 0 if it is unknown. */
   readonly pid: number
-  /** `silent`: only its heartbeat can tell. `untestable`: nothing can. */
-  readonly is: "alive" | "silent" | "untestable"
+  /** `silent`: only its heartbeat can tell. */
+  readonly is: "alive" | "silent"
 }
 
 /** Returns the process that may hold the lock of this file, or `undefined` if none does. */
@@ -86,28 +82,18 @@ export const holderOf = async (files: FileSystem, path: string): Promise<Holder 
 }
 
 const judge = async (files: FileSystem, fd: number, content: string): Promise<Holder | undefined> => {
-  const [first, start = "?", forOlder, kind = "", space = "?"] = content.split("\n")
+  const [first, start = "?", , kind, space = "?"] = content.split("\n")
   const pid = Number(first)
   const isFree = await files.tryLock(fd)
   if (isFree === false) return { pid, is: "alive" }
   // a release empties the file, and a crash of the host may leave anything in it
   if (!Number.isSafeInteger(pid) || pid <= 0) return undefined
-  const own = kindOf(files)
-  const isOlder = kind === ""
-  // an older version does not say which kind it has, and only Linux has two
-  const kinds = !isOlder ? [kind] : forOlder !== "kernel" ? ["none"] : start === "?" ? [own] : ["fcntl", "flock"]
-  let isCertain = true
-  for (const one of kinds) {
-    const isLocked = isFree === true && one === own ? false : await files.neighbours?.isLockedBy(one, fd)
-    if (isLocked === true) return { pid, is: "alive" }
-    isCertain &&= isLocked === false
-  }
-  if (isCertain) return undefined
-  if (isAlive(pid, start)) return { pid, is: "alive" }
-  const isOfThisBoot = start.endsWith(`@${boot()}`)
-  if (!isOlder) return isOfThisBoot && space !== "?" && space === namespace() ? undefined : { pid, is: "silent" }
-  // It sends no heartbeat. Where one kind could be tested, a restart after a kill must succeed, as it did before.
-  return forOlder === "kernel" && isFree === undefined && isOfThisBoot ? { pid, is: "untestable" } : undefined
+  const isOwnKind = isFree === true && kind === kindOf(files)
+  const isLocked = isOwnKind ? false : await files.neighbours?.isLockedBy(kind || "none", fd)
+  if (isLocked === false) return undefined
+  if (isLocked === true || isAlive(pid, start)) return { pid, is: "alive" }
+  const isVisible = start.endsWith(`@${boot()}`) && space !== "?" && space === namespace()
+  return isVisible ? undefined : { pid, is: "silent" }
 }
 
 /** Sends heartbeats until the returned function is called. It resolves when the file may be closed. */

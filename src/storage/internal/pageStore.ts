@@ -55,7 +55,6 @@ export const pagesOf = (store: PageStore): Pages => {
     readUnchecked: (name) => store.readUnchecked(name),
     preload: (names, bytes) =>
       store.preload === undefined ? Effect.void : Effect.promise(async () => store.preload?.(names, bytes)),
-    prepare: () => Effect.void,
     write: (page) => store.write(page),
     has: (name) => store.has(name),
     sizeOf: (name) => store.sizeOf(name),

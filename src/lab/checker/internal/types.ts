@@ -48,12 +48,6 @@ export interface Settings {
   /** Reports which kinds of steps were taken, and which claims were never put to the test. Defaults to false. */
   readonly coverage?: boolean | undefined
   /**
-   * Has no effect. The checker always visits the whole space.
-   *
-   * @deprecated
-   */
-  readonly reduction?: boolean | undefined
-  /**
    * Detects impure functions in the model. One in `purity` cached results is computed again and compared, and the
    * arguments of the model's functions are frozen. By default nothing is checked.
    */

@@ -140,7 +140,7 @@ export const validateActions = <V extends Fields>(model: ActionModel<V>): void =
 }
 
 const options = record(Object.fromEntries(
-  "order lean exact exhaustive symmetry coverage reduction purity maxStates maxDepth maxBytes isInterrupted".split(" ")
+  "order lean exact exhaustive symmetry coverage purity maxStates maxDepth maxBytes isInterrupted".split(" ")
     .map((name) => [name, anything])
 ))
 

@@ -9,7 +9,7 @@
  * Guarantee: a lifetime exchanges no message with a peer before it has compared its disk with that peer's mark. It
  * exchanges none at all until each reachable voter has answered, or `patienceMillis` are over. A node judges only itself,
  * so a late message of a former process accuses nobody. Messages wait meanwhile, in order.
- * Non-goals: to notice a loss of which no reachable peer knows, and to compare with peers of earlier releases.
+ * Non-goal: to notice a loss of which no reachable peer knows.
  *
  * @internal
  */
@@ -18,7 +18,7 @@ import type { Vocabulary } from "../../../core/Protocol.js"
 import type { Endpoint } from "../../../network/Network.js"
 import type { Frame } from "../../../storage/Storage.js"
 import type { Driver } from "../Driver.js"
-import { type Answer, DiskMessage, firstComparing, type Question } from "./formats.js"
+import { type Answer, DiskMessage, type Question } from "./formats.js"
 import type { Identity } from "./Identity.js"
 import { firstPauseMillis, Link } from "./Link.js"
 import {
@@ -381,7 +381,7 @@ export class DiskCheck<P extends Vocabulary> {
       link.reply = undefined
       this.tell(link, { _tag: "Answer", lifetime, round, mark, isProvisional, sender: this.describe() })
     }
-    if (this.runsEarlierRelease(link)) {
+    if (!this.comparesDisks) {
       if (identity.isDurable) link.status = "confirmed"
       return Infinity
     }
@@ -424,17 +424,16 @@ export class DiskCheck<P extends Vocabulary> {
     const { lifetime, position } = this.identity
     if (link.told === position || this.policy.onLoss._tag === "Tolerate") return
     link.told = position
-    if (!this.isWaiting && !this.runsEarlierRelease(link)) this.tell(link, { _tag: "Progress", lifetime, position })
+    if (!this.isWaiting && this.comparesDisks) this.tell(link, { _tag: "Progress", lifetime, position })
   }
 
   private tell({ node }: Link<P["message"]>, content: DiskMessage["content"]): void {
     this.endpoint!.send(node, new DiskMessage(content))
   }
 
-  /** A network without declarations cannot tell the release. */
-  private runsEarlierRelease({ node }: Link<P["message"]>): boolean {
-    const endpoint = this.endpoint!
-    return endpoint.peer === undefined || (endpoint.peer(node)?.protocol ?? firstComparing) < firstComparing
+  /** A network without declarations, such as one of the application, carries only the messages of the protocol. */
+  private get comparesDisks(): boolean {
+    return this.endpoint!.peer !== undefined
   }
 
   private describe(): Rules.Description {

@@ -1,7 +1,7 @@
 /**
  * The stored identity of a disk, and the messages about it.
  *
- * The identity is the fourth part of an otherwise empty frame, which earlier releases skip. The last one counts. The
+ * The identity is the fourth part of an otherwise empty frame. The last one counts. The
  * messages share the channel of the protocol. They begin with a varint in a longer form than any writer uses.
  *
  * @internal

@@ -24,7 +24,7 @@ export interface Disk {
   readonly generation: number
   /** The other disks whose marks it replaces. */
   readonly replaced: ReadonlyArray<number>
-  /** Whether it had data without an identity. Earlier releases write none, and their checkpoints drop it. */
+  /** Whether it had data without an identity. Journals before format 4 have none. */
   readonly isAdopted: boolean
   /** The latest lifetimes, the oldest first. Never empty. */
   readonly lifetimes: ReadonlyArray<Lifetime>

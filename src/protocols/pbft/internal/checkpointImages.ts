@@ -1,14 +1,6 @@
-/** The images of the state at checkpoints. `Images` and `Digests` export these types. */
+/** The images of the state at checkpoints. `Images` exports these types. */
 import type { RequestId } from "../../../core/Protocol.js"
 import type { Image, SnapshotArrived, SnapshotDue } from "../../replication/Types.js"
-
-/**
- * `Whole`: the hash of the encoded image. `Tree`: a hash over the tree of the state.
- *
- * @since 0.2.0
- * @category models
- */
-export type Kind = "Whole" | "Tree"
 
 /**
  * The state of this replica at a checkpoint that is not stable.
@@ -22,15 +14,14 @@ export interface Own<S, R> {
   readonly image: Image<S, R> | undefined
   /** What the replica keeps of it. Undefined until the application has made it. */
   readonly data: Uint8Array | undefined
-  /** The digests that this replica has signed, at most one of each kind. */
-  readonly digests: ReadonlyArray<string>
+  /** The digest that this replica has signed. Undefined until the data are made. */
+  readonly digest: string | undefined
   /** The request of the application that brought the data. */
   readonly asked: RequestId | undefined
 }
 
 /**
- * An image that the application makes. `kind` is the kind of digest that the other replicas use. If `isSettled` is not
- * set, the application may choose the other kind.
+ * An image that the application makes.
  *
  * @since 0.2.0
  * @category models
@@ -38,8 +29,6 @@ export interface Own<S, R> {
 export interface Due<S, R> {
   readonly index: number
   readonly image: Image<S, R>
-  readonly kind: Kind
-  readonly isSettled: boolean
 }
 
 /**

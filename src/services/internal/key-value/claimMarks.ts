@@ -2,10 +2,8 @@
  * Distinguishes claims to locks from ordinary keys, by their content type. A key `name/LEASE` with that lease is:
  *
  * - a claim, if it has the content type `claimType`;
- * - a claim of Synod 0.2.0, if it has no content type;
+ * - a claim of format 2, if it has no content type;
  * - an ordinary key otherwise. Each transaction gives such a key a content type.
- *
- * The machine only stores content types. So members of Synod 0.2.0 execute the same commands with the same results.
  *
  * @internal
  */

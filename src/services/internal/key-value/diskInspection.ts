@@ -19,7 +19,7 @@ export interface InspectedState {
   /** The number of keys after the commands up to `index`. A start executes the later ones. */
   readonly keys: number
   readonly index: number
-  /** Rows of release 0.2.0 get their checksums at the next start. Until then only their structure is checked. */
+  /** Rows of format 2 get their checksums at the next start. Until then only their structure is checked. */
   readonly hasChecksums: boolean
 }
 

@@ -1,6 +1,6 @@
 /**
  * The file beside the journal of a member of `synod node` that says which cluster its data belong to, beyond the name.
- * Data without it are those of a cluster that began empty. Earlier releases ignore it.
+ * Data without it are those of a cluster that began empty.
  *
  * @internal
  */

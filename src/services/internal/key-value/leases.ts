@@ -68,13 +68,10 @@ export const leasesOf = (replica: Pick<StoreReplica, "propose">): Leases => ({
   revoke: (lease, options) => ask(replica, { _tag: "Revoke", lease }, options)
 })
 
-/** The first version of the network protocol whose members know the owners of leases. */
-const firstWithOwners = 5
+/** No member runs an earlier release. */
+export const isEarlier = (_member: MemberStatus): boolean => false
 
-/** Whether a member has declared a release that would stop at a lease with an owner. */
-export const isEarlier = ({ protocol = firstWithOwners }: MemberStatus): boolean => protocol < firstWithOwners
-
-/** Grants a lease of `ttl` seconds. Name an owner only if no member runs an earlier release. */
+/** Grants a lease of `ttl` seconds. */
 export const grantTo = (
   replica: Pick<StoreReplica, "propose">,
   owner: string | undefined,

@@ -20,19 +20,17 @@ const DELETE = 1
 const COMPARE = 2
 const TRANSACT = 3
 const LEASE = 4
-/** The grant of a lease with an owner. Synod 0.2.0 refuses it. */
+/** The grant of a lease with an owner. */
 const OWNED_LEASE = 5
 
-/**
- * A result starts with `true` or `false`, or with one of these if it has more fields. Synod 0.1.0 refuses them.
- */
+/** A result starts with `true` or `false`, or with one of these if it has more fields. */
 const TRANSACTED = 2
 const LEASED = 3
 
-/** The commands that Synod 0.1.0 does not know. Without them the functions for the others are small and fast. */
-type LaterCommand = Extract<Command, { readonly _tag: "Transact" | "Lease" }>
+/** The commands with nested parts. Without them the functions for the others are small and fast. */
+type NestedCommand = Extract<Command, { readonly _tag: "Transact" | "Lease" }>
 
-const encodeLater = (value: LaterCommand, writer: Writer): void => {
+const encodeNested = (value: NestedCommand, writer: Writer): void => {
   if (value._tag === "Lease") {
     if (value.request._tag === "Grant" && value.request.owner !== undefined) {
       writer.u8(OWNED_LEASE)
@@ -46,7 +44,7 @@ const encodeLater = (value: LaterCommand, writer: Writer): void => {
   transaction.encode(value, writer)
 }
 
-const decodeLater = (kind: number, reader: Reader): LaterCommand => {
+const decodeNested = (kind: number, reader: Reader): NestedCommand => {
   if (kind === LEASE) return { _tag: "Lease", key: "", request: leaseRequest.decode(reader) }
   if (kind === OWNED_LEASE) {
     return { _tag: "Lease", key: "", request: { _tag: "Grant", ttl: reader.number(), owner: reader.string() } }
@@ -72,12 +70,12 @@ const command: Codec<Command> = {
         optional(value.from, writer)
         return writer.string(value.to)
       default:
-        return encodeLater(value, writer)
+        return encodeNested(value, writer)
     }
   },
   decode: (reader) => {
     const kind = reader.u8()
-    if (kind > COMPARE) return decodeLater(kind, reader)
+    if (kind > COMPARE) return decodeNested(kind, reader)
     const key = reader.string()
     switch (kind) {
       case PUT:
@@ -92,7 +90,7 @@ const command: Codec<Command> = {
   }
 }
 
-const decodeLaterResult = (reader: Reader): Result => {
+const decodeNestedResult = (reader: Reader): Result => {
   const kind = reader.u8()
   const applied = reader.boolean()
   if (kind === TRANSACTED) return { previous: undefined, applied, transacted: transacted.decode(reader) }
@@ -116,7 +114,7 @@ const result: Codec<Result> = {
     optional(value.previous, writer)
   },
   decode: (reader) => {
-    if (reader.bytes[reader.offset]! > 1) return decodeLaterResult(reader)
+    if (reader.bytes[reader.offset]! > 1) return decodeNestedResult(reader)
     const applied = reader.boolean()
     return { previous: readOptional(reader), applied }
   }
@@ -204,13 +202,5 @@ export const definition = {
   growth,
   command: trusted(command),
   result: trusted(result),
-  state: trusted(state),
-  later: {
-    command: (store: Store, { _tag }: Command): boolean =>
-      (_tag === "Transact" || _tag === "Lease") && ledgerOf(store) === undefined,
-    state: (store: Store): string | undefined =>
-      ledgerOf(store) === undefined
-        ? undefined
-        : "the store has had a transaction or a lease, and keeps the revisions of its keys"
-  }
+  state: trusted(state)
 }

@@ -1,6 +1,6 @@
 /**
- * The codec of the store's state. A store without revisions of single keys is encoded as in Synod 0.1.0.
- * Otherwise the encoding begins with a mark that no plain map begins with, and that Synod 0.1.0 refuses.
+ * The codec of the store's state. A store without revisions of single keys is encoded as a plain map.
+ * Otherwise the encoding begins with a mark that no plain map begins with.
  *
  * Data on disk have the layouts of this file and of `commandCodecs.ts`, so these must never change.
  *
@@ -74,7 +74,7 @@ const detailed = mapCodec(details)
 const keys = persistentMap(present)
 const numbers = fromSchema(Struct({ ttl: Number, renewals: Number }))
 
-/** No number begins with this byte, so Synod 0.2.0 refuses a lease with an owner. Other leases have its layout. */
+/** Begins a lease with an owner. Other leases begin with a number, and no number begins with this byte. */
 const ownerMark = 255
 
 const term: Codec<Omit<Lease, "keys">> = {

@@ -99,8 +99,6 @@ export interface Algorithm<P extends Vocabulary> {
   readonly guard?: Pick<Guard<never>, "report">
   /** Called before a part of the replica keeps a state of the machine (`StateMachine.keep`). */
   readonly keep?: (() => void) | undefined
-  /** Returns what Synod 0.1.0 cannot read in these data, as a sentence. */
-  readonly later?: (state: P["state"]) => string | undefined
   readonly leadership: (state: P["state"]) => Leadership
   /** The members that a leader needs. Set if `leadership` also names a leader that cannot decide anything. */
   readonly quorum?: Quorum

@@ -209,9 +209,9 @@ const controlMark = "control"
 /**
  * A count and the bytes. The bytes of a decoded batch are kept for the journal.
  *
- * A batch of another Schema starts with a count of 0 and the mark of that Schema, which old releases refuse. A control
- * entry (`controlEntries.ts`) is a batch without commands. It has a count of 0 and an empty mark, which old releases read as
- * an empty batch, or `controlMark` and the bytes of the entry, which they refuse.
+ * A batch of another Schema starts with a count of 0 and the mark of that Schema. A control entry
+ * (`controlEntries.ts`) is a batch without commands. It has a count of 0, and then an empty mark, or `controlMark` and
+ * the bytes of the entry.
  */
 export const batchCodec = <C>(
   command: Codec<C>,

@@ -51,7 +51,7 @@ export const found = <S, C, R, P extends Vocabulary, E>(
     }
     const making = images.make(imageCodec(machine, { texts, learn: () => {} }), image, schemas, {
       expected: Infinity,
-      isAllowed: () => true
+      isAllowed: true
     })
     const made = yield* finishing(making)
     const durable: Remembering<P>["durable"] = {

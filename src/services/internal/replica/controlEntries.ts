@@ -2,8 +2,7 @@
  * Control entries are entries of the log that a node writes for the replicas themselves. They are batches without
  * commands, execute nothing and have no revision.
  *
- * A mark identifies a position at which all replicas have the same state. It has no bytes, and old releases read it as
- * an empty batch. Any other entry has bytes that old releases refuse, and is proposed only if every member knows it.
+ * A mark identifies a position at which all replicas have the same state. It has no bytes.
  *
  * @internal
  */
@@ -45,12 +44,12 @@ export interface BatchOutcome extends Outcome {
   readonly index: number
 }
 
-/** Synod 0.1.0 and 0.2.0 refuse all but the first kind. */
+/** The first byte of an entry. */
 const VERSION = 1
 const MIGRATIONS = 2
 const SKIP = 3
 
-/** An entry of outcomes begins like a skip from this revision, which never occurs. So Synod 0.3.0 and 0.4.0 ignore it. */
+/** An entry of outcomes begins like a skip from this revision, which never occurs. */
 const noRevision = Number.MAX_SAFE_INTEGER
 
 /** The batch with a control entry. */

@@ -43,9 +43,6 @@ const kinds = [
 
 export const withProbes = <M>(messages: Codec<M>): Codec<M> => withSideMessages(messages, kinds)
 
-/** The first version of the network protocol with probes. An older node counts as running while it is connected. */
-const firstProbing = 5
-
 const lookMillis = 10
 /** A probe is sent again after this number of looks. */
 const looksPerProbe = 10
@@ -139,7 +136,7 @@ export class LiveMajority {
     const { leader } = this.port.status()
     if (leader === undefined) return { _tag: "NoLeader" }
     // this node may not have heard of the last change yet
-    const voters = this.isOld(leader) ? this.voters() : answers.get(leader)?.voters
+    const voters = answers.get(leader)?.voters
     if (voters === undefined) return { _tag: "NoLeader" }
     const next = votersAfter(voters, changes)
     const isSame = next.length === voters.length && next.every((voter) => voters.includes(voter))
@@ -147,7 +144,7 @@ export class LiveMajority {
     const quorums = this.port.quorumsOf?.(next) ?? [Quorum.majority(next)]
     const suffice = (nodes: ReadonlyArray<NodeId>): boolean =>
       quorums.every((quorum) => Quorum.vote(quorum, (node) => nodes.includes(node)) === "Won")
-    const live = next.filter((node) => answers.get(node)?.isBlank === false || this.isOld(node))
+    const live = next.filter((node) => answers.get(node)?.isBlank === false)
     const blank = next.filter((node) => answers.get(node)?.isBlank === true && !voters.includes(node))
     // the leader is busy until it has admitted all invited nodes
     if (suffice(live) && !blank.some((node) => invited.has(node))) return { _tag: "Live" }
@@ -160,7 +157,9 @@ export class LiveMajority {
     const { leader } = this.port.status()
     const ofLeader = leader === undefined ? [] : [leader, ...answers.get(leader)?.voters ?? []]
     for (const node of new Set([...this.voters(), ...ofLeader, ...changes.map((change) => change.id)])) {
-      if (node !== this.port.status().node && this.knowsProbes(node)) this.send(node, new Probe(id))
+      if (node !== this.port.status().node && this.port.links()?.reachable(node) === true) {
+        this.send(node, new Probe(id))
+      }
     }
   }
 
@@ -170,15 +169,6 @@ export class LiveMajority {
 
   private voters(): ReadonlyArray<NodeId> {
     return this.port.status().members.filter(({ role }) => role === "voter").map(({ node }) => node)
-  }
-
-  private knowsProbes(node: NodeId): boolean {
-    return (this.port.links()?.peer?.(node)?.protocol ?? 0) >= firstProbing
-  }
-
-  /** Whether a node is connected, and cannot be probed. */
-  private isOld(node: NodeId): boolean {
-    return !this.knowsProbes(node) && this.port.links()?.reachable(node) === true
   }
 
   private send(to: NodeId, message: Probe | ProbeAnswer): void {

@@ -110,23 +110,6 @@ export interface Step {
 }
 
 /**
- * The commands and states that Synod 0.1.0 cannot read. Only for codecs that were written by hand, which
- * nodes cannot compare as they compare Schemas.
- *
- * @since 0.2.0
- * @category models
- */
-export interface Later<in S, in C> {
-  /**
-   * Returns true if Synod 0.1.0 cannot read the command. Such a command is refused with `Unsupported` while a
-   * member runs that release.
-   */
-  readonly command: (state: S, command: C) => boolean
-  /** Returns why Synod 0.1.0 refuses the state, or `undefined` if it can read it. */
-  readonly state: (state: S) => string | undefined
-}
-
-/**
  * A definition with its codecs and its name, which is the name of its channel on the network.
  *
  * @since 0.1.0
@@ -137,8 +120,6 @@ export interface Machine<S, C, R> {
   readonly initial: S
   /** @internal */
   readonly isInitialFixed?: boolean | undefined
-  /** @internal */
-  readonly versionDelayMillis?: number | undefined
   /** @internal */
   readonly backup?: BackupRule<S> | undefined
   /** Defaults to 1. */
@@ -160,7 +141,6 @@ export interface Machine<S, C, R> {
     | undefined
   readonly growth?: ((state: S, command: C) => number) | undefined
   readonly isGrowthVague?: boolean | undefined
-  readonly later?: Later<S, C> | undefined
   readonly command: Codec<C>
   readonly result: Codec<R>
   readonly state: Codec<S>

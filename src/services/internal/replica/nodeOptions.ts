@@ -64,20 +64,19 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
   const controlled = algorithm.withFlowControl?.(protocol, parts.flowControl) ?? protocol
   const hosted = withOrigin({ ...algorithm, protocol: controlled }, settings)
   const { codecs } = hosted
-  const hasPages = images !== undefined && images.threshold < Infinity
   return {
     ...hosted,
     protocol: founding?.protocol(hosted.protocol) ?? hosted.protocol,
-    // the members of an algorithm that checks itself send no reports, but declare and send pages
+    // the members of an algorithm that checks itself send no reports, but send pages
     ...(divergence === undefined && {
-      codecs: { ...codecs, message: withPages(withReports(codecs.message, 1, hasPages)) },
+      codecs: { ...codecs, message: withPages(withReports(codecs.message, 1)) },
       aside: (from, message) => gate.refuses(from) || message instanceof Report || keeper.received(from, message)
     }),
     ...(divergence !== undefined && {
       codecs: {
         ...codecs,
         message: withProbes(
-          withRepairs(withPieces(withPages(withReports(codecs.message, machine.version ?? 1, hasPages))))
+          withRepairs(withPieces(withPages(withReports(codecs.message, machine.version ?? 1))))
         ),
         onRecovery: (frames) => {
           refuseCondemned(frames)

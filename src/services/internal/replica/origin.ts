@@ -1,10 +1,8 @@
 /**
  * Stores the origin of a cluster (`protocols/replication/Origin`) on the disk, and detects options that contradict it.
  *
- * The formats are those of the protocol, with an origin among the records. An origin is normally a note, which releases
- * without origins skip, so a node can return to them. If the data have had more than one layout, it is an ordinary
- * record: those releases would misread the data, and refuse them at this record. Journals without an origin remain
- * readable.
+ * The formats are those of the protocol, with an origin among the records. An origin is a note of its frame while
+ * the data have had one layout, and an ordinary record afterwards. Journals without an origin remain readable.
  *
  * @internal
  */

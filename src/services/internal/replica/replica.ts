@@ -67,9 +67,6 @@ import { guarded } from "./upgrade/callGate.js"
 import { DropGate } from "./upgrade/DropGate.js"
 import { keptByReplica } from "./upgrade/KeptStates.js"
 import { keepingOf, unversionedEdits } from "./upgrade/start.js"
-import { rollbackObstacles } from "./upgrade/status.js"
-import { declaredOnly } from "./upgrade/undeclaredMembers.js"
-import { versions } from "./upgrade/VersionDelay.js"
 
 /** Starts the replica of this node. */
 export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
@@ -94,7 +91,6 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
       algorithm,
       host,
       (whole) => ({
-        rollbackObstacles: obstaclesOf(machine, algorithm, whole),
         version: whole.machine.version,
         catchUp: keeper.progress(),
         versionChange: divergence?.versionChange(whole.machine.version),
@@ -151,7 +147,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
       }
     })
     const node = yield* Node.make(withScrubber(options, repair, settings.scrubMillis)).pipe(
-      Effect.provideService(Network, declaredOnly(network, algorithm.layout, (text) => statusLog.alarm(text))),
+      Effect.provideService(Network, network),
       Effect.catchTag("StorageCorrupt", (error) => repair === undefined ? error : refusingJournal(error))
     )
     host.runs(node, now())
@@ -170,13 +166,8 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     keptByReplica.set(replica.status, keeping.all)
     const gated = yield* guarded(replica, machine, settings, { ...listeners, algorithm, host, rivalry, status, now })
     const capture = capturing(gated, { algorithm, client, host, machine, tail })
-    return { ...gated, [captureState]: capture, [versions]: versionsOf(host.state, divergence) }
+    return { ...gated, [captureState]: capture }
   })
-
-const versionsOf = (
-  state: () => { readonly machine: { readonly version: number } } | undefined,
-  divergence: { readonly skipDelay: () => boolean } | undefined
-) => ({ inForce: () => state()?.machine.version ?? 1, skipDelay: () => divergence?.skipDelay() === true })
 
 const flowControlOf = <S, C, R, P extends Replicating<S, C, R>>(
   { node, now, statusLog }: { readonly node: NodeId; readonly now: () => number; readonly statusLog: StatusLog },
@@ -217,18 +208,6 @@ const afterEnd = (
     statusSource.halt = haltStatusOf(reason)
     return stop
   }))
-
-const obstaclesOf = <S, C, R, P extends Replicating<S, C, R>>(
-  { later }: Machine<S, C, R>,
-  algorithm: Algorithm<P>,
-  whole: P["state"]
-): ReadonlyArray<string> =>
-  rollbackObstacles(
-    algorithm.layout,
-    whole.machine.version,
-    algorithm.images?.isUsed === true,
-    later?.state(whole.machine.state) ?? algorithm.later?.(whole)
-  )
 
 /** Refuses what an algorithm that proves its states cannot run. */
 const assertProvable = <S, C, R>(
@@ -283,7 +262,6 @@ const leaving = <S, C, R, P extends Replicating<S, C, R>>(
   client: { readonly stop: () => void; readonly reads: { readonly seen: number } }
 ): Effect.Effect<void> => {
   const { lastDisputable } = layout.outcomes
-  if (layout.schemaTags?.hasEarlierSynod() === true) layout.cleanStop.endBesideEarlierSynod()
   if (checkpointed !== undefined && lastDisputable > 0) {
     return reachCheckpoint(host.request, () => {
       const state = host.state()

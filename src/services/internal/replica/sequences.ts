@@ -1,6 +1,6 @@
 /**
  * The sequence number of a batch also tells the replicas how to execute it: whether they check its values (`values/check.ts`), and
- * whether they vote on its outcome (`outcomes/Outcomes.ts`). All versions of Synod store and forward any sequence, and the
+ * whether they vote on its outcome (`outcomes/Outcomes.ts`). The log stores the sequence, and the
  * signatures of PBFT cover it, so every replica and every replay sees the same request.
  *
  * Sequences come in ranges of eight kinds, which repeat. A client changes its request by skipping to the next range of that kind.
@@ -18,7 +18,7 @@
  * @internal
  */
 
-/** Synod 0.3.0 and 0.4.0 leave it unspecified, and so do the machines of Synod itself. */
+/** It is unspecified in the machines of Synod itself, and in logs from before there were votes. */
 export type Vote = "unspecified" | "skipped" | "required"
 
 const votes: ReadonlyArray<Vote> = ["unspecified", "skipped", "required"]

@@ -17,13 +17,17 @@ import { operationCodec } from "../replica/algorithms/clientCodec.js"
 import { type Batch, executable } from "../replica/batch.js"
 import { controlBatch } from "../replica/controlEntries.js"
 import type { SchemaReader } from "../replica/upgrade/schemaReader.js"
+import { stopAll } from "./otherProtocols.js"
 import type { Read, Schemas } from "./schemas.js"
 import type { Entry, Snapshot } from "./types.js"
 
-/** The first byte of entries and snapshots: their format. */
-const format = 1
+/**
+ * The first byte of entries and snapshots. All formats up to this one have the same layout. A node halts at a higher
+ * one, so raising it keeps the nodes of a lower protocol from serving beside this one.
+ */
+const format = 2
 
-/** A receipt is an empty command of this session, which never exists. So every version of Synod skips it. */
+/** A receipt is an empty command of this session, which never exists. So it is never executed. */
 const receiptSession = 0
 
 const codecOf = <C>(command: Codec<Batch<C>>): Codec<Operation<Batch<C>>> => {
@@ -161,5 +165,7 @@ const lastCommandOf = <C>(operation: Operation<Batch<C>>, position: number): num
 
 const schemasIn = (reader: Reader): number => {
   const found = reader.u8()
-  return found === format ? reader.varint() : reader.fail(`format ${found}, which a later release wrote`)
+  return found >= 1 && found <= format
+    ? reader.varint()
+    : reader.fail(`format ${found}, which a later release wrote; ${stopAll}`)
 }

@@ -46,6 +46,9 @@ interface Port {
   readonly onLeader: (leader: NodeId | undefined, term: number) => void
 }
 
+/** Called with the nodes for whose sign of life a start is about to wait. */
+type BeforeWait = (nodes: ReadonlyArray<NodeId>) => Effect.Effect<void>
+
 class Peers {
   private readonly peers = new Map<NodeId, Peer>()
   private through = 0
@@ -119,7 +122,7 @@ class Peers {
     this.tellLeader()
   }
 
-  /** The speech of the node stays known, because a member without one counts as an earlier release. */
+  /** The speech of the node stays known, as that of a disconnected peer does on any network. */
   private left(node: NodeId): void {
     const peer = this.peers.get(node)
     if (peer !== undefined) this.peers.set(node, { ...peer, heard: Number.NEGATIVE_INFINITY })
@@ -211,11 +214,15 @@ class Peers {
   )
 
   /** Reads the notes, and writes none. Ends when no node that is wanted is present, or one of them greets again. */
-  awaitSign(isWanted: (greeting: Greeting) => boolean): Effect.Effect<Greeting | undefined, LogCompacted | LogError> {
+  awaitSign(
+    isWanted: (greeting: Greeting) => boolean,
+    beforeWait: BeforeWait
+  ): Effect.Effect<Greeting | undefined, LogCompacted | LogError> {
     const wanted = () => this.present.filter(({ greeting }) => isWanted(greeting))
     return Effect.gen(this, function*() {
       yield* Effect.zipRight(this.load, this.catchUp)
       const first = new Set(wanted())
+      if (first.size > 0) yield* beforeWait([...first].map(({ greeting }) => greeting.from))
       while (wanted().length > 0) {
         yield* Effect.zipRight(Durations.sleep(signMillis), this.catchUp)
         const running = wanted().find((peer) => !first.has(peer))
@@ -240,12 +247,16 @@ class Peers {
 export const findRunning = (
   log: Log,
   node: NodeId,
-  isWanted: (greeting: Greeting) => boolean
+  isWanted: (greeting: Greeting) => boolean,
+  beforeWait: BeforeWait = () => Effect.void
 ): Effect.Effect<Greeting | undefined, LogCompacted | LogError> =>
   Effect.gen(function*() {
     const port = { node, speech: { protocol: 0, declaration: "" }, onMail: () => {}, onLeader: () => {} }
     const wake = yield* Queue.sliding<number>(1)
-    return yield* new Peers(log, Effect.succeed(log), port, yield* Durations.makeStopwatch, wake).awaitSign(isWanted)
+    return yield* new Peers(log, Effect.succeed(log), port, yield* Durations.makeStopwatch, wake).awaitSign(
+      isWanted,
+      beforeWait
+    )
   })
 
 /** Connects to the other nodes. This node says farewell when the Scope closes. */

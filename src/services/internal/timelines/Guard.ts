@@ -500,7 +500,7 @@ export class Guard {
     for (const [node, address] of unlisted) this.ask(node, address, last, () => fence.awaited.delete(node))
   }
 
-  /** A host that never answers, as one of an earlier release, writes a heartbeat here or is removed as lost. */
+  /** A host that never answers writes a heartbeat here or is removed as lost. */
   private place({ hosts }: Sight, isFirst: boolean): void {
     const { port, unplaced } = this
     if (!isFirst && unplaced.size === 0) return

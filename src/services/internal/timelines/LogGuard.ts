@@ -62,7 +62,7 @@ export class LogGuard {
       directory: () => this.endpoint?.directory,
       tell: (to, side) => {
         const { endpoint } = this
-        // an earlier release lacks the channel, and would warn of each message
+        // a node that has not joined the channel would warn of each message
         const listens = endpoint?.peer === undefined || endpoint.peer(to)?.declaration !== undefined
         if (listens && endpoint?.reachable(to)) endpoint.send(to, side)
       }

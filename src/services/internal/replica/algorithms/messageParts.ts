@@ -4,7 +4,7 @@
  * bound the signatures in a batch.
  *
  * The receiver collects parts by the digest of their message. So the repetitions of a message complete each other on
- * a lossy link. Synod 0.2.0 drops the parts, as its network dropped the whole message.
+ * a lossy link.
  *
  * @internal
  */

@@ -12,7 +12,7 @@
  * worked since the backup, and waits for a leader. With an even number of voters it may vote, because two majorities
  * then share another member.
  *
- * The comparison of disks (`node/internal/identity`) notices both slips earlier, but not beside earlier releases.
+ * The comparison of disks (`node/internal/identity`) notices both slips earlier, but only if a reachable peer remembers the newer disk.
  *
  * @internal
  */

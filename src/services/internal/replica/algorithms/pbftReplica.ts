@@ -7,7 +7,6 @@ import type { NodeId } from "../../../../core/NodeId.js"
 import { type Codec, CodecError, encodeSync } from "../../../../network/Codec.js"
 import type { NetworkService } from "../../../../network/Network.js"
 import * as Config from "../../../../protocols/pbft/Config.js"
-import { kindOf } from "../../../../protocols/pbft/Digests.js"
 import { lastIndexOf } from "../../../../protocols/pbft/Executing.js"
 import { isMoot } from "../../../../protocols/pbft/Ordering.js"
 import * as Protocol from "../../../../protocols/pbft/Pbft.js"
@@ -90,7 +89,7 @@ const prepareReplay = <S, C, R>(written: SchemaReader<S, C, R>, orders: Readonly
     operation._tag === "Command" ? { ...operation, origin } : []
   )
   const hasUntagged = commands.some(({ command, sequence }) => isUntagged(command, sequence))
-  schemaTags?.assertStartable(machine.name, previous, hasUntagged || cleanStop.earlier?.hadEarlierSynod === true)
+  schemaTags?.assertStartable(machine.name, previous, hasUntagged || cleanStop.earlier?.hadUntaggedMember === true)
   if (previous !== undefined && commands.some(({ command }) => command.size > 0)) classGuard.assertReplayable(previous)
   outcomes.clear()
   const note = outcomes.readAhead(0)
@@ -115,9 +114,7 @@ export const pbft = <S, C, R>(
   })
   const journaled = advised(command, written)
   const identity = identify(node, nodes, keys, `${cluster}/${machine.name}`)
-  // a size that no state reaches means that this node must not use pages, nor a digest that Synod 0.1.0 does not
-  // know
-  const images = new PagedImages(pagedImageBytes > limits.snapshotBytes ? Infinity : pagedImageBytes, loadedStateBytes)
+  const images = new PagedImages(pagedImageBytes, loadedStateBytes)
   const guard = new Guard<S>()
   const config = Config.make<Versioned<S>, Batch<C>, Results<R>>({
     machine: guard.machine(executorOf(written, { size, images })),
@@ -171,8 +168,6 @@ export const pbft = <S, C, R>(
       slots.slice(executed - checkpoint.sequence).every(({ batches }) => batches.length === 0),
     images,
     guard,
-    later: ({ durable: { checkpoint } }) =>
-      kindOf(checkpoint.digest) === "Tree" ? "replicas have signed a digest of the state's tree" : undefined,
     leadership: (state) => leadershipOf(config, state),
     quorum: config.quorum,
     lacksState: readiness.lacksState,

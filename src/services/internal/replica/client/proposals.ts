@@ -11,13 +11,13 @@ import type { Algorithm, Replicating, Settings } from "../algorithm.js"
 import { isAdministered } from "../algorithms/membershipCodec.js"
 import { type Foreign, maxBatchCommands, type Results, type Versioned } from "../batch.js"
 import type { Host } from "../host.js"
-import { Electorate, firstVoting } from "../outcomes/Electorate.js"
+import { Electorate } from "../outcomes/Electorate.js"
 import { needsVoteWith } from "../outcomes/voting.js"
 import { growthOf, mayExpand } from "../snapshot/StateSize.js"
 import type { Layout } from "../upgrade/layout.js"
-import { declarationsOf, laterRefusalsOf, refusalsOf, remembered } from "../upgrade/refusals.js"
+import { allDeclarationsOf, declarationsOf, refusalsOf, remembered } from "../upgrade/refusals.js"
 import { machinesOf, stageAt } from "../upgrade/stages.js"
-import { firstChecking, needsCheck } from "../values/check.js"
+import { needsCheck } from "../values/check.js"
 import { copier } from "../values/copies.js"
 import type { Capacity } from "./Capacity.js"
 import { Client } from "./Client.js"
@@ -61,9 +61,6 @@ export const ticking = (alarm: Alarm, client: { readonly isBusy: boolean; tick()
   return Effect.forever(Effect.zipRight(alarm.wait, Effect.zipRight(Effect.sleep(tickMillis), round)))
 }
 
-/** For this time after the start, a member that has not connected may be one of Synod 0.2.0 or older. */
-const meetingMillis = 10_000
-
 /** The functions of its replica that the client uses, apart from the node. */
 interface Port {
   readonly now: () => number
@@ -104,17 +101,12 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
   const isCheckNeeded = machines.map(needsCheck).includes(true)
   /** `growth` knows neither the earlier state, nor does the earlier one know the commands of this node. */
   const beforeMigration = { ...machine, growth: undefined }
-  const checks = (node: NodeId): boolean => {
-    const protocol = node === settings.node ? firstChecking : host.links()?.peer?.(node)?.protocol
-    if (protocol !== undefined) return protocol >= firstChecking
-    // an unchecked batch could lose stored keys, or give members with a narrower Schema a state that they cannot store
-    return now() - host.begun >= meetingMillis || outcomes.port.hasOwnFilter || layout.isMixed
-  }
   const declarations = () => declarationsOf(layout, settings.node, recentMembers(), host.links(), now() - host.begun)
   const { outcomes, schemaTags } = layout
-  const hasEarlierSynod = () =>
-    recentMembers().some(({ node }) => (host.links()?.peer?.(node)?.protocol ?? firstVoting) < firstVoting)
-  if (schemaTags !== undefined) Object.assign(schemaTags, { declarations, hasEarlierSynod })
+  if (schemaTags !== undefined) {
+    schemaTags.declarations = () =>
+      allDeclarationsOf(layout, settings.node, recentMembers(), host.links(), now() - host.begun)
+  }
   const hasOtherKeyFilter = needsVoteWith(layout.text)
   const needsVote = (declaration: string) =>
     hasOtherKeyFilter(declaration) || layout.hasOtherConstructors(declaration, host.state()?.machine.version ?? 1)
@@ -136,7 +128,6 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
         outcomes,
         electorate: new Electorate(settings.node, {
           members: recentMembers,
-          links: host.links,
           now,
           faults: outcomes.port.signers?.faults
         }),
@@ -144,10 +135,7 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
         isBeforeMigration: () => stageAt(machine, host.state()?.machine.version ?? 1) !== undefined,
         restart: host.crashNode
       },
-      isChecked: () => {
-        const members = isCheckNeeded ? recentMembers() : []
-        return (members.length > 0 || outcomes.port.hasOwnFilter) && members.every(({ node }) => checks(node))
-      },
+      isChecked: () => isCheckNeeded || outcomes.port.hasOwnFilter,
       schemaTag: schemaTags && (() => schemaTags.next()),
       ...marksOf<C>(layout, {
         declarations,
@@ -162,16 +150,13 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
         return isKnown ? Math.max(0, growthOf(machine, known.state, command, bytes)) : 0
       },
       refusals: () => {
-        const around = [settings.node, recentMembers(), host.links(), now() - host.begun] as const
-        const unreadable = refusalsOf(layout, ...around)
+        const unreadable = refusalsOf(layout, settings.node, recentMembers(), host.links(), now() - host.begun)
         const known = host.state()?.machine // its state may be 0 or empty
         const sized = known && stageAt(machine, known.version) ? beforeMigration : machine
         const full = known && capacity.refusals(sized, known.state, onDoubt)
-        const later = known && laterRefusalsOf(machine, known.state, ...around)
-        return full === undefined && later === undefined
+        return full === undefined
           ? unreadable
-          : (bytes, command, reserved) =>
-            full?.(command, bytes.remaining, reserved) ?? later?.(command) ?? unreadable?.(bytes)
+          : (bytes, command, reserved) => full?.(command, bytes.remaining, reserved) ?? unreadable?.(bytes)
       }
     },
     machine.command,

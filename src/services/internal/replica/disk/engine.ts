@@ -78,8 +78,6 @@ export interface Definition<T, C, R, CI, RI, C0 = never, R0 = never, CI0 = never
   readonly engine: Engine<T>
   /** @internal */
   readonly backup?: { readonly _tag: "KeyValue" } | undefined
-  /** @internal */
-  readonly versionDelayMillis?: number | undefined
   readonly command: Shape<C, CI>
   readonly result: Shape<R, RI>
   /** As in `ReplicatedStateMachine.Definition`. Defaults to 1. */

@@ -148,7 +148,7 @@ export class DiskExchange {
   }
 
   /**
-   * Copies the state of a member. Returns the digest of its data, if the member has sent one. Fails with `PageLost` if
+   * Copies the state of a member. Returns the digest of its data, if its engine makes one. Fails with `PageLost` if
    * the member does not have the copy or cannot be reached.
    */
   fetch(
@@ -164,7 +164,7 @@ export class DiskExchange {
       for (let piece = 0;; piece++) {
         this.progress = { from, bytes, pages: piece, totalBytes }
         const sent = yield* next
-        if (sent.isEnd) return sent.bytes && (yield* digestIn(sent.bytes, sum, from))
+        if (sent.isEnd) return yield* digestIn(sent.bytes ?? new Uint8Array(), sum, from)
         if (sent.bytes === undefined) {
           return yield* Effect.fail(
             lost(from, "it has ended the copy: it has restarted, or its state is damaged or was replaced")

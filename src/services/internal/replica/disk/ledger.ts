@@ -29,7 +29,7 @@ const undo = Symbol("undo")
 const maxSpareBytes = 65_536
 
 /**
- * What may be wrong with a state, until a comparison of the members has confirmed it. Release 0.2.0 keeps no checksums,
+ * What may be wrong with a state, until a comparison of the members has confirmed it. Format 2 has no checksums,
  * so its rows may have been damaged before they got them. A copy of such rows may also share this damage with others.
  */
 const doubts = ["none", "unchecked rows", "unverified copy"] as const
@@ -62,7 +62,7 @@ export class DiskLedger<out T> {
     }
   }
 
-  /** Whether release 0.2.0 has executed the last entry. */
+  /** Whether the last entry was stored in format 2. */
   private isUnstamped(): boolean {
     return this.position > 0 && this.stamp !== undefined && this.written === undefined
   }

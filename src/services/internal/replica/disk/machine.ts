@@ -22,10 +22,7 @@ import { DiskHost } from "./host.js"
 export const diskMachine = <T, C, R, CI, RI, C0, R0, CI0, RI0>(
   name: string,
   definition: Definition<T, C, R, CI, RI, C0, R0, CI0, RI0>
-): Machine<Held<T>, C, R> => ({
-  ...machineOn(new DiskHost<T>(definition.engine), name, definition),
-  versionDelayMillis: definition.versionDelayMillis
-})
+): Machine<Held<T>, C, R> => machineOn(new DiskHost<T>(definition.engine), name, definition)
 
 /** The transaction ends when the function returns, so later changes would be lost. */
 const assertFinished = (returned: unknown): void => {

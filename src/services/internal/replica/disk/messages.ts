@@ -13,10 +13,7 @@ export class PieceWanted {
   constructor(readonly id: number, readonly piece: number) {}
 }
 
-/**
- * The answer. It has no bytes if the copy no longer exists. The bytes of the end are a summary of the copy, which
- * release 0.2.0 neither sends nor reads.
- */
+/** The answer. It has no bytes if the copy no longer exists. The bytes of the end are a summary of the copy. */
 export class PieceSent {
   constructor(
     readonly id: number,

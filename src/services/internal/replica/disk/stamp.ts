@@ -40,7 +40,7 @@ export const writeStamp = ({ cluster, frames, node, salt }: Stamp, writer: Write
   for (const number of [cluster, node, salt, frames]) writer.varint(number)
 }
 
-/** Release 0.2.0 writes none. */
+/** A state of format 2 has none. */
 export const readStamp = (reader: Reader): Stamp | undefined =>
   reader.remaining === 0
     ? undefined
@@ -52,7 +52,7 @@ export const checkStamp = (file: string, state: Stamp | undefined, journal: Stam
   const foreign = (owner: string) =>
     new StateDamaged({ file, offset: 0, detail: `the state belongs to another ${owner}` })
   if (state.cluster !== journal.cluster) throw foreign("cluster or machine")
-  if (state.node !== journal.node) return // a copy that release 0.2.0 has received
+  if (state.node !== journal.node) return // a copy that was stored in format 2, with the stamp of its sender
   if (state.salt !== journal.salt) throw foreign("journal")
   if (state.frames > journal.frames) {
     const detail = `the journal is older than the state: it has ${journal.frames} frames, and had ${state.frames}`

@@ -16,7 +16,6 @@
 import * as Effect from "effect/Effect"
 import * as Queue from "effect/Queue"
 import type * as Scope from "effect/Scope"
-import { hasOverlap } from "../../../../codec/description/composition.js"
 import { undeclaring } from "../../../../codec/translation/declared.js"
 import { fingerprint } from "../../../../core/Canonical.js"
 import type { NodeId } from "../../../../core/NodeId.js"
@@ -32,7 +31,6 @@ import { versionsIn } from "../upgrade/descriptions.js"
 import { isNew, rehearse, versionEntry } from "../upgrade/migration.js"
 import { describe } from "../upgrade/otherSchema.js"
 import { minVersionOf, stageAt } from "../upgrade/stages.js"
-import { VersionDelay } from "../upgrade/VersionDelay.js"
 import { digestOf, hasOptionalFields, lenientDigestOf } from "./digest.js"
 import { Report, versionIn } from "./messages.js"
 
@@ -50,7 +48,7 @@ type Judgement =
 
 /**
  * Ends the kind of a report whose state is an unverified copy. It may share the damage of its original, so it supports
- * no majority. The mark is a part of the kind, because release 0.2.0 reads no further field.
+ * no majority.
  */
 const unverified = ", unverified"
 
@@ -131,18 +129,14 @@ const rarity = 100
 const sliceMillis = 4
 const pauseMillis = 36
 
-/** From this version of the network protocol on, nodes know reports and control entries. */
-const firstProtocol = 4
-
 /** Maximum number of marks whose reports are kept, for nodes that are behind. */
 const maxMarks = 8
 
 /** Digests that were computed differently have another kind. */
 const format = 3
 
-/** Begins the kind of a lenient digest, and the first version of the network protocol that has such digests. */
+/** Begins the kind of a lenient digest. */
 const lenient = "lenient "
-const firstLenient = 5
 
 const isLenient = (report: Report | undefined): boolean => report?.kind.startsWith(lenient) === true
 
@@ -168,7 +162,6 @@ export class DivergenceCheck<S, C, R> {
   divergence: string | undefined
   private readonly marks = new Map<number, Mark>()
   private readonly version: number
-  private readonly delay: VersionDelay | undefined
   /** When this node ordered a mark. */
   private ordered: number
   private isDigesting = false
@@ -184,9 +177,6 @@ export class DivergenceCheck<S, C, R> {
     private readonly problems: Problems
   ) {
     this.version = machine.version ?? 1
-    if (machine.versionDelayMillis !== undefined) {
-      this.delay = new VersionDelay(this.version, machine.versionDelayMillis)
-    }
     this.ordered = port.now()
   }
 
@@ -224,7 +214,7 @@ export class DivergenceCheck<S, C, R> {
     const byHand = `by hand, version ${stage?.step.from.version ?? this.version}`
     const isExact = !this.hasDiffered || !this.allowsLeniency(at.version)
     const layout = fingerprint(
-      `${format} ${describe(undeclaring(state)) ?? byHand}${hasOverlap(state) ? " overlap" : ""}`
+      `${format} ${describe(undeclaring(state)) ?? byHand}`
     )
     const ofState = isExact ? layout : lenient + layout
     const steps = (isExact ? digestOf : lenientDigestOf)(state, at.state)
@@ -239,7 +229,6 @@ export class DivergenceCheck<S, C, R> {
         if (step.done !== true) return Effect.zipRight(Effect.sleep(pauseMillis), slice)
         const digest = step.value.number(at.revision).number(at.version).toString()
         this.mark(index).own = { revision: at.revision, at: now() }
-        // release 0.2.0 digests no data on disk
         const { disk } = this.machine
         const kind = disk?.hasDigest() === true
           ? `${ofState} with data${disk.isUnverified(at.state) ? unverified : ""}`
@@ -257,21 +246,15 @@ export class DivergenceCheck<S, C, R> {
     return disk === undefined && hasOptionalFields(state)
   }
 
-  /** Whether lenient digests have to confirm a difference. Release 0.2.0 has none, so its reports are final. */
+  /** Whether lenient digests have to confirm a difference. */
   private needsLeniency(reports: Reports): boolean {
-    const own = reports.get(this.port.node)
-    return !isLenient(own) && this.allowsLeniency() &&
-      ![...reports].some(([from, { kind }]) => kind === own?.kind && this.lacksLeniency(from))
-  }
-
-  private lacksLeniency(node: NodeId): boolean {
-    return node !== this.port.node && (this.port.links()?.peer?.(node)?.protocol ?? firstLenient) < firstLenient
+    return !isLenient(reports.get(this.port.node)) && this.allowsLeniency()
   }
 
   /** Leaves out the exact digests beside a lenient one of this node. Their nodes have restarted, or missed a mark. */
   private conclusive(reports: Reports): Reports {
     const own = reports.get(this.port.node)
-    return new Map([...reports].filter(([from, { kind }]) => lenient + kind !== own?.kind || this.lacksLeniency(from)))
+    return new Map([...reports].filter(([, { kind }]) => lenient + kind !== own?.kind))
   }
 
   private report(report: Report): void {
@@ -285,7 +268,7 @@ export class DivergenceCheck<S, C, R> {
   private send(to: NodeId, report: Report): void {
     const links = this.port.links()
     // reports are not in the type of the endpoint, see `withReports`
-    if ((links?.peer?.(to)?.protocol ?? 0) >= firstProtocol) links?.send(to, report as never)
+    if (links?.peer?.(to) !== undefined) links.send(to, report as never)
   }
 
   /** A node with a different report may have restarted and missed the report of this node. */
@@ -357,27 +340,11 @@ export class DivergenceCheck<S, C, R> {
     for (const index of this.marks.keys()) this.compare(index)
     const { isLeader, now, order, state } = this.port
     const at = state()
-    this.raiseDelayed()
     if (at === undefined || !isLeader()) return
     const next = Math.min(...this.port.members().map(({ node }) => this.versionOf(node)))
     if (at.isAssumed === true) order(controlBatch({ _tag: "Version", version: at.version }))
-    else if (next > at.version && this.delay === undefined) this.raise(at, next)
+    else if (next > at.version) this.raise(at, next)
     if (this.isDue(at.revision) && order(controlBatch({ _tag: "Mark" }))) this.ordered = now()
-  }
-
-  skipDelay(): boolean {
-    if (this.delay !== undefined) this.delay.isSkipped = true
-    return this.raiseDelayed()
-  }
-
-  /** All members count the time, because any may come to lead. One that is down may be on its way back to its earlier release. */
-  private raiseDelayed(): boolean {
-    const { delay, port: { isLeader, links, members, node, now, order, state }, version } = this
-    if (delay === undefined || (state()?.version ?? version) >= version) return false
-    const nodes = members().map((member) => member.node)
-    return delay.isOver(nodes.map((one) => this.versionOf(one)), now()) && (delay.isSkipped || isLeader()) &&
-      nodes.every((one) => one === node || links()?.reachable(one) === true) &&
-      order(controlBatch(versionEntry(this.machine, version)))
   }
 
   /** Puts a version in force. A migration that fails would stop every member, so the leader tries it first. */
@@ -417,8 +384,7 @@ export class DivergenceCheck<S, C, R> {
   private isDue(revision: number): boolean {
     const { links, members, node, now } = this.port
     const others = members().filter((member) => member.node !== node).map((member) => member.node)
-    const isOld = others.some((other) => (links()?.peer?.(other)?.protocol ?? firstProtocol) < firstProtocol)
-    if (this.isDigesting || revision === 0 || others.length === 0 || isOld) return false
+    if (this.isDigesting || revision === 0 || others.length === 0) return false
     const last = this.marks.get(Math.max(...this.marks.keys()))
     const isMissed = others.some((other) => last?.reports.has(other) === false && links()?.reachable(other) === true)
     const slowest = Math.max(0, ...Array.from(last?.reports.values() ?? [], ({ millis }) => millis))
@@ -430,11 +396,11 @@ export class DivergenceCheck<S, C, R> {
     return isMissed || last?.own?.revision !== revision
   }
 
-  /** The highest version that a member declares. 0 if it knows no control entries or never connected. */
+  /** The highest version that a member declares. 0 if it has declared none. */
   private versionOf(node: NodeId): number {
     if (node === this.port.node) return this.version
-    const speech = this.port.links()?.peer?.(node)
-    return speech?.declaration === undefined || speech.protocol < firstProtocol ? 0 : versionIn(speech.declaration)
+    const declaration = this.port.links()?.peer?.(node)?.declaration
+    return declaration === undefined ? 0 : versionIn(declaration)
   }
 
   /** The version that this node knows and that is not in force. */

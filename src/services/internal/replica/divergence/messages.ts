@@ -5,9 +5,7 @@
  * @internal
  */
 import { string, varint } from "../../../../codec/combinators.js"
-import type { NodeId } from "../../../../core/NodeId.js"
 import type { Codec } from "../../../../network/Codec.js"
-import type { Endpoint } from "../../../../network/Network.js"
 import { sideKind, withSideMessages } from "../sideMessages.js"
 
 /** The state of a node at a mark. */
@@ -27,40 +25,23 @@ export class Report {
 
 const kinds = [sideKind(250, Report, { index: varint, digest: string, kind: string, version: varint, millis: varint })]
 
-/** Adds reports to the codec of a protocol's messages. Releases that do not know reports never receive one. */
-export const withReports = <M>(messages: Codec<M>, version: number, hasPages = false): Codec<M> => {
+/** Adds reports to the codec of a protocol's messages. */
+export const withReports = <M>(messages: Codec<M>, version: number): Codec<M> => {
   const { declaration } = messages
   return {
     ...withSideMessages(messages, kinds),
-    ...(declaration !== undefined && { declaration: declare(declaration, version, hasPages) })
+    ...(declaration !== undefined && { declaration: declare(declaration, version) })
   }
 }
 
-/** Adds the versions that the node knows to the declaration of its Schemas. Version 1 is left out. */
-const declare = (schemas: string, version: number, hasPages: boolean): string => {
-  const known = `${hasPages ? `,"pages":1` : ""}${version > 1 ? `,"version":${version}` : ""}`
-  return known === "" ? schemas : `${schemas.slice(0, -1)}${known}}`
-}
+/** Adds the version that the node knows to the declaration of its Schemas. Version 1 is left out. */
+const declare = (schemas: string, version: number): string =>
+  version > 1 ? `${schemas.slice(0, -1)},"version":${version}}` : schemas
 
-const knownAtEnd = /(,"pages":1)?(?:,"version":(\d+))?\}$/
+const versionAtEnd = /,"version":(\d+)\}$/
 
 /** The version in a declaration. */
-export const versionIn = (declaration: string): number => Number(knownAtEnd.exec(declaration)?.[2] ?? 1)
+export const versionIn = (declaration: string): number => Number(versionAtEnd.exec(declaration)?.[1] ?? 1)
 
-/** The Schemas in a declaration, without the versions. */
-export const schemasIn = (declaration: string): string => declaration.replace(knownAtEnd, "}")
-
-/** Returns whether a node is known to read snapshots that are in pages. */
-export const knowsPages = (links: Pick<Endpoint<never>, "peer"> | undefined, node: NodeId): boolean =>
-  knownAtEnd.exec(links?.peer?.(node)?.declaration ?? "")?.[1] !== undefined
-
-/** Returns whether a node is known to read no snapshots that are in pages. */
-export const lacksPages = (links: Pick<Endpoint<never>, "peer"> | undefined, node: NodeId): boolean =>
-  links?.peer?.(node) !== undefined && !knowsPages(links, node)
-
-/** Returns whether every member is known to read snapshots that are in pages. */
-export const readPages = (
-  members: ReadonlyArray<{ readonly node: NodeId }>,
-  self: NodeId,
-  links: Pick<Endpoint<never>, "peer"> | undefined
-): boolean => members.every(({ node }) => node === self || knowsPages(links, node))
+/** The Schemas in a declaration, without the version. */
+export const schemasIn = (declaration: string): string => declaration.replace(versionAtEnd, "}")

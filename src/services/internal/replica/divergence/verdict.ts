@@ -1,6 +1,5 @@
 /**
  * The last record of a node that must never start from its data again, because they differ from those of the majority.
- * No protocol has such a record, so a release that does not know it refuses the data too.
  *
  * @internal
  */

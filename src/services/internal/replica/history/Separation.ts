@@ -90,7 +90,7 @@ export class Separation<P extends Vocabulary> {
 
   /**
    * Returns the nodes that these changes would add with data of another history. A node that is not a member must also
-   * be like this one in having a history or none, because a cluster of an earlier release has none.
+   * be like this one in having a history or none, because the data of some clusters have none.
    */
   foreignIn(changes: ReadonlyArray<Change>): ReadonlyArray<NodeId> {
     const { own } = this

@@ -24,7 +24,7 @@ const plain = Codec.fromSchema(Schema.Boolean)
 export interface Declarations {
   /** Declares the history of this node. A blank node has none. */
   readonly declare: (history: History | undefined) => void
-  /** Returns `undefined` for a node that is blank, has not been met, or runs an earlier release. */
+  /** Returns `undefined` for a node that is blank, has not been met, or has data without a history. */
   readonly of: (node: NodeId) => History | undefined
 }
 

@@ -11,7 +11,7 @@
  * Each first member records a majority of the first disks, so the histories within one cluster share a number. A node
  * writes its history in the frame with which it stops being blank. Data of earlier releases have none.
  *
- * The numbers are stored as the disks of reserved names. Earlier releases keep such records, and do not use them.
+ * The numbers are stored as the disks of reserved names.
  *
  * @internal
  */

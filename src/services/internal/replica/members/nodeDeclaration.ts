@@ -1,9 +1,7 @@
 /**
  * What a node tells the other members about itself: its machines, its folder, and the lists of members that it uses.
  *
- * It travels in the declaration of the histories, as JSON in the name of one entry. Members of 0.4.0 ignore that entry,
- * but would read no history at all from a declaration of another shape. A channel of its own would not do either: the
- * others would keep its last declaration after the node has returned to a release that lacks the channel.
+ * It travels in the declaration of the histories, as JSON in the name of one entry.
  *
  * @internal
  */
@@ -60,11 +58,10 @@ const Rivals = Schema.Struct({
 
 export type Rivals = typeof Rivals.Type
 
-/** A later release may add fields. This one ignores them. */
 const NodeDeclaration = Schema.Struct({
   /** The replicated machines that the node runs. One has begun when the node has taken part in its cluster. */
   machines: Schema.Array(Schema.Struct({ name: Schema.String, hasBegun: Schema.Boolean })),
-  /** Those of them that are still reading their journals. Releases up to 0.5.0 do not tell. */
+  /** Those of them that are still reading their journals. Absent until the node has listed its machines. */
   starting: Schema.optional(Schema.Array(Schema.String)),
   /** Some of the journals in its folder that no service has open. */
   idleJournals: Schema.Array(Schema.String),
@@ -88,7 +85,7 @@ export type Heard =
   | { readonly _tag: "Declared"; readonly declaration: NodeDeclaration }
   /** Nothing has arrived from the node. */
   | { readonly _tag: "Unheard" }
-  /** The node declares only histories, as one of 0.4.0 or one on a bare `Consensus` does. */
+  /** The node declares only histories, as one on a bare `Consensus` does. */
   | { readonly _tag: "Undeclared" }
   | { readonly _tag: "Unreadable" }
 

@@ -7,7 +7,7 @@
  * leader --"member" or "removed"--> member
  * member that has removed it --"removed"--> member
  * ```
- * Lost messages are replaced by the next question. Members of 0.2.0 lack the channel, and are not asked.
+ * Lost messages are replaced by the next question. A node that has not joined the channel is not asked.
  */
 import * as Effect from "effect/Effect"
 import * as Queue from "effect/Queue"

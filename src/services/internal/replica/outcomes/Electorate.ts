@@ -4,18 +4,13 @@
  * @internal
  */
 import type { NodeId } from "../../../../core/NodeId.js"
-import type { Endpoint } from "../../../../network/Network.js"
 import type { MemberStatus } from "../../../ReplicatedStateMachine.js"
-
-/** The first version of the network protocol whose replicas vote. */
-export const firstVoting = 7
 
 /** A silent member is not waited for during this time. A shared log stops listing a killed node sooner. */
 const silenceMillis = 40_000
 
 interface Port {
   readonly members: () => ReadonlyArray<MemberStatus>
-  readonly links: () => Pick<Endpoint<never>, "peer"> | undefined
   readonly now: () => number
   /** The number of members that may lie, in PBFT. */
   readonly faults: number | undefined
@@ -59,11 +54,6 @@ export class Electorate {
     const { members, now } = this.port
     const isSilent = (node: NodeId) => this.silent.has(node) && now() - this.silent.get(node)! < silenceMillis
     return members().filter(({ role }) => role !== "learner").map(({ node }) => node)
-      .filter((node) => node === this.self || !(isSilent(node) || this.abstains(node)))
-  }
-
-  /** True if a member runs an earlier Synod. */
-  private abstains(node: NodeId): boolean {
-    return (this.port.links()?.peer?.(node)?.protocol ?? firstVoting) < firstVoting
+      .filter((node) => node === this.self || !isSilent(node))
   }
 }

@@ -9,7 +9,7 @@
  * a replica:  execute the batch -> vote for its outcome -> wait for a quorum of votes -> show it to callers, readers and watchers
  * a start:    read the outcomes after the snapshot -> apply each batch again -> follow each outcome that differs, or halt
  * ```
- * Any other filter is part of `apply`, and starts no vote. Synod 0.5.0 also asks for votes if a class has a filter of the application.
+ * Any other filter is part of `apply`, and starts no vote. A log may still have votes for such a machine, and a replay follows them.
  *
  * A snapshot would make another outcome permanent. So it waits for the outcomes too, and a start reads them first.
  *

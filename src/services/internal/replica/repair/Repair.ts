@@ -53,9 +53,6 @@ const mostPauseMillis = 10_000
 /** The time between two attempts to restore the node's own snapshot. */
 const gapMillis = 3_000
 
-/** How long a repair waits for a member with checksums, before it takes the state on disk of Synod 0.2.0. */
-const preferenceMillis = 10_000
-
 /** A node stops if it finds damage more often than this in the period, because each repair keeps a copy. */
 const maxRepairs = 8
 const periodMillis = 600_000
@@ -91,8 +88,6 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
   private own: Arrived<Snapshot> | undefined
   private ownAt = -Infinity
   private attempts = 0
-  /** When the present lifetime began without a state. */
-  private lostAt = 0
   private times: ReadonlyArray<number> = []
   private warned: string | undefined
   private readonly work = Effect.unsafeMakeLatch()
@@ -115,7 +110,6 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
       check: (state) => port.disk?.damageOf(state),
       onLost: (damage) => {
         this.lost = damage
-        this.lostAt = port.now()
       },
       onDamage: (damage) => this.met(damage),
       ending: () => this.ending && this.ended(),
@@ -368,23 +362,15 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
         if (offered.length > 0) this.host.request({ _tag: "SnapshotLost", index: arrived.snapshot.index }, () => {})
       }
       if (own === undefined || offered.length > 0 || this.port.now() < this.ownAt) return
-      // Damaged members have pages too. Synod 0.2.0 gives its state on disk, which may continue the own snapshot.
-      const from = this.port.disk === undefined
-        ? members.find((node) => this.refusals.get(node) !== "not connected")
-        : this.earlierRelease(members)
+      // damaged members have pages too, but give no state on disk
+      if (this.port.disk !== undefined) return
+      const from = members.find((node) => this.refusals.get(node) !== "not connected")
       if (from !== undefined) this.restore(this.own = { snapshot: own, layout: undefined, from })
     })
   }
 
-  /** Returns a member without checksums, unless one with checksums may soon offer its state. */
-  private earlierRelease(members: ReadonlyArray<NodeId>): NodeId | undefined {
-    const mayOffer = [...this.refusals.values()].some((why) => why !== "older than 0.3.0" && why !== "damaged too")
-    if (mayOffer && this.port.now() - this.lostAt < preferenceMillis) return undefined
-    return members.find((node) => this.refusals.get(node) === "older than 0.3.0")
-  }
-
   private restore(arrived: Arrived<Snapshot>): void {
-    if (arrived !== this.own || this.port.disk !== undefined) this.attempts++
+    if (arrived !== this.own) this.attempts++
     this.host.request(new SnapshotFound(arrived) as never, () => {}) // `adopting` adds this request
   }
 }

@@ -27,9 +27,6 @@ export class SnapshotOffered {
   constructor(readonly offer: Part | "damaged" | "none") {}
 }
 
-/** The first version of the network protocol that has these messages. */
-export const firstRepairing = 5
-
 const part = struct<Part>({ head: blob, size: varint, digest: string, offset: varint, data: blob })
 const answer = oneOf("offer", ["none", "damaged", "part"])
 

@@ -14,7 +14,7 @@ import { digestOf, receive } from "../../../../protocols/replication/Images.js"
 import type { Arrived } from "../../../../protocols/replication/Types.js"
 import type { Limits } from "../limits.js"
 import type { Adopter, Snapshot, SnapshotRecord } from "./adoption.js"
-import { firstRepairing, SnapshotOffered, SnapshotWanted } from "./messages.js"
+import { SnapshotOffered, SnapshotWanted } from "./messages.js"
 
 /** The time without an answer after which a part is requested again, and the number of such requests. */
 const patienceMillis = 250
@@ -30,7 +30,7 @@ export interface Port {
 }
 
 /** Why a member gives no snapshot. */
-export type Refusal = "not connected" | "no answer" | "damaged too" | "behind" | "older than 0.3.0"
+export type Refusal = "not connected" | "no answer" | "damaged too" | "behind"
 
 type Answer = SnapshotOffered["offer"]
 
@@ -79,9 +79,8 @@ export class Offers {
   snapshotOf(from: NodeId, least: number): Effect.Effect<Arrived<Snapshot> | Refusal> {
     return Effect.gen(this, function*() {
       const { limits, links, records } = this.port
-      const speech = links()?.peer?.(from)
+      const layout = links()?.peer?.(from)?.declaration
       if (links()?.reachable(from) !== true) return "not connected"
-      if ((speech?.protocol ?? 0) < firstRepairing) return "older than 0.3.0"
       const settings = { machine: {}, maxSnapshotBytes: limits.snapshotBytes, snapshotsBy: "application" } as const
       const draft: { arrived: Arrived<Snapshot> | undefined; incoming: Incoming | undefined } = {
         arrived: undefined,
@@ -92,7 +91,7 @@ export class Offers {
         if (typeof part !== "object") return refusalOf(part)
         const { snapshot } = decodeSync(records, part.head)
         if (snapshot.index < least) return "behind" // it answers an earlier request
-        const chunk = { ...part, index: snapshot.index, layout: speech?.declaration }
+        const chunk = { ...part, index: snapshot.index, layout }
         if (receive<Snapshot>(settings, draft, from, chunk, snapshot, () => {}) === undefined) return "no answer"
       }
       return draft.arrived

@@ -68,8 +68,6 @@ export interface Host {
   readonly stalled: () => void
   /** Whether calls wait for the image. */
   readonly isAwaited: () => boolean
-  /** Whether every member supports snapshots in pages. */
-  readonly mayPage: () => boolean
   /** Makes the kept states durable. */
   readonly save: Effect.Effect<void, unknown>
   readonly now: () => number
@@ -99,7 +97,7 @@ export const make = <S, C, R>(
   layout: Layout,
   images: PagedImages,
   size: StateSize,
-  { answered, crash, isAwaited, mayPage, now, request, save, stalled }: Host,
+  { answered, crash, isAwaited, now, request, save, stalled }: Host,
   digests?: CheckpointDigests<Versioned<S>, Results<R>>
 ): Effect.Effect<ImageWriter.ImageWriter<Versioned<S>, Results<R>, Digested>, never, Scope.Scope> =>
   Effect.gen(function*() {
@@ -115,7 +113,8 @@ export const make = <S, C, R>(
     function* encoded(image: Image<Versioned<S>, Results<R>>): ImageWriter.Making<Made> {
       try {
         if (disk === undefined) assertUnchecked(machine.state, image.state.state)
-        return yield* images.make(codec, image, layout.text, { expected: size.bytes, isAllowed: mayPage })
+        // a start and a transfer take an image in pages for that of a state in memory
+        return yield* images.make(codec, image, layout.text, { expected: size.bytes, isAllowed: disk === undefined })
       } catch (error) {
         throw unstorable(machine, image.state.state, error)
       }
@@ -141,7 +140,7 @@ export const make = <S, C, R>(
       if (digests === undefined) return made
       let digest: string | undefined
       try {
-        return { ...made, digest: digest = yield* digests.ofDue(image, made.data) }
+        return { ...made, digest: digest = yield* digests.ofDue(image) }
       } finally {
         if (digest === undefined) made.release()
       }

@@ -1,6 +1,5 @@
 /**
- * The messages of replicas about pages, apart from their protocol: requests for missing pages, and their content. Only
- * nodes that declare support for snapshots in pages receive such a message.
+ * The messages of replicas about pages, apart from their protocol: requests for missing pages, and their content.
  *
  * @internal
  */

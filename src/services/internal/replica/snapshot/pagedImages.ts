@@ -35,10 +35,7 @@ export interface Reference {
   readonly schemas: string
 }
 
-/**
- * No image starts with these bytes, because an integer never has eight continuing bytes. Synod 0.1.0 refuses
- * it.
- */
+/** No image starts with these bytes, because an integer never has eight continuing bytes. */
 const head = new Uint8Array(8).fill(255)
 
 const format = 1
@@ -114,11 +111,6 @@ const roomBytes = 1_048_576
 export class PagedImages {
   /** The pages of the current journal. `undefined` if the storage has none. */
   pages: Pages | undefined
-  /**
-   * Whether the data of this node refer to pages. It is set before the protocol takes an image in pages, so that the
-   * status never misses one that the journal names.
-   */
-  isUsed = false
   /** The latest known snapshot. `undefined` if it is not in pages. */
   private current: Reference | undefined
 
@@ -143,7 +135,6 @@ export class PagedImages {
   /** Reads the image of a snapshot, if it is in pages. Parts of the image may be read later. */
   read<A>(data: Uint8Array, readUnder: ReadUnder<A>): { readonly image: A; readonly size: number } | undefined {
     const reference = this.current = readReference(data)
-    this.isUsed = reference !== undefined
     if (reference !== undefined) return this.imageOf(reference, readUnder)
     if (data.length > digestedAtOnce) { for (const _ of digesting(data)) continue // the node serves nobody yet
      }
@@ -158,19 +149,18 @@ export class PagedImages {
     const { pages } = this
     if (pages === undefined) throw new PageLost(root, "the storage has no pages")
     const reader = pages.readerOf(root)
-    this.isUsed = true
     return { image: readUnder(schemas, (codec) => fromPages(codec, root, reader)), size }
   }
 
-  /** Makes an image: as bytes if it is small or `isAllowed` returns false, and otherwise in pages. */
+  /** Makes an image: as bytes if it is small or pages are not allowed, and otherwise in pages. */
   *make<A>(
     codec: Codec<A> & Required<Pick<Codec<A>, "steps">>,
     image: A,
     schemas: string,
-    { expected, isAllowed }: { readonly expected: number; readonly isAllowed: () => boolean }
+    { expected, isAllowed }: { readonly expected: number; readonly isAllowed: boolean }
   ): Making<Made> {
     const { current, pages, threshold } = this
-    const mayPage = pages !== undefined && (current !== undefined || isAllowed())
+    const mayPage = pages !== undefined && (current !== undefined || isAllowed)
     if (!mayPage || current === undefined || expected <= threshold) {
       const data = yield* bytesOf((writer) => codec.steps(image, writer), mayPage ? threshold : Infinity)
       if (data !== undefined) {
@@ -178,7 +168,6 @@ export class PagedImages {
         return { data, size: data.length, release: () => {} }
       }
     }
-    this.isUsed = true
     return yield* write(pages!, codec, image, schemas) // `mayPage` is true
   }
 
@@ -190,7 +179,6 @@ export class PagedImages {
     return Effect.suspend(() => {
       const { pages } = this
       this.current = readReference(data)
-      this.isUsed = this.current !== undefined
       const roots = this.current === undefined ? [] : [this.current.root]
       return pages === undefined || (roots.length === 0 && pages.stats().pages === 0)
         ? Effect.void

@@ -21,7 +21,7 @@ import type { CheckpointDigests } from "../algorithms/checkpointDigests.js"
 import { makeFork } from "../background.js"
 import type { Results, Versioned } from "../batch.js"
 import { batched, imageCodec } from "../batchMachine.js"
-import { knowsPages, schemasIn } from "../divergence/messages.js"
+import { schemasIn } from "../divergence/messages.js"
 import type { Limits } from "../limits.js"
 import type { Machine } from "../machine.js"
 import { stillInUse } from "../upgrade/edits.js"
@@ -134,7 +134,7 @@ export const make = <S, C, R>(
       send: (to, message) => links()?.send(to, message as never),
       // the sender has pages, and need not be a known member: a new node learns the members from this snapshot
       members: (from) =>
-        [from, ...members().map(({ node }) => node).filter((id) => id !== from && knowsPages(links(), id))]
+        [from, ...members().map(({ node }) => node).filter((id) => id !== from)]
           .filter((id) => links()?.reachable(id) === true),
       messageBytes: limits.pagesBytes,
       tell,
@@ -271,7 +271,7 @@ const restorerOf = <S, C, R>(
 
 const unverifiedCopy = (from: NodeId): string =>
   `its copy of the state of ${from} is unverified, because release 0.2.0 has kept these rows without checksums; ` +
-  "it outvotes no member until a comparison of upgraded members has confirmed it"
+  "it outvotes no member until a comparison of the members has confirmed it"
 
 /** Whether a message is a part of a snapshot of Raft or Multi-Paxos. */
 const isChunk = (message: unknown): message is { readonly size: number } =>

@@ -12,7 +12,6 @@
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../../core/NodeId.js"
-import type { Kind } from "../../../../protocols/pbft/Digests.js"
 import type { SnapshotDue } from "../../../../protocols/replication/Types.js"
 import type { Status } from "../../../ReplicaStatus.js"
 import type { Algorithm, Replicating } from "../algorithm.js"
@@ -23,7 +22,6 @@ import { imageCodec } from "../batchMachine.js"
 import type { Capacity } from "../client/Capacity.js"
 import type { Client } from "../client/Client.js"
 import { controlBatch } from "../controlEntries.js"
-import { lacksPages, readPages } from "../divergence/messages.js"
 import type { Host } from "../host.js"
 import type { Machine } from "../machine.js"
 import type { StatusLog } from "../status/logMessages.js"
@@ -154,20 +152,15 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
       prompt.kept(index)
     }
     const stalled = () => prompt.failed()
-    // a start and a transfer take an image in pages for that of a state in memory
-    const mayPage = () => machine.disk === undefined && readPages(members(), node, links())
-    const mayUseTree = (kind: Kind) =>
-      images.threshold < Infinity &&
-      (mayPage() || (kind === "Tree" && !members().some((member) => lacksPages(links(), member.node))))
     const digests = isSelfChecking === true
-      ? new CheckpointDigests(imageCodec(machine), mayUseTree, limits.snapshotBytes)
+      ? new CheckpointDigests(imageCodec(machine), limits.snapshotBytes)
       : undefined
     const imageWriter = yield* Snapshots.make(
       machine,
       layout,
       images,
       size,
-      { request, crash, answered, stalled, isAwaited: () => prompt.isSaving, mayPage, now, save },
+      { request, crash, answered, stalled, isAwaited: () => prompt.isSaving, now, save },
       digests
     )
     layout.outcomes.onImageVoid = abandoning(prompt, imageWriter)
@@ -188,7 +181,6 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
     return {
       heard: (event) => {
         if (event._tag === "SnapshotInstalled") prompt.abandoned()
-        digests?.heard(event)
         imageWriter.heard(event)
         receiver.heard(event)
       },

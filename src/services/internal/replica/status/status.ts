@@ -13,10 +13,7 @@ import { type Halt, obstacleOf, type Waiting, whileConnected } from "./obstacle.
 import type { Readiness } from "./Readiness.js"
 
 /** The parts of a status that only a running node has. */
-type Details = Pick<
-  Status,
-  "catchUp" | "divergence" | "rollbackObstacles" | "sizes" | "version" | "versionChange"
->
+type Details = Pick<Status, "catchUp" | "divergence" | "sizes" | "version" | "versionChange">
 
 export class StatusSource<P extends Vocabulary & { readonly state: { readonly applied: number } }> {
   isStopped = false

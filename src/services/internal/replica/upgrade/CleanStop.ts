@@ -3,7 +3,7 @@
  * after its last snapshot. No caller of this node has seen their effects. An earlier release may therefore apply them, just as
  * it applies those that arrive after its start.
  *
- * The record is the first piece of a frame that has no further ones, which every version of Synod skips. It counts only while it
+ * The record is the first piece of a frame that has no further ones, so recovery skips it. It counts only while it
  * is the last one in the journal.
  *
  * @internal
@@ -19,8 +19,8 @@ const longestRecord = 96
 export interface Stop {
   /** The highest version of the machine in the release that has stopped. */
   readonly version: number
-  /** True if a PBFT member was known to ignore the tags of Schemas (`SchemaTags.ts`). */
-  readonly hadEarlierSynod: boolean
+  /** True if PBFT stopped beside a member of 0.4.0 or earlier, whose batches have no tags (`SchemaTags.ts`). */
+  readonly hadUntaggedMember: boolean
 }
 
 export class CleanStop {
@@ -40,7 +40,7 @@ export class CleanStop {
       this.seenEarlier = Number(seen ?? Infinity)
       this.earlier = seen === undefined
         ? undefined
-        : { version: Number(version), hadEarlierSynod: beside !== undefined }
+        : { version: Number(version), hadUntaggedMember: beside !== undefined }
       return Effect.addFinalizer(() => Effect.sync(() => this.write(journal)))
     })
   }
@@ -53,11 +53,6 @@ export class CleanStop {
   /** The node answers no further call, and its callers have seen nothing beyond this index since its start. */
   end(index: number): void {
     this.record = `stopped cleanly after ${Math.max(index, this.seenEarlier)} in version ${this.version}`
-  }
-
-  /** The stop of a PBFT member, whose starts do not ask what callers have seen. */
-  endBesideEarlierSynod(): void {
-    this.record = `stopped cleanly after 0 in version ${this.version} beside an earlier Synod`
   }
 
   /** If the record is lost, the next start only takes the stop for a kill. */

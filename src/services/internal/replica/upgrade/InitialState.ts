@@ -2,8 +2,7 @@
  * The state to which the log of a machine is applied while there is no snapshot. The data record it, so an edit of
  * `initial` does not change what the commands in the log have done.
  *
- * The record is a last field of the text of the Schemas under which it was written. Releases that do not know the field
- * ignore it.
+ * The record is a last field of the text of the Schemas under which it was written.
  *
  * @internal
  */

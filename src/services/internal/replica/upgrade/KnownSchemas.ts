@@ -47,11 +47,6 @@ export class KnownSchemas<S, C, R> {
     return this.history.some((one) => !isSameSchemas(textOf(one), this.text))
   }
 
-  get isFirst(): boolean {
-    const [first] = this.history
-    return first === undefined || isSameSchemas(textOf(first), this.text)
-  }
-
   /** Whether these data had a Schema before they had that of this node. */
   isOlder(part: Part, description: string): boolean {
     const [its, own] = [this.positionOf(part, description), this.positionOf(part, partOf(this.own, part))]
@@ -77,7 +72,7 @@ export class KnownSchemas<S, C, R> {
   }
 
   /**
-   * The description of a part in a text. Version 0.2.0 wrote no details, and no description of a combinator. The next
+   * The description of a part in a text. Format 2 has no details, and no description of a combinator. The next
    * start of these data that had the same Schemas has described them.
    */
   completed(text: string, part: Part): string | null {

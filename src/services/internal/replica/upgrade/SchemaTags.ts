@@ -8,7 +8,7 @@
  * A liar can propose any tag, so outside of a deploy a member does not stop at one that it cannot look up. It guesses, from the declaration of a single
  * member if there is one, and shows the state only when a checkpoint has confirmed or replaced it (`../outcomes/Guesses.ts`).
  *
- * Synod 0.3.0 and 0.4.0 ignore tags, so no batch has one while a member runs such a version.
+ * A journal may have checked batches without a tag, from Synod 0.3.0 and 0.4.0.
  *
  * @internal
  */
@@ -51,7 +51,6 @@ const under = <C>(batch: Batch<C>, foreign: Foreign<C> | undefined): Batch<C> =>
 
 export class SchemaTags<S, C, R> implements Tagging {
   declarations: Tagging["declarations"] = () => []
-  hasEarlierSynod = (): boolean => false
   private readonly tags = new Map<string, number>()
   /** What any member has declared since this node started, by tag. */
   private readonly heard = new Map<string, string>()
@@ -71,7 +70,6 @@ export class SchemaTags<S, C, R> implements Tagging {
    * without data knows them. Among equivalent ones it prefers the oldest, which the most members have run.
    */
   next(): number {
-    if (this.hasEarlierSynod()) return 0
     const [own, declared] = [this.tagOf(this.known.text), this.declared]
     const common = declared.filter((text) => this.tagOf(text) !== own && this.isBelieved(text))
     if (common.length === 0) return own
@@ -184,8 +182,8 @@ const sameTag = "by chance, the Schemas of the state and the result have the sam
   "members could not tell them apart. Add one more member at the end of a union, such as a literal that you never use"
 
 const untaggedReplay =
-  "the Schemas accept other values than before, and a member has had Synod 0.4.0 or earlier until " +
-  "recently. Commands from that time do not say which Schemas have checked them, so one that has failed might now " +
+  "the Schemas accept other values than before, and the journal may have commands of Synod 0.4.0 or earlier. " +
+  "Commands from that time do not say which Schemas have checked them, so one that has failed might now " +
   "succeed, or the reverse. Nothing was changed. First give all members this version of Synod with the earlier Schemas. " +
   "Then deploy the new Schemas node by node, with clean stops. Only if the cluster has stalled between two releases, " +
   "give all members one of them, and accept that risk with"

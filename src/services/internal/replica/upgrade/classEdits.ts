@@ -21,7 +21,7 @@ const none: ClassNotes = { defaults: [], filtered: [], measured: [] }
 
 const editsFrom = (written: Stored, read: Stored): ReadonlyArray<ClassEdit> => {
   const [relation, before, after] = [relationOf(written, read), notesIn(written), notesIn(read)]
-  return classEditsOf(relation, [before ?? after ?? none, after ?? before ?? none]) // Synod 0.4.0 writes no notes
+  return classEditsOf(relation, [before ?? after ?? none, after ?? before ?? none]) // a description of format 4 has no notes
 }
 
 /** The edits in both directions, so that a node which goes back finds the same ones. */

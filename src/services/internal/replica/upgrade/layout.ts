@@ -47,8 +47,6 @@ export interface Layout extends SchemaHistory {
   readonly renewed: (data: Uint8Array, declaration: string, index: number) => Uint8Array
   /** Whether these data contain values of other Schemas, or may contain them because of other nodes. */
   readonly isMixed: boolean
-  /** Whether the Schemas are still the first ones of these data. */
-  readonly isFirst: boolean
   /** The record of the initial state, which is stored with a text. */
   readonly initial: Pick<InitialState<unknown>, "isMissing" | "note" | "problem" | "reset" | "stored">
   /** The states from which this node has dropped values. */
@@ -75,10 +73,8 @@ export interface Layout extends SchemaHistory {
 
 /** What the client of a node uses of `SchemaTags`. */
 export interface Tagging {
-  /** Returns the members that have other Schemas, with their declarations. The client sets it. */
+  /** Returns the other members, with their declarations. The client sets it. */
   declarations: () => ReadonlyArray<readonly [node: unknown, declaration: string]>
-  /** True while a member is known to have a version of Synod that ignores tags. The client sets it. */
-  hasEarlierSynod: () => boolean
   readonly next: () => number
 }
 

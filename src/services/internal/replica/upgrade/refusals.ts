@@ -13,16 +13,14 @@ import type { Reader } from "../../../../network/Codec.js"
 import type { Endpoint } from "../../../../network/Network.js"
 import type { MemberStatus } from "../../../ReplicatedStateMachine.js"
 import { Unavailable } from "../../../ReplicatedStateMachine.js"
-import type { Machine } from "../machine.js"
 import type { Layout, Loss } from "./layout.js"
-import { firstDeclaring } from "./undeclaredMembers.js"
 
 /** How long a node waits for voters that have not connected. */
 const meetingMillis = 10_000
 
-/** The members that count and have other Schemas than this node, with their declarations. */
-export const declarationsOf = (
-  layout: Pick<Layout, "previous" | "text">,
+/** The other members that count, with their declarations. */
+export const allDeclarationsOf = (
+  layout: Pick<Layout, "previous">,
   self: NodeId,
   members: ReadonlyArray<MemberStatus>,
   links: Pick<Endpoint<never>, "peer" | "reachable"> | undefined,
@@ -34,10 +32,20 @@ export const declarationsOf = (
     if (node === self || (role === "learner" && links?.reachable(node) !== true)) continue
     const met = links?.peer?.(node)
     const declaration = met === undefined ? unmet : met.declaration
-    if (declaration !== undefined && declaration !== layout.text) found.push([node, declaration])
+    if (declaration !== undefined) found.push([node, declaration])
   }
   return found
 }
+
+/** Those of them whose declarations differ from the Schemas of this node. */
+export const declarationsOf = (
+  layout: Pick<Layout, "previous" | "text">,
+  self: NodeId,
+  members: ReadonlyArray<MemberStatus>,
+  links: Pick<Endpoint<never>, "peer" | "reachable"> | undefined,
+  uptime: number
+): ReadonlyArray<readonly [NodeId, string]> =>
+  allDeclarationsOf(layout, self, members, links, uptime).filter(([, declaration]) => declaration !== layout.text)
 
 /**
  * Returns the check that refuses a command by its bytes, at a node that has run for `uptime` milliseconds. `undefined`
@@ -56,32 +64,6 @@ export const refusalsOf = (
     if (loss !== undefined) (strict ??= []).push([node, loss])
   }
   return strict && ((command) => refusalOf(strict, command))
-}
-
-/**
- * Returns the check that refuses a command which Synod 0.1.0 cannot read, while a member runs that release.
- * `undefined` if none does.
- */
-export const laterRefusalsOf = <S, C, R>(
-  { later, name }: Machine<S, C, R>,
-  state: S,
-  self: NodeId,
-  members: ReadonlyArray<MemberStatus>,
-  links: Pick<Endpoint<never>, "peer" | "reachable"> | undefined,
-  uptime: number
-): ((command: C) => Unavailable | undefined) | undefined => {
-  if (later === undefined || links?.peer === undefined) return undefined
-  let nodes: Array<NodeId> | undefined
-  for (const { node, role } of members) {
-    if (node === self || (role === "learner" && !links.reachable(node))) continue
-    const met = links.peer(node)
-    if (met === undefined ? uptime < meetingMillis : met.protocol < firstDeclaring) (nodes ??= []).push(node)
-  }
-  return nodes && ((command) => {
-    if (!later.command(state, command)) return undefined
-    const detail = `${nodes.join(", ")} must run a release that knows this command of the machine ${name}`
-    return new Unavailable({ reason: "Unsupported", nodes, detail })
-  })
 }
 
 const refusalOf = (voters: ReadonlyArray<readonly [NodeId, Loss]>, command: Reader): Unavailable | undefined => {

@@ -3,7 +3,7 @@
  * part that one of them lacks was removed or does not exist yet.
  *
  * The journal contains them in its origin (`../origin.ts`). Images of snapshots bring them to nodes that join later. They
- * are at the end of the image, where releases that do not know them do not read.
+ * are at the end of the image.
  *
  * @internal
  */

@@ -281,10 +281,6 @@ export class SchemaReader<S, C, R> implements Layout {
     return this.known.hasOthers || this.reader.hasMetOthers
   }
 
-  get isFirst(): boolean {
-    return this.known.isFirst
-  }
-
   lossAt(declaration: string): Loss | undefined {
     return this.reader.lossAt(declaration)
   }
@@ -333,7 +329,7 @@ export class SchemaReader<S, C, R> implements Layout {
     const { initial } = this
     const { log, snapshot } = durable
     this.diskResults.assertStartable(durable, this.previous, this.cleanStop.earlier?.version)
-    // Synod 0.1.0 recorded no Schemas, and has only version 1
+    // data of format 1 record no Schemas, and have only version 1
     if (log.last > 0 && this.known.history.length === 0) this.known.assertMigrations(1)
     if (log.last > 0 && snapshot === undefined) {
       this.known.assertMigrations(initial.isFixed ? this.known.history[0]?.minVersion ?? 1 : initial.state.version)

@@ -85,7 +85,7 @@ export const compareConstructors = <S, R>(
 export const isNarrower = (types: OtherTypes | undefined): boolean =>
   (types?.state ?? types?.result)?._tag === "Narrower"
 
-/** A last field in the description of the commands. Version 0.2.0 ignores it. */
+/** A last field in the description of the commands. */
 const field = `"synod/state":`
 
 /** Adds the Schemas of the state to the mark of commands, which is null if they have no description. */

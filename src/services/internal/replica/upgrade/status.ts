@@ -1,6 +1,5 @@
 /**
- * The part of a status about upgrades: the releases and Schemas of the members, and whether this node can return to
- * Synod 0.1.0.
+ * The part of a status about deploys: the protocol numbers and the Schemas of the members.
  *
  * @internal
  */
@@ -28,16 +27,3 @@ export const introduced = (
       ...(declaration !== undefined && { hasSameSchemas: isSameSchemas(schemasIn(declaration), text) })
     }
   })
-
-/** Why Synod 0.1.0 would refuse the data. It supports one Schema and one version of a machine, and no pages. */
-export const rollbackObstacles = (
-  { isMixed }: Pick<Layout, "isMixed">,
-  version: number,
-  hasPages: boolean,
-  later: string | undefined
-): ReadonlyArray<string> => [
-  ...isMixed ? ["the data have, or may have, values that were written with several Schemas"] : [],
-  ...version > 1 ? [`version ${version} of the machine is in force`] : [],
-  ...hasPages ? ["the snapshot of a large state is in pages; pagedImageBytes says how to go back"] : [],
-  ...later === undefined ? [] : [later]
-]

@@ -1,9 +1,8 @@
 /**
  * Checks the state and the result that a command produces, so that a replica can store what it acknowledges.
  *
- * 0.1.0 and 0.2.0 execute a command without this check. Their logs must give the same state again, and their replicas
- * the same state as ours. So the log says for each batch whether it is checked, and a client asks for the check only if
- * every member has it. The client says so by the sequence of the batch (`../sequences.ts`).
+ * A log may have batches that were executed without this check, and must give the same state again. So the sequence of
+ * each batch says whether it is checked (`../sequences.ts`).
  *
  * @internal
  */
@@ -19,9 +18,6 @@ import { type Conformed, judged, noteKeyChange } from "../outcomes/verdicts.js"
 import { Guards, mutations } from "./mutations.js"
 import { StoredKeys } from "./storedKeys.js"
 import { warningOf } from "./Warnings.js"
-
-/** The first version of the network protocol whose replicas check their batches. */
-export const firstChecking = 5
 
 /** Whether a check could change anything. A state on disk has a check of its own. */
 export const needsCheck = <S, C, R>({ disk, result, state }: Machine<S, C, R>): boolean =>

@@ -6,7 +6,7 @@
  * client with the oldest key appends next. That append removes the key when it succeeds.
  *
  * A key says how long its client needs. The others remove it when it has been the oldest for that long, because its
- * client may have crashed. The order of entries never depends on the queue. Versions 0.1.0 and 0.2.0 ignore it.
+ * client may have crashed. The order of entries never depends on the queue.
  *
  * @internal
  */

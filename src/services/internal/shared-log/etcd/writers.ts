@@ -20,7 +20,7 @@ const mostWriters = 1_024
 /** The name of a batch is `POSITION-WRITER-NUMBER`. */
 const writerOf = (batch: string): string => batch.split("-")[1] ?? ""
 
-/** Versions 0.1.0 and 0.2.0 move the floor without the key. Then nothing is known. */
+/** Nothing is known if the key is missing or ends at another floor, as in a log of format 2. */
 const parse = (text: string | undefined, floor: number): Writers => {
   const stored = text === undefined ? undefined : JSON.parse(text) as Writers
   return stored?.through === floor ? stored : { after: floor, through: floor, last: [] }

@@ -2,7 +2,7 @@
  * Finds out which server has the logs, and binds their statements to its timeline. A pool can have connections to a former
  * primary and to the new one, so the answer to a separate statement would prove nothing about the next append.
  *
- * Notes about the server are rows of the table `piece`, under a number that no log has. Earlier versions never read them.
+ * Notes about the server are rows of the table `piece`, under a number that no log has.
  *
  * @internal
  */

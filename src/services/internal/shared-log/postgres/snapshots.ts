@@ -7,10 +7,6 @@
  * snapshots, moves the pieces to the log, publishes the snapshot, and removes the pieces that nobody needs: those of
  * replaced snapshots, and staged ones whose position is not above the published one.
  *
- * Versions 0.1.0 and 0.2.0 write their pieces under the number of the log. They publish and clean with two statements,
- * without a lock. Their cleaning sees our pieces only together with our snapshot, and so keeps them. Their publishing
- * waits for our lock, and then counts their pieces. Two clients of these versions can still harm each other.
- *
  * @internal
  */
 import * as Effect from "effect/Effect"

@@ -4,8 +4,13 @@
  * @internal
  */
 import type * as SqlClient from "@effect/sql/SqlClient"
+import type { SqlError } from "@effect/sql/SqlError"
+import * as Effect from "effect/Effect"
+import { reading, type Row, text } from "../../../../postgres/columns.js"
+import { Refusal } from "../../../../postgres/refusal.js"
 import * as Schema from "../../../../postgres/schema.js"
 import { identifier } from "../../../../postgres/sql.js"
+import * as Durations from "../../../../time/Durations.js"
 
 /** The names of the tables, as they appear in a statement. */
 export interface Tables {
@@ -76,8 +81,38 @@ const migrations: ReadonlyArray<(tables: Tables) => ReadonlyArray<string>> = [
        PRIMARY KEY (log, id, number)
      )`,
     `ALTER TABLE ${piece} ALTER data SET STORAGE EXTERNAL`
-  ]
+  ],
+  // only the number, at which the nodes of a lower protocol refuse to start
+  () => []
 ]
+
+/** A lease that outlasts this time counts as held. It is shorter than the least time that a start has. */
+const patienceMillis = 8_000
+const lookMillis = 100
+
+/**
+ * Refuses a migration while nodes run on the tables. Each holds the lease of its name. That of a killed node ends by
+ * itself, and only a running node extends it.
+ */
+const assertUnused = (sql: SqlClient.SqlClient, { lease, name }: Tables): Effect.Effect<void, Refusal | SqlError> =>
+  Effect.gen(function*() {
+    const held = reading(
+      sql.unsafe<Row>(`SELECT candidate, until::text FROM ${lease} WHERE until > clock_timestamp() ORDER BY 1`),
+      (rows) => rows.map((row) => ({ node: text(row, "candidate"), until: text(row, "until") }))
+    )
+    let leases = yield* held
+    const ends = new Set(leases.map(({ until }) => until))
+    for (let waited = 0; leases.length > 0; waited += lookMillis) {
+      if (waited >= patienceMillis || leases.some(({ until }) => !ends.has(until))) {
+        const nodes = [...new Set(leases.map(({ node }) => node))].join(", ")
+        const detail = `nodes of an earlier version of Synod still run on the schema ${identifier(name)} (${nodes}). ` +
+          "Nothing was changed. Stop all nodes, then start them all with this version"
+        return yield* new Refusal({ reason: "Version", detail })
+      }
+      yield* Durations.sleep(lookMillis)
+      leases = yield* held
+    }
+  })
 
 /** Checks the server, makes the tables or brings them to this version, and checks the rights. */
 export const prepare = (sql: SqlClient.SqlClient, tables: Tables) =>
@@ -85,5 +120,6 @@ export const prepare = (sql: SqlClient.SqlClient, tables: Tables) =>
     schema: tables.name,
     version: tables.version,
     tables: [tables.log, tables.entry, tables.lease, tables.snapshot, tables.piece],
-    migrations: migrations.map((statementsOf) => statementsOf(tables))
+    migrations: migrations.map((statementsOf) => statementsOf(tables)),
+    beforeMigration: (client) => assertUnused(client, tables)
   })

@@ -2,12 +2,11 @@
  * The checksums of a map in LMDB.
  *
  * ```
- * entries, notes                    key -> value                  as Synod 0.2.0 wrote them
+ * entries, notes                    key -> value
  * entry checksums, note checksums   key -> CRC32C of key and value
  * summary                           the number and the sum of the checksums of each kind
  * ```
- * A checksum is in another tree than its row. So a read also notices a row that has vanished, and Synod 0.2.0
- * can still open the file.
+ * A checksum is in another tree than its row. So a read also notices a row that has vanished.
  *
  * @internal
  */
