@@ -10,10 +10,9 @@ import * as Codec from "synod/network/Codec"
 import * as SchemaChange from "synod/network/SchemaChange"
 import { conform } from "../../src/codec/conformance/conformance.js"
 import { nothing, Walk } from "../../src/codec/conformance/Walk.js"
-import { hasOverlap } from "../../src/codec/description/composition.js"
 import { scaled } from "../scale.js"
 
-const { Int, Negative, Positive, Struct, TaggedStruct, Union, optional } = Schema
+const { Int, Negative, Positive, Struct, Union, optional } = Schema
 
 type Any = Schema.Schema.AnyNoContext
 
@@ -94,15 +93,5 @@ describe("members that accept the same value", () => {
     const value = Array.from({ length: 30 }).reduce((next, _, n) => ({ next, n }), null)
     expect(reloaded(Codec.fromSchema(List), value)).toEqual(value)
     expect(plain(reloaded(Codec.fromSchema(Schema.Chunk(List)), Chunk.of(value)))).toEqual(plain(Chunk.of(value)))
-  })
-
-  it("only a codec with such members has digests that release 0.2.0 cannot compare", () => {
-    const has = (of: Any) => hasOverlap(Codec.persistentMap(Codec.fromSchema(Schema.Chunk(of))))
-    expect([
-      Union(Struct({ a: Int }), Struct({ a: Int, b: Int })),
-      Union(Struct({ a: Int }), Struct({ b: Int })),
-      Union(TaggedStruct("A", {}), TaggedStruct("B", { b: Int })),
-      Schema.NullOr(Struct({ a: optional(Int) }))
-    ].map(has)).toEqual([true, false, false, false])
   })
 })

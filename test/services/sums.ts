@@ -40,8 +40,6 @@ export interface Code {
   readonly thirteen?: number
   readonly version?: number
   readonly state?: Schema.Schema<Sum>
-  /** The others take it for a node of Synod 0.1.0, which knows neither versions nor comparisons. */
-  readonly isOld?: true
 }
 
 interface Sum {
@@ -68,18 +66,6 @@ export type Replica = ReplicatedStateMachine.Replica<
   { readonly total: number; readonly version: number }
 >
 
-const withOld = (ground: Context.Context<Network.Network>, isOld: (node: string) => boolean) => {
-  const network = Context.get(ground, Network.Network)
-  return Context.make(Network.Network, {
-    ...network,
-    join: (options) =>
-      Effect.map(network.join(options), (endpoint) => ({
-        ...endpoint,
-        peer: (node) => isOld(node) ? { protocol: 3, declaration: undefined } : endpoint.peer?.(node)
-      }))
-  })
-}
-
 const diskThatOpensIn = (millis: number) =>
   Layer.map(Storage.layerMemory, (disk) => {
     const storage = Context.get(disk, Storage.Storage)
@@ -98,8 +84,7 @@ export const cluster = (
 ) =>
   Effect.gen(function*() {
     const nodes = codes.map((_, i) => String.fromCharCode(97 + i))
-    const isOld = (node: string) => codes[nodes.indexOf(node)]?.isOld === true
-    const network = withOld(yield* Layer.build(Network.layerMemory({ serialise: true })), isOld)
+    const network = yield* Layer.build(Network.layerMemory({ serialise: true }))
     const log = yield* Layer.build(SharedLog.layerMemory())
     const disks = new Map<string, Context.Context<Storage.Storage>>()
     const scope = yield* Effect.scope

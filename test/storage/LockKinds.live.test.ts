@@ -83,7 +83,7 @@ describe.skipIf(!hasFlock)("processes with any two kinds of lock", () => {
   }
 
   it.scopedLive.skipIf(!hasNamespaces)(
-    "refuse a holder of an older version in another container wherever it shows, or nothing can be tested",
+    "take a folder whose lock file has only three lines, after its holder was killed",
     () =>
       Effect.gen(function*() {
         const { attempts, kill, root } = yield* start(container)
@@ -92,15 +92,12 @@ describe.skipIf(!hasFlock)("processes with any two kinds of lock", () => {
           const [pid, begun] = fs.readFileSync(path, "utf8").split("\n")
           fs.writeFileSync(path, `${pid}\n${begun}\n${holder === "none" ? "process" : "kernel"}\n`)
         }
-        const untestable = expect.stringMatching(/older version.*delete this file/)
-        expect(yield* attempts(5)).toMatchObject({
+        expect(yield* attempts(500)).toMatchObject({
           "package-package": "StorageLocked",
-          "command-package": "StorageLocked",
-          "command-command": "StorageLocked",
-          "command-none": untestable
+          "command-command": "StorageLocked"
         })
         yield* kill
-        expect(yield* attempts(5)).toEqual({ ...all("taken"), "package-none": untestable, "command-none": untestable })
+        expect(yield* attempts(5)).toEqual(all("taken"))
       })
   )
 })

@@ -177,5 +177,5 @@ it("a check refuses an option that is almost a real one, and passes other fields
   for (const name of ["maxState", "max_depth", "symetry", "Exact"]) {
     expect(() => Checker.checkSystem(system({}), { [name]: 1 })).toThrow(`unknown field ${name}`)
   }
-  expect(Checker.checkSystem(system({}), { label: "mine", seed: 1, reduction: true }).complete).toBe(true)
+  expect(Checker.checkSystem(system({}), { label: "mine", seed: 1 }).complete).toBe(true)
 })

@@ -33,7 +33,7 @@ const load = (cluster: Cluster, from: number, present: ReadonlyArray<number> = [
 const make = (cluster: Cluster, place: number, chosen: Kind): void => {
   const { due } = cluster.at(place)
   const data = machine.encode(due!.image)
-  const digest = digestOf(data, due!.isSettled ? due!.kind : chosen)
+  const digest = digestOf(data, chosen)
   cluster.request(place, { _tag: "SnapshotMade", index: due!.index, data, digest })
 }
 
@@ -107,32 +107,27 @@ describe("a checkpoint whose image the application makes", () => {
 })
 
 describe("the kind of the digest", () => {
-  it.each<[string, ReadonlyArray<Kind>]>([
-    ["two and two", ["Whole", "Tree", "Tree", "Whole"]],
-    ["one alone", ["Tree", "Tree", "Whole", "Tree"]]
-  ])("%s: replicas also sign the kind that f + 1 others use, and are not accused", (_, kinds) => {
+  it("may be another one in a stored certificate: the replicas go on with the next checkpoint", () => {
     const cluster = start()
     load(cluster, 0)
-    for (const [place, kind] of kinds.entries()) make(cluster, place, kind)
-    for (let i = 0; i < 4; i++) {
+    // before the upgrade, only two replicas have received a quorum of signatures
+    for (const place of [0, 1, 2]) make(cluster, place, "Whole")
+    cluster.settle((_, to) => to < 2)
+    for (const place of [2, 3]) cluster.restart(place)
+    for (const place of [2, 3]) make(cluster, place, "Tree")
+    for (let i = 0; i < 8; i++) {
+      for (const place of [0, 1, 2, 3]) cluster.fire(place, "status")
       cluster.settle()
-      for (const place of kinds.keys()) if (cluster.at(place).due !== undefined) make(cluster, place, "Whole")
     }
+    load(cluster, 4)
+    for (const place of [0, 1, 2, 3]) make(cluster, place, "Tree")
+    cluster.settle()
     const config = configOf(nodes[0]!, { nodes })
-    for (const place of kinds.keys()) {
-      expect(stable(cluster, place).sequence).toBe(interval)
+    for (const place of [0, 1, 2, 3]) {
+      expect(stable(cluster, place).sequence).toBe(2 * interval)
       expect(isStable(config, stable(cluster, place))).toBe(true)
     }
     expect(cluster.events.filter(({ event }) => event._tag === "Evidence")).toEqual([])
-  })
-
-  it("stays the one of the stable checkpoint, unless the application chooses another", () => {
-    const cluster = start()
-    load(cluster, 0)
-    for (const place of [0, 1, 2, 3]) make(cluster, place, "Tree")
-    cluster.settle()
-    load(cluster, 4)
-    expect(cluster.at(0).due).toMatchObject({ index: 8, kind: "Tree", isSettled: false })
   })
 
   it("is part of the statement: a replica that signs two states with the same kind is accused", () => {
@@ -148,7 +143,7 @@ describe("the kind of the digest", () => {
     expect(accused()).toBe(0)
     const statement = (digest: string) => ({ ...statementOf({ sequence: 4, digest }), signature: "" })
     expect(published.isConflict(statement("one"), statement(ofTree("one")))).toBe(false)
-    say(ofTree("other"))
+    say("other")
     expect(accused()).toBe(1)
   })
 })

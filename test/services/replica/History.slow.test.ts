@@ -24,23 +24,20 @@ const abc = ["a", "b", "c"]
 const disk = Layer.build(Storage.layerMemory)
 type Disk = Context.Context<Storage.Storage>
 
-/** A network on which all peers seem to have this version. */
-const speaking = (network: Network.NetworkService, protocol: number | undefined): Network.NetworkService =>
-  protocol === undefined ? network : {
-    ...network,
-    join: (options) =>
-      Effect.map(network.join(options), (endpoint) => ({
-        ...endpoint,
-        peer: (node) => endpoint.peer!(node) && { ...endpoint.peer!(node)!, protocol }
-      }))
-  }
+/** A network without declarations, on which nodes do not compare their disks. */
+const undeclared = (network: Network.NetworkService): Network.NetworkService => ({
+  ...network,
+  join: (options) => Effect.map(network.join(options), (endpoint) => ({ ...endpoint, peer: undefined }))
+})
 
 /** One network. `start` gives a node a blank disk, unless it gets one. */
-const world = (algorithm: typeof Raft.layer | typeof MultiPaxos.layer, seed = 0, protocol?: number) =>
+const world = (algorithm: typeof Raft.layer | typeof MultiPaxos.layer, seed = 0, comparesDisks = true) =>
   Effect.gen(function*() {
     const network = yield* Layer.build(
       Layer.provide(FaultInjection.layer({ choice: Choice.random(seed) }), Network.layerMemory({ serialise: true }))
     )
+    const whole = Context.get(network, Network.Network)
+    const links = comparesDisks ? whole : undeclared(whole)
     const logs: Array<string> = []
     const logger = Logger.replace(Logger.defaultLogger, Logger.make(({ message }) => logs.push(String(message))))
     const start = (node: string, nodes: ReadonlyArray<string>, given?: Disk) =>
@@ -53,7 +50,7 @@ const world = (algorithm: typeof Raft.layer | typeof MultiPaxos.layer, seed = 0,
             Layer.provide(algorithm({ node, nodes, joins: !nodes.includes(node), seed: ++seed })),
             Layer.provide([
               Layer.succeedContext(data),
-              Layer.succeed(Network.Network, speaking(Context.get(network, Network.Network), protocol))
+              Layer.succeed(Network.Network, links)
             ]),
             Layer.provide(logger)
           ),
@@ -178,7 +175,7 @@ it.scoped.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as cons
     }))
 )
 
-describe.each([5, undefined])("older data of Raft, beside peers of version %s", (protocol) => {
+describe.each([false, true])("older data of Raft, with a comparison of disks: %s", (comparesDisks) => {
   const settings = (node: string) => ({ cluster: "synod", node: id(node), nodes: abc.map(id) })
   const { machine } = KeyValue.KeyValue
   const restored = (node: string) =>
@@ -193,7 +190,7 @@ describe.each([5, undefined])("older data of Raft, beside peers of version %s", 
         data
       ))
   const begin = Effect.gen(function*() {
-    const made = yield* world(Raft.layer, 0, protocol)
+    const made = yield* world(Raft.layer, 0, comparesDisks)
     const stores = yield* Effect.forEach(
       abc,
       (node) => Effect.flatMap(restored(node), (data) => made.start(node, abc, data))
@@ -220,7 +217,7 @@ describe.each([5, undefined])("older data of Raft, beside peers of version %s", 
 
   it.scoped("a member of a new cluster does not take a snapshot of the first entry for a backup", () =>
     going(Effect.gen(function*() {
-      const { all, start } = yield* world(Raft.layer, 0, 5) // later peers would notice that the disk is made up
+      const { all, start } = yield* world(Raft.layer, 0, false) // a comparison would show that the disk is made up
       const stores = yield* all(abc)
       const first = abc.indexOf((yield* until(stores[0]!, ({ leader }) => leader !== undefined)).leader!)
       const [leader, one] = [0, 1].map((i) => ({ ...stores[(first + i) % 3]!, name: abc[(first + i) % 3]! }))

@@ -21,7 +21,7 @@ import * as Storage from "synod/storage/Storage"
 import { definition } from "../../../src/services/internal/key-value/machine.js"
 import { isSoak } from "../../scale.js"
 import { going, id } from "../support.js"
-import { earlierRaft, readByEarlier } from "./upgrade/earlierRelease.js"
+import { earlierRaft } from "./upgrade/earlierRelease.js"
 
 interface Told {
   readonly node: string
@@ -178,8 +178,6 @@ describe("a crash at any write of a member", () => {
         yield* last.get("key 10")
         expect(count).toBeGreaterThanOrEqual(nth)
         yield* last.stop
-        const recovered = yield* Effect.scoped(Effect.map(disk.storage.open(c), (journal) => journal.recovered))
-        expect(readByEarlier(machine("key-value", definition), recovered).term).toBeGreaterThan(0)
         expect(yield* Effect.flip(start(often, { node: "c", nodes: ["c"] }))).toMatchObject(refusal)
         const again = yield* member("c")
         for (let i = 0; i < 11; i++) expect(yield* again.get(`key ${i}`)).toEqual(Option.some("a value"))

@@ -1,5 +1,5 @@
 /** What a node acknowledged, it can save and load again, and every replica has the same. */
-import { describe, expect, it } from "@effect/vitest"
+import { afterAll, describe, expect, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -16,6 +16,7 @@ import { PersistentMap } from "synod/core/PersistentMap"
 import * as Prng from "synod/core/Prng"
 import * as Codec from "synod/network/Codec"
 import * as Network from "synod/network/Network"
+import { Client } from "synod/services/internal/replica/client/Client"
 import * as LogConsensus from "synod/services/LogConsensus"
 import * as MemoryLog from "synod/services/MemoryLog"
 import * as MultiPaxos from "synod/services/MultiPaxos"
@@ -48,27 +49,14 @@ const layerOf = (algorithm: Algorithm, options: ReplicaOptions, engine: MemoryLo
   return Pbft.layer({ ...options, authentication: { _tag: "Ed25519", privateKey, publicKeys } })
 }
 
-/** Nodes that start again from their data. A member in `earlier` looks like one of the release before the check. */
+/** Nodes that start again from their data. */
 const cluster = <S, C, R>(
   of: Machine<S, C, R>,
   { algorithm = "Raft", nodes = ["a"], ...options }: Partial<ReplicaOptions> & { readonly algorithm?: Algorithm } = {}
 ) =>
   Effect.gen(function*() {
-    const earlier = new Set<string>()
     const lines: Array<string> = []
-    const built = yield* Layer.build(Layer.merge(Network.layerMemory({ serialise: true }), Storage.layerMemory))
-    const network = Context.get(built, Network.Network)
-    const ground = Context.add(built, Network.Network, {
-      ...network,
-      join: (given) =>
-        Effect.map(network.join(given), (endpoint) => ({
-          ...endpoint,
-          peer: (node) => {
-            const speech = endpoint.peer?.(node)
-            return speech && earlier.has(node) ? { ...speech, protocol: 4 } : speech
-          }
-        }))
-    })
+    const ground = yield* Layer.build(Layer.merge(Network.layerMemory({ serialise: true }), Storage.layerMemory))
     const [scope, engine] = [yield* Effect.scope, MemoryLog.make()]
     const scopes = new Map<string, Scope.CloseableScope>()
     const start = (node = "a"): Effect.Effect<Replica<S, C, R>, unknown> =>
@@ -84,8 +72,24 @@ const cluster = <S, C, R>(
         const context = yield* Layer.buildWithScope(Layer.provide(layer, Layer.succeedContext(ground)), own)
         return yield* Scope.extend(Context.get(context, Consensus).replicate(of), own)
       }).pipe(Effect.provide(logged(lines)))
-    return { earlier, lines, start }
+    return { lines, start }
   })
+
+/** The nodes that propose batches without the check, as a log of format 2 has them. Each test has its own names. */
+const unchecked = new Set<string>()
+const { form } = Client.prototype
+afterAll(() => {
+  Client.prototype.form = form
+})
+Client.prototype.form = function(...given) {
+  const { port } = this
+  if (unchecked.has(port.voting?.electorate.self)) this.port = { ...port, isChecked: () => false }
+  try {
+    return form.apply(this, given)
+  } finally {
+    this.port = port
+  }
+}
 
 const story = <A, E>(test: Effect.Effect<A, E, Scope.Scope>) => going(Effect.scoped(test), 20)
 
@@ -169,29 +173,29 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "PBFT", "a shared log"
 )
 
 describe("values", () => {
-  it.effect("beside a member of an earlier release a command is executed as there, and the cluster continues", () =>
+  it.effect("a command without the check keeps its result in a replay, and the cluster continues", () =>
     story(Effect.gen(function*() {
-      const { earlier, lines, start } = yield* cluster(mistakes, { nodes: ["a", "b", "c"] })
-      earlier.add("c")
-      const [a, b] = [yield* start("a"), yield* start("b"), yield* start("c")]
+      const { lines, start } = yield* cluster(mistakes, { nodes: ["k", "l", "m"] })
+      unchecked.add("k").add("l")
+      const [a, b] = [yield* start("k"), yield* start("l"), yield* start("m")]
       expect(yield* verdictOf(a.propose("undefined"))).toBe("executed")
       yield* repeated(20, b.propose("count"))
       expect(lines.join("\n")).toMatch(/no snapshot is taken.*state\.last: expected a string.*propose a command/)
-      earlier.clear()
-      const again = yield* start("a") // from a log with unchecked commands
+      for (const node of ["k", "l"]) unchecked.delete(node)
+      const again = yield* start("k") // from a log with unchecked commands
       expect(yield* again.propose("count")).toBe(22)
       expect(yield* verdictOf(again.propose("deep"))).toContain("nesting")
       yield* again.propose("repair")
       yield* Effect.sleep("3 seconds")
-      expect(yield* Effect.flip(Stream.runHead((yield* start("b")).watch({ from: 1 })))).toHaveProperty("floor", 23)
+      expect(yield* Effect.flip(Stream.runHead((yield* start("l")).watch({ from: 1 })))).toHaveProperty("floor", 23)
       expect(yield* verdictOf(again.propose("undefined"))).toContain("state.last")
     })))
 
   it.effect("a snapshot follows the repair without a restart", () =>
     story(Effect.gen(function*() {
-      const { earlier, start } = yield* cluster(mistakes, { nodes: ["a", "b"] })
-      earlier.add("b")
-      const [a] = [yield* start("a"), yield* start("b")]
+      const { start } = yield* cluster(mistakes, { nodes: ["p", "q"] })
+      unchecked.add("p")
+      const [a] = [yield* start("p"), yield* start("q")]
       yield* a.propose("undefined")
       yield* repeated(12, a.propose("count"))
       const before = yield* snapshots

@@ -4,7 +4,6 @@ import { SqlClient } from "@effect/sql/SqlClient"
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
@@ -51,12 +50,6 @@ describe.skipIf(binaries() === undefined)("PostgreSQL", { concurrent: false }, (
     await run(standby.port, "SELECT pg_wal_replay_pause()") // so it lacks all that the tests write
   })
   afterAll(() => [standby, server].forEach((one) => one?.stop()))
-
-  const blocked = (sql: PgClient, count: number) =>
-    Effect.repeat(sql`SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock'`, {
-      until: (rows) => rows.length === count,
-      schedule: often
-    })
 
   const causes = ["a standby", "a refused login", "a database that only reads"] as const
   it.scopedLive.each([
@@ -165,49 +158,6 @@ describe.skipIf(binaries() === undefined)("PostgreSQL", { concurrent: false }, (
         expect((yield* logs[1]!.campaign("it's \\ $1")).term).toBe(1)
       }))
   )
-
-  /** The statements with which versions 0.1.0 and 0.2.0 save a snapshot of one piece. */
-  const released = (sql: PgClient, name: string) => ({
-    piece: (id: number) => sql.unsafe("INSERT INTO synod.piece VALUES ($1, $2, 0, $3)", [idOf(name), id, ...bytes(id)]),
-    publish: (id: number, position: number) =>
-      sql.unsafe(
-        `INSERT INTO synod.snapshot AS kept (log, position, id, pieces)
-          SELECT $1, $3, $2, $4::int WHERE (SELECT count(*) FROM synod.piece WHERE log = $1 AND id = $2) = $4::int
-          ON CONFLICT (log) DO UPDATE SET position = excluded.position, id = excluded.id, pieces = excluded.pieces
-          WHERE kept.position < excluded.position`,
-        [idOf(name), id, position, 1]
-      ),
-    clean: sql.unsafe(
-      "DELETE FROM synod.piece WHERE log = $1 AND id <> (SELECT id FROM synod.snapshot WHERE log = $1)",
-      [idOf(name)]
-    )
-  })
-
-  it.scopedLive("version 0.2.0 does not clean the pieces of a save that is under way", () =>
-    quiet(Effect.gen(function*() {
-      const sql = yield* admin
-      const [log, old] = [yield* open(sql, "cleaned"), released(sql, "cleaned")]
-      const between = Stream.execute(Effect.all([old.piece(7), old.publish(7, 1), old.clean]))
-      yield* log.snapshot.save({ position: 2, pieces: Stream.concat(Stream.fromIterable(bytes(1, 2)), between) })
-      yield* old.clean
-      expect(yield* load(log)).toEqual([1, 2])
-    })))
-
-  it.scopedLive("version 0.2.0 does not publish pieces that a save is cleaning", () =>
-    quiet(Effect.gen(function*() {
-      const sql = yield* admin
-      const [log, old] = [yield* open(sql, "published"), released(sql, "published")]
-      yield* old.piece(7)
-      const saves = yield* sql.withTransaction(Effect.gen(function*() {
-        yield* sql`SELECT FROM synod.piece WHERE log = ${idOf("published")} FOR UPDATE` // holds the cleaning up
-        const ours = yield* Effect.forkScoped(save(log, 1, 1))
-        const outside = yield* Effect.sync(() => Effect.runFork(Effect.zipRight(blocked(sql, 1), old.publish(7, 2))))
-        yield* Effect.promise(() => Effect.runPromise(blocked(sql, 2)))
-        return Fiber.zip(ours, outside)
-      }))
-      yield* Fiber.join(saves)
-      expect(yield* load(log)).toEqual([1])
-    })))
 
   it.scopedLive("a snapshot removes the pieces of saves that were replaced or never ended", () =>
     quiet(Effect.gen(function*() {

@@ -114,6 +114,25 @@ describe.skipIf(!isInstalled)("PostgresLog refuses", () => {
       expect(yield* Effect.flip(open({ schema: "later" }))).toMatchObject({ _tag: "LogRefused", reason: "Version" })
     })))
 
+  it.scopedLive("to migrate tables on which nodes still run, until their leases have ended", () =>
+    quiet(Effect.gen(function*() {
+      const running = yield* open({ schema: "earlier" })
+      yield* running.append([bytes])
+      yield* admin("DELETE FROM earlier.version WHERE version > 1")
+      const versions = Effect.map(admin("SELECT version FROM earlier.version"), ([rows]) => rows!.length)
+      const refused = yield* Effect.scoped(
+        Effect.zipRight(running.campaign("a"), Effect.flip(open({ schema: "earlier" })))
+      )
+      expect(refused).toMatchObject({ _tag: "LogRefused", reason: "Version" })
+      expect(refused.message).toMatch(/still run on the schema "earlier" \(a\).*Stop all nodes, then start them all/)
+      expect(yield* versions).toBe(1)
+
+      // the lease of a killed node
+      yield* admin("UPDATE earlier.lease SET until = clock_timestamp() + interval '1 s'")
+      expect(yield* Effect.flatMap(open({ schema: "earlier" }), (log) => log.head)).toBe(1)
+      expect(yield* versions).toBe(2)
+    })))
+
   it.scopedLive(
     "to continue after the server has lost entries, even if others have written since",
     () =>

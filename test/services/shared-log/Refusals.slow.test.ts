@@ -16,6 +16,7 @@ import * as LogConsensus from "synod/services/LogConsensus"
 import * as MemoryLog from "synod/services/MemoryLog"
 import { type Log, SharedLog, type SharedLogService } from "synod/services/SharedLog"
 import { LogRefused, LogUnavailable } from "synod/services/SharedLogError"
+import { ownVersion } from "../../../src/network/internal/version.js"
 import { encodeNote } from "../../../src/services/internal/shared-log/notes.js"
 import { logged } from "../../network/logged.js"
 import { seedsTo } from "../../scale.js"
@@ -182,7 +183,7 @@ describe("an engine that refuses for a while", () => {
       yield* engine.refuse("a", "append", "Permission")
       yield* Effect.sleep("11 seconds")
       const greet = (from: string) =>
-        notes.append([encodeNote({ _tag: "Greeting", from: id(from), protocol: 1, declaration: "", term: 0 })])
+        notes.append([encodeNote({ _tag: "Greeting", from: id(from), protocol: ownVersion, declaration: "", term: 0 })])
       yield* greet("b")
       yield* Effect.sleep(500)
       expect((yield* store.replica.status).members).toHaveLength(2)

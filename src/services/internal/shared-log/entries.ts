@@ -22,10 +22,13 @@ import type { Read, Schemas } from "./schemas.js"
 import type { Entry, Snapshot } from "./types.js"
 
 /**
- * The first byte of entries and snapshots. All formats up to this one have the same layout. A node halts at a higher
- * one, so raising it keeps the nodes of a lower protocol from serving beside this one.
+ * The first byte of entries and snapshots. A node halts at one that it does not know, so a new one keeps the nodes of a
+ * lower protocol from serving beside this one. 2 is the mark of an import (`import.ts`).
  */
-const format = 2
+const format = 3
+
+/** Stored entries and snapshots may begin with this byte instead. Their layout is the same. */
+const firstFormat = 1
 
 /** A receipt is an empty command of this session, which never exists. So it is never executed. */
 const receiptSession = 0
@@ -165,7 +168,7 @@ const lastCommandOf = <C>(operation: Operation<Batch<C>>, position: number): num
 
 const schemasIn = (reader: Reader): number => {
   const found = reader.u8()
-  return found >= 1 && found <= format
+  return found === format || found === firstFormat
     ? reader.varint()
     : reader.fail(`format ${found}, which a later release wrote; ${stopAll}`)
 }

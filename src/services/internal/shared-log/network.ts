@@ -70,6 +70,7 @@ export const logNetwork = <S, C, R>(
         const peers = yield* Peers.make(notes, openNotes, {
           node,
           speech: { protocol: ownVersion, declaration: codec.declaration ?? "" },
+          counts: ({ protocol }) => protocol === ownVersion,
           onMail,
           onLeader: (leader, term) => receive(logId, { _tag: "Led", leader, term })
         })

@@ -42,6 +42,8 @@ interface Peer {
 interface Port {
   readonly node: NodeId
   readonly speech: PeerSpeech & { readonly declaration: string }
+  /** Whether the node of a greeting is a peer. */
+  readonly counts: (greeting: Greeting) => boolean
   readonly onMail: (from: NodeId, bytes: Uint8Array) => void
   readonly onLeader: (leader: NodeId | undefined, term: number) => void
 }
@@ -111,11 +113,11 @@ class Peers {
       if (note.to === node) this.port.onMail(note.from, note.bytes)
       return
     }
-    if (note._tag === "Farewell") this.left(note.from)
+    if (note._tag === "Farewell" || !this.port.counts(note)) this.left(note.from)
     else {
       const { declaration, from, protocol } = note
       const before = this.peers.get(from)
-      const isSame = before?.greeting.declaration === declaration && before.greeting.protocol === protocol
+      const isSame = before?.greeting.declaration === declaration
       const speech = isSame ? before.speech : { protocol, declaration }
       this.peers.set(from, { greeting: note, speech, heard: this.now() })
     }
@@ -251,7 +253,13 @@ export const findRunning = (
   beforeWait: BeforeWait = () => Effect.void
 ): Effect.Effect<Greeting | undefined, LogCompacted | LogError> =>
   Effect.gen(function*() {
-    const port = { node, speech: { protocol: 0, declaration: "" }, onMail: () => {}, onLeader: () => {} }
+    const port = {
+      node,
+      speech: { protocol: 0, declaration: "" },
+      counts: () => true,
+      onMail: () => {},
+      onLeader: () => {}
+    }
     const wake = yield* Queue.sliding<number>(1)
     return yield* new Peers(log, Effect.succeed(log), port, yield* Durations.makeStopwatch, wake).awaitSign(
       isWanted,

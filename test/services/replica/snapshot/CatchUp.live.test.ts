@@ -52,8 +52,8 @@ it.scopedLive(
       const { applied } = yield* a.store.replica.status
       while ((yield* again.store.replica.status).applied < applied) yield* Effect.sleep(20)
       yield* Fiber.interrupt(writing)
-      const { rollbackObstacles } = yield* again.store.replica.status
-      assert.include(rollbackObstacles?.join() ?? "", "pages")
+      const files = fs.readdirSync(path.join(directory, "c"), { recursive: true })
+      assert.match(files.join(), /pages/)
       for (const i of [0, 50, 99]) {
         assert.deepStrictEqual(yield* again.store.get(`key ${i}`, { level: "stale" }), Option.some(value(i)))
       }

@@ -118,22 +118,6 @@ describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const
     // all algorithms share the transfer of pages, so one of them is enough for its faults
     if (!isSoak && name !== "Raft") return
 
-    it.scoped("says that earlier releases cannot read its data, as soon as it has the snapshot", () =>
-      quiet(going(Effect.gen(function*() {
-        const { a, healDisks, wipe } = yield* cluster(algorithm, 5)
-        yield* fill(a)
-        const c = yield* wipe("c")
-        for (;;) {
-          const { applied, rollbackObstacles } = yield* c.replica.status
-          if (applied > 0) {
-            assert.include(rollbackObstacles?.join() ?? "", "pages")
-            break
-          }
-          yield* Effect.sleep(1)
-        }
-        yield* healDisks
-      }))))
-
     it.scoped("continues after it was cut off, and after a crash", () =>
       quiet(going(Effect.gen(function*() {
         const { a, faults, reboot, wipe } = yield* cluster(algorithm)

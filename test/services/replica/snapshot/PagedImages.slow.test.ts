@@ -12,7 +12,7 @@ import * as NodeId from "synod/core/NodeId"
 import { PersistentMap } from "synod/core/PersistentMap"
 import * as Codec from "synod/network/Codec"
 import * as Network from "synod/network/Network"
-import { readPages, schemasIn, versionIn, withReports } from "synod/services/internal/replica/divergence/messages"
+import { schemasIn, versionIn, withReports } from "synod/services/internal/replica/divergence/messages"
 import * as MultiPaxos from "synod/services/MultiPaxos"
 import * as Pbft from "synod/services/Pbft"
 import * as Raft from "synod/services/Raft"
@@ -85,15 +85,26 @@ const host = (algorithm: Algorithm, options: Partial<ReplicaOptions> = {}) =>
     const disk = MemoryDisk.make()
     const network = yield* Layer.build(Network.layerMemory({ serialise: true }))
     const outer = yield* Effect.scope
-    const last: { scope: Scope.CloseableScope | undefined; pages: Pages | undefined; reads: number } = {
-      scope: undefined,
-      pages: undefined,
-      reads: 0
-    }
-    /** Counts the pages that a state reads. */
+    const last: { scope: Scope.CloseableScope | undefined; pages: Pages | undefined; reads: number; isPaged: boolean } =
+      {
+        scope: undefined,
+        pages: undefined,
+        reads: 0,
+        isPaged: false
+      }
+    /** Counts the pages that a state reads, and notes whether the latest snapshot is in pages. */
     const counted = (pages: Pages): Pages => ({
       ...pages,
+      hold: () => {
+        last.isPaged = true
+        return pages.hold()
+      },
+      retain: (roots) => {
+        last.isPaged = roots.length > 0
+        return pages.retain(roots)
+      },
       readerOf: (root) => {
+        last.isPaged = true
         const reader = pages.readerOf(root)
         return {
           read: (name) => {
@@ -112,7 +123,10 @@ const host = (algorithm: Algorithm, options: Partial<ReplicaOptions> = {}) =>
       open: (of) =>
         isOff ? Effect.fail(off) : Effect.map(disk.storage.open(of), (journal) => ({
           ...journal,
-          pages: Effect.map(journal.pages!, (pages) => last.pages = counted(pages))
+          pages: Effect.map(journal.pages!, (pages) => {
+            last.isPaged = false
+            return last.pages = counted(pages)
+          })
         }))
     }
     const start = <S, C, R>(machine: ReplicatedStateMachine.Machine<S, C, R>) =>
@@ -146,9 +160,6 @@ const host = (algorithm: Algorithm, options: Partial<ReplicaOptions> = {}) =>
 /** The time advances in long steps, because most of it is spent in elections. */
 const goingOn = <A, E, R>(story: Effect.Effect<A, E, R>) => going(story, 50)
 
-const isPaged = (status: ReplicatedStateMachine.Status) =>
-  status.rollbackObstacles?.some((obstacle) => obstacle.includes("pages")) === true
-
 describe.each(algorithms.filter(([name]) => isSoak || name !== "Multi-Paxos"))(
   "large images over %s",
   (name, algorithm) => {
@@ -162,7 +173,7 @@ describe.each(algorithms.filter(([name]) => isSoak || name !== "Multi-Paxos"))(
           let paged = 0
           for (let seed = 1; seed <= scaled(1, 2); seed++) {
             const choice = Choice.random(seed)
-            const { crash, start } = yield* host(algorithm)
+            const { crash, last, start } = yield* host(algorithm)
             const model = Array.from({ length: 300 }, () => "")
             for (let life = 0; life < 5; life++) {
               const replica = yield* start(machine as ReplicatedStateMachine.Machine<unknown, typeof put.Type, void>)
@@ -175,7 +186,7 @@ describe.each(algorithms.filter(([name]) => isSoak || name !== "Multi-Paxos"))(
                 model[key] = value
                 if (choice.below(8, "pause") === 7) yield* Effect.sleep(30)
               }
-              if (isPaged(yield* replica.status)) paged++
+              if (last.isPaged) paged++
               yield* crash(choice)
             }
           }
@@ -233,13 +244,13 @@ describe.each(algorithms.filter(([name]) => isSoak || name !== "Multi-Paxos"))(
             const before = yield* start(notes(Schema.Struct({ texts: Schema.Array(Schema.String) })))
             for (let i = 0; i < 40; i++) yield* before.propose({ key: i, value: "x".repeat(1_000) })
             yield* Effect.sleep(1_000)
-            assert.isTrue(isPaged(yield* before.status))
+            assert.isTrue(last.isPaged)
             yield* Scope.close(last.scope!, Exit.void)
             const count = Schema.optional(Schema.Int)
             const after = yield* start(notes(Schema.Struct({ count, texts: Schema.Array(Schema.String) })))
             assert.strictEqual(yield* after.read(({ texts }) => texts.join("").length), 40_000)
             for (let i = 0; i < 80; i++) yield* after.propose({ key: i % 40, value: "x".repeat(i < 40 ? 900 : 1) })
-            for (let i = 0; isPaged(yield* after.status); i++) {
+            for (let i = 0; last.isPaged; i++) {
               yield* after.propose({ key: i % 40, value: "x" })
               yield* Effect.sleep(10)
             }
@@ -270,18 +281,8 @@ describe.each(algorithms.filter(([name]) => isSoak || name !== "Multi-Paxos"))(
   }
 )
 
-describe("the members that read pages", () => {
-  const members = ["a", "b"].map((node) => ({ node: NodeId.make(node) }))
-  const told = (version: number, hasPages: boolean) => {
-    const { declaration } = withReports({ ...Codec.bytes, declaration: `{"command":null}` }, version, hasPages)
-    assert.strictEqual(versionIn(declaration!), version)
-    assert.strictEqual(schemasIn(declaration!), `{"command":null}`)
-    return readPages(members, own, { peer: () => ({ protocol: 4, declaration }) })
-  }
-
-  it("are those that declare it, for any version of the machine", () => {
-    assert.deepStrictEqual([told(1, true), told(12, true), told(1, false), told(12, false)], [true, true, false, false])
-    assert.isFalse(readPages(members, own, undefined))
-    assert.isTrue(readPages([{ node: own }], own, undefined))
-  })
+it.each([1, 12])("a declaration has the Schemas and the version %i", (version) => {
+  const { declaration } = withReports({ ...Codec.bytes, declaration: `{"command":null}` }, version)
+  assert.strictEqual(versionIn(declaration!), version)
+  assert.strictEqual(schemasIn(declaration!), `{"command":null}`)
 })

@@ -22,6 +22,13 @@ import { layerMemory } from "../../../../src/network/Network.js"
 import { KeyValue } from "../../../../src/services/KeyValue.js"
 import { layer } from "../../../../src/services/Raft.js"
 import { layerFile } from "../../../../src/storage/Storage.js"
+import { isReference, PagedImages } from "../../../../src/services/internal/replica/snapshot/pagedImages.js"
+let isPaged = false
+const { read } = PagedImages.prototype
+PagedImages.prototype.read = function(data, readUnder) {
+  isPaged = isReference(data)
+  return read.call(this, data, readUnder)
+}
 const [limit, first, count, ...folders] = process.argv.slice(2)
 const live = (directory) => KeyValue.layer.pipe(
   Layer.provide(layer({ node: "a", nodes: ["a"], snapshotEvery: 4, checkpointBytes: 65536, pagedImageBytes: Number(limit) })),
@@ -33,8 +40,8 @@ const say = (line) => process.stdout.write(line + "\\n")
 const act = Effect.gen(function*() {
   const { put, replica } = yield* KeyValue
   const found = yield* replica.read((state) => [...state].map(([key, value]) => [Number(key), value.length]))
-  const { rollbackObstacles } = yield* replica.status
-  say(JSON.stringify({ found, isPaged: rollbackObstacles.length > 0 }))
+  say(JSON.stringify({ found, isPaged }))
+  isPaged = false
   for (let i = Number(first); i < Number(first) + Number(count); i++) {
     yield* put(String(i), "x".repeat(i * 50))
     say(String(i))
@@ -103,7 +110,7 @@ it.live("law: a conversion that is killed at any moment loses no acknowledged wr
         cpSync(whole, folders[i]!, { recursive: true })
         return Number((await run(script, [16_384, 41, 10_000, folders[i]!], moment)).at(-1))
       }))
-      // with this option a clean stop writes the image as a whole again, which Synod 0.1.0 reads
+      // with this option a clean stop writes the image as a whole again
       const all = (await run(script, [Infinity, 0, 0, ...folders, ...folders])).map((line) => JSON.parse(line) as Found)
       const after = all.slice(0, folders.length)
       for (const [i, { found }] of after.entries()) {

@@ -141,9 +141,7 @@ describe("a map whose values are edited", () => {
           { ...earlier, state: { ...earlier.state, decode: (reader) => earlier.state.decode(reader) } },
           (replica) => replica.propose(keys)
         )
-        const { rollbackObstacles } = yield* start(earlier, (replica) => replica.status)
-        assert.notInclude(rollbackObstacles?.join(), "Schemas")
-        assert.strictEqual(rollbackObstacles?.join().includes("in pages"), size === "in pages")
+        assert.deepStrictEqual(yield* start(earlier, contentOf), accounts)
         assert.deepStrictEqual(yield* start(later, contentOf), accounts)
       })))
 

@@ -20,7 +20,6 @@ import {
   round,
   sorted,
   withdraw,
-  withFirstRelease,
   withoutCents
 } from "./upgrades.js"
 
@@ -186,22 +185,5 @@ describe.each(["Raft", "Multi-Paxos"] as const)("replicas over %s that are upgra
       for (const node of names) yield* nodes.stop(node)
       for (const node of names) yield* nodes.start(node, withoutCents)
       for (const node of names) assert.strictEqual(yield* nodes.at(node).read(({ total }) => total), 40 * rounds, node)
-    }))))
-
-  it.scoped("exchange no messages with a member that does not declare its Schemas, after theirs have changed", () =>
-    going(quiet(Effect.gen(function*() {
-      const { ground } = yield* memory
-      const nodes = yield* cluster(algorithm, () => withFirstRelease("c", ground()))
-      for (const node of names) yield* nodes.start(node, earlier)
-      const rounds = yield* round(nodes, 0)
-      for (const node of ["a", "b"]) yield* nodes.restart(node, later)
-      yield* nodes.at("a").propose(deposit)
-      yield* Effect.flip(nodes.at("c").propose(withdraw, { timeout: "1 second" }))
-      const totals = Effect.forEach(names, (node) => nodes.at(node).read(({ total }) => total, { level: "stale" }))
-      const before = 40 * rounds
-      assert.deepStrictEqual((yield* totals).filter((total) => total !== before + 70), [before])
-      for (const node of ["a", "b"]) yield* nodes.restart(node, earlier)
-      yield* nodes.at("c").read(({ total }) => total)
-      assert.strictEqual(new Set(yield* totals).size, 1)
     }))))
 })

@@ -3,6 +3,8 @@ import { Cause, Effect, Exit, Fiber, Random, Schema, Stream } from "effect"
 import { ReplicatedStateMachine } from "synod"
 import { expect, onTestFinished, vi } from "vitest"
 import { isCheckedAt, schemaTagAt, sequenceAfter, voteAt } from "../../../../src/services/internal/replica/sequences.js"
+import { CleanStop } from "../../../../src/services/internal/replica/upgrade/CleanStop.js"
+import { SchemaTags } from "../../../../src/services/internal/replica/upgrade/SchemaTags.js"
 import { it } from "../../../simulated.js"
 import { foundations, storyOn } from "./mixedClusters.js"
 
@@ -195,8 +197,15 @@ story("a failure in a deploy costs a vote, and no checkpoint", function*(nodes) 
   expect(third - second).toBeLessThan(10 * (second - first))
 })
 
+/** Lets all members write batches without a tag, as a journal of format 4 has them. Returns how to end that. */
+const withoutTags = () => {
+  const next = vi.spyOn(SchemaTags.prototype, "next").mockReturnValue(0)
+  onTestFinished(() => next.mockRestore())
+  return () => next.mockRestore()
+}
+
 story("a wider Schema does not start on commands that a cluster with Synod 0.4.0 has left", function*(nodes) {
-  nodes.earlier.add("d")
+  const tagAgain = withoutTags()
   yield* nodes.startAll(() => narrow)
   expect(yield* isExecuted(nodes.at("a"), "e")).toBe(false)
   yield* Effect.forEach(members, nodes.kill)
@@ -204,7 +213,7 @@ story("a wider Schema does not start on commands that a cluster with Synod 0.4.0
     expect((yield* Effect.flip(nodes.start("a", wide))).message).toContain("First give all members this version")
     yield* nodes.stop("a")
   }
-  nodes.earlier.clear()
+  tagAgain()
   yield* Effect.forEach(members, (node) => nodes.start(node, narrow))
   yield* Effect.zipRight(Effect.sleep(3_000), nodes.deploy(wide))
   yield* nodes.at("a").propose("e")
@@ -215,9 +224,15 @@ story(
   "a wider Schema does not start after a clean stop beside Synod 0.4.0, unless an operator insists",
   function*(nodes) {
     onTestFinished(() => void vi.unstubAllEnvs())
-    nodes.earlier.add("d")
     yield* nodes.startAll(() => narrow)
-    const { message } = yield* Effect.flip(nodes.restart("a", wide))
+    const { write } = CleanStop.prototype
+    const recording = vi.spyOn(CleanStop.prototype, "write").mockImplementation(function(journal) {
+      this.record = "stopped cleanly after 0 in version 1 beside an earlier Synod"
+      write.call(this, journal)
+    })
+    yield* nodes.stop("a")
+    recording.mockRestore()
+    const { message } = yield* Effect.flip(nodes.start("a", wide))
     expect(message).toContain("First give all members this version")
     vi.stubEnv("SYNOD_ACCEPT_DISK", /SYNOD_ACCEPT_DISK=(\S+)/.exec(message)[1])
     yield* nodes.restart("a", wide)
@@ -227,8 +242,9 @@ story(
 
 story("a wider member that catches up on a failed command without a tag does not execute it", function*(nodes) {
   yield* Effect.zipRight(nodes.startAll(() => narrow), Effect.suspend(() => nodes.stop("d")))
-  nodes.earlier.add("c")
+  const tagAgain = withoutTags()
   expect(yield* Effect.delay(isExecuted(nodes.at("a"), "e"), 500)).toBe(false)
+  tagAgain()
   yield* nodes.start("d", wide)
   yield* expectEverywhere(nodes, "abcd")
 })
@@ -290,7 +306,7 @@ it("a sequence grows, and says what its client has asked for until no range is l
     if (next < 2 ** 53 - 2 ** 47) {
       expect([isCheckedAt(next), voteAt(next), tag && schemaTagAt(next)]).toEqual([isChecked, vote, tag])
     }
-    // the rule of Synod 0.3.0 and 0.4.0
+    // the rule by which logs of formats 3 and 4 were executed
     expect(isCheckedAt(next)).toBe(Math.floor(next / 2 ** 46) % 2 === 1)
     last = next
   }

@@ -4,13 +4,12 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
+import { ownVersion } from "synod/network/internal/version"
 import * as Network from "synod/network/Network"
 import * as Raft from "synod/services/Raft"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
-import * as MemoryDisk from "synod/storage/MemoryDisk"
 import * as Storage from "synod/storage/Storage"
-import { going, id } from "../../support.js"
-import { readByEarlier } from "./earlierRelease.js"
+import { going } from "../../support.js"
 
 /** Counts under a Schema of its commands. */
 const counter = <C extends { readonly add: number }, I>(command: Schema.Schema<C, I>, version = 1) =>
@@ -28,8 +27,7 @@ const after = counter(Schema.Struct({ note: Schema.optional(Schema.String), add:
 const second = counter(Schema.Struct({ add: Schema.Int }), 2)
 
 const ground = Effect.gen(function*() {
-  const disk = MemoryDisk.make()
-  const context = yield* Layer.build(Layer.merge(Network.layerMemory(), Storage.layerMemoryDisk(disk)))
+  const context = yield* Layer.build(Layer.merge(Network.layerMemory(), Storage.layerMemory))
   const start = (node: string, nodes: ReadonlyArray<string>, machine: typeof before | typeof after) =>
     Layer.build(
       Raft.layer({ node, nodes, seed: node.charCodeAt(0) }).pipe(Layer.provide(Layer.succeedContext(context)))
@@ -40,19 +38,7 @@ const ground = Effect.gen(function*() {
         )
       )
     )
-  const recovered = Effect.scoped(Effect.map(
-    disk.storage.open({ node: id("a"), cluster: "synod/counter", journal: "counter" }),
-    (journal) => journal.recovered
-  ))
-  /** Runs node a alone for a while. */
-  const obstaclesUnder = (machine: typeof before | typeof after) =>
-    Effect.scoped(Effect.gen(function*() {
-      const a = yield* start("a", ["a"], machine)
-      yield* a.propose({ add: 1 })
-      yield* Effect.sleep("10 seconds")
-      return (yield* a.status).rollbackObstacles
-    }))
-  return { start, obstaclesUnder, recovered }
+  return { start }
 })
 
 describe("the status of a replica", () => {
@@ -67,9 +53,9 @@ describe("the status of a replica", () => {
       yield* start("c", abc, after)
       yield* a.propose({ add: 1 })
       expect((yield* a.status).members).toEqual([
-        { node: "a", role: "voter", protocol: 7, hasSameSchemas: true },
-        { node: "b", role: "voter", protocol: 7, hasSameSchemas: true },
-        { node: "c", role: "voter", protocol: 7, hasSameSchemas: false }
+        { node: "a", role: "voter", protocol: ownVersion, hasSameSchemas: true },
+        { node: "b", role: "voter", protocol: ownVersion, hasSameSchemas: true },
+        { node: "c", role: "voter", protocol: ownVersion, hasSameSchemas: false }
       ])
     })))
 
@@ -80,30 +66,5 @@ describe("the status of a replica", () => {
       const [a] = yield* Effect.forEach(abc, (node) => start(node, abc, node === "c" ? before : second))
       yield* a!.propose({ add: 1 })
       expect((yield* a!.status).members.map(({ hasSameSchemas }) => hasSameSchemas)).toEqual([true, true, true])
-    })))
-
-  it.scoped("lists no obstacle to Synod 0.1.0 if all data were written under one Schema", () =>
-    going(Effect.gen(function*() {
-      const { obstaclesUnder, recovered } = yield* ground
-      expect(yield* obstaclesUnder(before)).toEqual([])
-      expect(yield* obstaclesUnder(before)).toEqual([])
-      expect(readByEarlier(before, yield* recovered).log.last).toBeGreaterThan(0)
-    })))
-
-  it.scoped("lists changed Schemas as an obstacle to Synod 0.1.0, which refuses such data", () =>
-    going(Effect.gen(function*() {
-      const { obstaclesUnder, recovered } = yield* ground
-      yield* obstaclesUnder(before)
-      for (const machine of [after, before]) {
-        expect(yield* obstaclesUnder(machine)).toEqual([expect.stringContaining("several Schemas")])
-        const data = yield* recovered
-        expect(() => readByEarlier(before, data)).toThrow("unknown kind of record: 253")
-      }
-    })))
-
-  it.scoped("lists a version of the machine as an obstacle to Synod 0.1.0", () =>
-    going(Effect.gen(function*() {
-      const { obstaclesUnder } = yield* ground
-      expect(yield* obstaclesUnder(second)).toEqual([expect.stringContaining("version 2")])
     })))
 })

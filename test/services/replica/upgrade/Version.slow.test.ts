@@ -101,19 +101,4 @@ describe.each(names.slice(0, sized(1, names.length)))("a machine over %s with a 
       }),
       50
     )))
-
-  it.scoped("writes no control entry as long as a member is of Synod 0.1.0", () =>
-    quiet(going(
-      Effect.gen(function*() {
-        const { replica } = yield* cluster(name, [second, second, { ...first, isOld: true }])
-        yield* replica("a").propose(5)
-        yield* Effect.sleep("1 second")
-        const { commitIndex } = yield* replica("a").status
-        yield* Effect.sleep("20 seconds")
-        const status = yield* replica("a").status
-        assert.deepInclude(status, { commitIndex, version: 1 })
-        assert.deepStrictEqual(status.versionChange, { version: 2, waitsFor: [NodeId.make("c")] })
-      }),
-      50
-    )))
 })

@@ -25,8 +25,8 @@ const mortal = (storage, node, life) => ({
     }))
 })
 
-/** After `life.isKilled`, the node sends nothing more. It takes the nodes in `earlier` for ones of Synod 0.4.0. */
-const linked = (network, life, earlier, link) => ({
+/** After `life.isKilled`, the node sends nothing more. */
+const linked = (network, life, link) => ({
   stats: network.stats,
   join: (options) =>
     Effect.map(network.join(options), (endpoint) => ({
@@ -37,19 +37,14 @@ const linked = (network, life, earlier, link) => ({
         else if (millis < Infinity) link.after(millis, () => life.isKilled || endpoint.send(to, message))
       },
       reachable: (to) => link.isUnmet?.(options.node, to) !== true && endpoint.reachable(to),
-      peer: (node) =>
-        link.isUnmet?.(options.node, node) ?
-          undefined :
-          earlier.has(node) && endpoint.peer(node)
-          ? { ...endpoint.peer(node), protocol: 6 }
-          : endpoint.peer(node)
+      peer: (node) => link.isUnmet?.(options.node, node) ? undefined : endpoint.peer(node)
     }))
 })
 
 const journaled = (algorithm) =>
   Effect.gen(function*() {
     const { ground, newNetwork } = yield* memory
-    const [lives, disks, states, earlier] = [new Map(), new Map(), new Map(), new Set()]
+    const [lives, disks, states] = [new Map(), new Map(), new Map()]
     const [scope, runtime] = [yield* Effect.scope, yield* Effect.runtime()]
     /** A story may set `delay`, which returns a message's milliseconds, and `isUnmet`, which hides a connection. */
     const link = {
@@ -67,12 +62,11 @@ const journaled = (algorithm) =>
             Storage.Storage,
             link.hasStatesOnDisk ? states.get(node).under(storageIn(context)) : storageIn(context)
           ),
-          Context.add(Network.Network, linked(Context.get(context, Network.Network), life, earlier, link))
+          Context.add(Network.Network, linked(Context.get(context, Network.Network), life, link))
         ))
     })
     return {
       ...nodes,
-      earlier,
       /** Lets the nodes that start later keep a state on disk. */
       useDisks: () => link.hasStatesOnDisk = true,
       link,

@@ -127,23 +127,6 @@ export const memory = Effect.gen(function*() {
 
 export type Cluster = Effect.Effect.Success<ReturnType<typeof cluster<Account, Command, Account>>>
 
-/** The network as if one of the nodes had Synod 0.1.0, which declares nothing. */
-export const withFirstRelease = (old: string, ground: Layer.Layer<Network.Network | Storage.Storage>) =>
-  Layer.map(ground, (context) => {
-    const network = Context.get(context, Network.Network)
-    return Context.add(context, Network.Network, {
-      stats: network.stats,
-      join: (options) => {
-        const { decode, encode } = options.codec
-        const joined = network.join(options.node === old ? { ...options, codec: { decode, encode } } : options)
-        return Effect.map(joined, (endpoint) => ({
-          ...endpoint,
-          peer: (node) => node === old ? { protocol: 3, declaration: undefined } : endpoint.peer?.(node)
-        }))
-      }
-    })
-  })
-
 export const deposit: Command = { _tag: "Deposit", amount: 70, cents: 5 }
 export const withdraw: Command = { _tag: "Withdraw", amount: 30 }
 

@@ -11,7 +11,6 @@
  */
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
-import type { NodeId } from "../../../../core/NodeId.js"
 import type { SnapshotDue } from "../../../../protocols/replication/Types.js"
 import type { Status } from "../../../ReplicaStatus.js"
 import type { Algorithm, Replicating } from "../algorithm.js"
@@ -87,7 +86,6 @@ const makeTidy = <S, C, R, P extends Replicating<S, C, R>>(
 
 /** The functions of its replica that it uses, apart from the node. */
 export interface Port {
-  readonly node: NodeId
   readonly status: () => Status
   readonly client: Pick<Client<unknown, unknown, unknown>, "order">
   readonly statusLog: Pick<StatusLog, "tell" | "warn">
@@ -130,7 +128,7 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
   >,
   { limits, size }: Capacity,
   host: Host<P>,
-  { client, keeping, statusLog, node, now, status }: Port
+  { client, keeping, statusLog, now, status }: Port
 ): Effect.Effect<SnapshotKeeper, never, Scope.Scope> =>
   Effect.gen(function*() {
     const { crash, links, request } = host
