@@ -34,7 +34,7 @@ export const Meeting = Schema.Struct({
   kept: Schema.Int,
   /** The same for the other side, as far as this one has heard. */
   keptThere: Schema.Int,
-  /** True if the peer ran Synod 0.4.0 when it was last seen. Such a node does not stop because of a rival. */
+  /** True if the peer did not look for rivals when it was last seen. Such a node does not stop because of one. */
   neverStops: Schema.optional(Schema.Boolean)
 })
 
