@@ -83,7 +83,7 @@ const Stored = Schema.Struct({
     Schema.Struct({
       name: Schema.String,
       stages: Schema.NonEmptyArray(Stage),
-      // a description of Synod 0.4.0 does not say which classes are jobs
+      // a saved description may not say which classes are jobs
       jobs: Schema.optional(Schema.Array(Schema.String)),
       indexes: Schema.optional(Schema.Array(Schema.Tuple(Schema.String, Schema.String)))
     })

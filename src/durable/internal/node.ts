@@ -207,13 +207,6 @@ class Parts implements Node, Listener {
     if (send !== undefined) journal.sent(callIdOf(call), addressOf(send.from))
   }
 
-  readonly canUpgrade = (partition: number): boolean => {
-    const epoch = this.hosting.partitions.get(partition)?.epoch
-    if (epoch?.status !== "serving" || !epoch.isUpgraded) return false
-    epoch.storeClock(Infinity)
-    return true
-  }
-
   readonly onEvent = (event: Event<Uint8Array>): void => {
     const partition = event._tag === "Deliver"
       ? event.delivery.call.partition

@@ -1,6 +1,6 @@
 /**
  * The owners that are no hosts: an import until it is complete, and a seal until an operator removes it. No host claims
- * their partitions. They share one prefix, because a host of 0.3.0 respects only that one.
+ * their partitions. They share one prefix.
  */
 
 /** A node id has no control character, so no host has such a name. */

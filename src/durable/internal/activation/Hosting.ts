@@ -119,7 +119,7 @@ export class Hosting<Features extends Record<string, Feature> = Record<string, F
   }
 
   private storeAge(epoch: Epoch): void {
-    if (epoch.isUpgraded && this.features.some((feature) => feature.needsAge?.(epoch))) epoch.storeClock(0)
+    if (this.features.some((feature) => feature.needsAge?.(epoch))) epoch.storeClock(0)
   }
 
   // ---- What arrives

@@ -85,7 +85,7 @@ export abstract class Item implements MailboxItem {
       id,
       message: migrated(actor, this.message!),
       isJob: false,
-      origin: originOfLetter(epoch, this),
+      origin: originOfLetter(this),
       cause: text.slice(0, epoch.env.settings.maxStepBytes / 16)
     }
     const result = actor.commit(this, (draft) => {

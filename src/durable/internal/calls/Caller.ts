@@ -9,7 +9,6 @@ import { nextSequence } from "../../../protocols/durable-actors/Lanes.js"
 import type { Answer, Call } from "../../../protocols/durable-actors/Types.js"
 import { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js"
 import { Refused } from "../errors.js"
-import { tooEarly } from "../hosts/Membership.js"
 import type { Environment } from "../partition/Environment.js"
 import { callIdOf } from "../partition/Epoch.js"
 import * as records from "../rows/records.js"
@@ -278,9 +277,7 @@ export class Caller {
       const now = problem === undefined ? time : Infinity
       const { deadline, unknown } = waiting
       const { epoch, owner } = driver.state.routes[waiting.partition]!
-      // the actor keeps its owner when the last host of 0.3.0 goes
-      const isDue = unknown?.detail === tooEarly && this.env.membership.canUpgrade
-      if (unknown !== undefined && deadline > now && (isDue || epoch > unknown.epoch)) this.renew(waiting)
+      if (unknown !== undefined && deadline > now && epoch > unknown.epoch) this.renew(waiting)
       if (deadline > now && this.needsStamp(waiting)) {
         driver.request({ _tag: "Abandon", partition: waiting.partition, sequence: waiting.sequence })
         this.renew(waiting)

@@ -54,8 +54,7 @@ export interface DeliveryOptions {
 
 /**
  * Returns when an actor has handled all its rows that had committed before this call. It fails after the `timeout` of the node,
- * and at once if such a row waits in a paused store. Returns false if it had nobody to ask: the cluster has no inbox, or its relay
- * runs on Synod 0.7.0.
+ * and at once if such a row waits in a paused store. Returns false if it had nobody to ask: the cluster has no inbox.
  */
 export const deliverWaiting = (
   { caller, env }: { readonly caller: Caller; readonly env: Environment },
@@ -77,11 +76,7 @@ export const deliverWaiting = (
         target,
         state: followUp
       })
-      const outcome = yield* Effect.catchTag(
-        caller.call({ partition, body, timeout: Math.min(timeout, millis) }),
-        "Refused",
-        (error) => error.reason === "Unsupported" ? Effect.succeed({ _tag: "Absent" } as const) : Effect.fail(error)
-      )
+      const outcome = yield* caller.call({ partition, body, timeout: Math.min(timeout, millis) })
       return outcome._tag === "Conflict" ? yield* Effect.fail(outcome.detail) : outcome._tag === "Done"
     })
 

@@ -6,15 +6,15 @@ import type { Tagged } from "../../../actor/internal/types.js"
 import { encodedBy } from "../../../edition/Schemas.js"
 import type { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js"
 import { type Refused, textOf } from "../errors.js"
-import { notesIn } from "../hosts/notes.js"
-import type { Tripwire } from "../hosts/Tripwire.js"
+import { type Notes, notesIn } from "../hosts/notes.js"
 import type { Node } from "../node.js"
 import type { Environment } from "../partition/Environment.js"
 import { jsonText } from "../partition/json.js"
-import { isMigrated, jobNotePrefix, mayBeCancelled } from "../rows/jobNotes.js"
+import { mayBeCancelled } from "../rows/format4Tripwires.js"
+import { isMigrated, jobNotePrefix } from "../rows/jobNotes.js"
 import { forcePrefix, hasSender, keyOfNote, standingOf } from "../rows/orderNotes.js"
 import * as records from "../rows/records.js"
-import { type Address, addressOf, part, timeOf, timeOfReminder, tripwirePrefix } from "../rows/rowKeys.js"
+import { type Address, addressOf, part, timeOf, timeOfReminder } from "../rows/rowKeys.js"
 import { decodeOr, noMessage, unreadableDeadLetter } from "../rows/unreadable.js"
 import { jsonIn } from "../schemas/manifests.js"
 import { noteOutsideRead } from "../step/Origin.js"
@@ -150,28 +150,23 @@ export const orderOf = (
   const read = letter.isJob || hasSender(key, letter)
     ? store.get([{ table: "counters", partition, key: noteKey }])
     : Effect.succeed([])
-  const standing = (value: Uint8Array | undefined, tripwire: Pick<Tripwire, "isIntact">) => {
+  const standing = (value: Uint8Array | undefined, notes: Notes) => {
     if (letter.isJob) {
       const [note] = readable(() => value && records.jobNoteRow.decode(value))
       const needsForce = note?.letter?.key === key &&
-        (mayBeCancelled(note.letter, tripwire) || note.formats.some((one) => isMigrated(types, one)))
+        (mayBeCancelled(note.letter, notes) || note.formats.some((one) => isMigrated(types, one)))
       return { sender: undefined, passedBy: [], needsForce: needsForce || hasExpiredKeys(env, key) }
     }
     const [note] = readable(() => value && records.orderRow.decode(value))
-    const { needsForce, passedBy, sender: from } = standingOf(key, letter, note, tripwire)
+    const { needsForce, passedBy, sender: from } = standingOf(key, letter, note, notes)
     const sender: Address | undefined = from === undefined ? undefined : addressOf(from)
     return { sender, passedBy, needsForce: needsForce || hasExpiredKeys(env, key) }
   }
-  return Effect.flatMap(read, ([value]) => {
-    let isMissing = false
-    const known = standing(value, { isIntact: (name) => membership.tripwire.isIntact(name) || !(isMissing = true) })
-    if (!isMissing) return Effect.succeed(known)
-    // the owner may have written its tripwire after this node's last heartbeat, so only the store can say that it is broken
-    return Effect.map(
-      store.coordinate([], []),
-      (view) => standing(value, { isIntact: (name) => notesIn(view).has(tripwirePrefix + name) })
-    )
-  })
+  // a node that has just started has no view yet
+  const notes = membership.notes.size > 0
+    ? Effect.succeed(membership.notes)
+    : Effect.map(store.coordinate([], []), notesIn)
+  return Effect.zipWith(read, notes, ([value], found) => standing(value, found))
 }
 
 export const deadLetters = (node: Node): Stream.Stream<DeadLetter, ActorStoreError> =>
@@ -198,13 +193,9 @@ export const removeDeadLetter = (
   if (key === undefined || key.startsWith(forcePrefix) || Number(partition) >= store.partitions) {
     return Effect.succeed(false)
   }
-  const remove = (prefix: string) => {
-    const body = records.body.encode({ _tag: "Remove", key: prefix + key, isResent })
-    const outcome = caller.call({ partition: Number(partition), body, timeout: settings.timeout })
-    return Effect.map(outcome, ({ _tag }) => _tag === "Done")
-  }
-  if (!isForced) return remove("")
-  return Effect.flatMap(remove(forcePrefix), (isDone) => isDone ? Effect.succeed(true) : remove(""))
+  const body = records.body.encode({ _tag: "Remove", key: isForced ? forcePrefix + key : key, isResent })
+  const outcome = caller.call({ partition: Number(partition), body, timeout: settings.timeout })
+  return Effect.map(outcome, ({ _tag }) => _tag === "Done")
 }
 
 export const stateJson = (

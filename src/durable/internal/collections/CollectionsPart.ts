@@ -1,7 +1,6 @@
 /** Takes the changes of one step to the collections of its actor through the commit. */
 import * as Effect from "effect/Effect"
 import { overheadBytes } from "../../../protocols/durable-actors/Rows.js"
-import { tooEarly } from "../hosts/Membership.js"
 import type { KeptStates } from "../kept-states/KeptStates.js"
 import { removal, type Row } from "../partition/Epoch.js"
 import { generationPrefix, reminderNames } from "../rows/rowKeys.js"
@@ -84,15 +83,11 @@ export class CollectionsPart implements StepPart {
 
   write(): Refused | undefined {
     const { changes: { discarded, drafts, losses, result }, draft, replacesState } = this
-    const { actor: { epoch: { env } }, before: { collections: before = [] } } = draft
+    const { collections: before = [] } = draft.before
     const moves = this.collections.moves.filter(({ head }) =>
       result.some(({ generation }) => generation === head.generation)
     )
     const heads = replacesState ? result : result.filter((one) => !moves.some(({ head }) => head === one))
-    if (heads.length > 0 && !env.membership.upgrade()) {
-      env.tasks.warn("too early", tooEarly)
-      return { _tag: "Refused", reason: "Unknown", detail: tooEarly }
-    }
     for (const { edits } of drafts.values()) {
       for (const [key, { replacedBytes, value }] of edits) {
         if (value !== null || replacedBytes > 0) this.writes.push(draft.replace(key, value ?? undefined, replacedBytes))

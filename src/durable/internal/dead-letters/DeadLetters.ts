@@ -70,7 +70,6 @@ const remove = (
         hasExpiredKeys(epoch.env, key) ? expiryDetail(letter.message.tag, letter.isJob) : undefined
       ].filter((one) => one !== undefined)
       : []
-    // a caller of an earlier release knows this reason too, and shows its detail
     if (obstacles.length > 0) return decline("Unsupported", obstacles.join(". Also, "))
     const ofOrder = letter && order.removalOf(epoch, key, letter, { isRetried: isResent, isForced })
     let revival: Revival
@@ -132,7 +131,7 @@ export class DeadLetters implements Feature {
     // `usedKeys` is bounded, and may have forgotten the message while it waited
     if (note !== undefined) usedKeys.of(epoch).add(note.origin, note.trustedUntil)
     const trustedUntil = item.source === "tell" && item.usedKeys !== undefined
-      ? usedKeys.of(epoch).get(originOfLetter(epoch, item))
+      ? usedKeys.of(epoch).get(originOfLetter(item))
       : note?.trustedUntil
     if (trustedUntil === undefined || note?.isForced === true || epoch.env.time.now() <= trustedUntil) return undefined
     item.giveUp(actor, `its retry was stopped, because ${expiryDetail(item.message!.tag, false)}`)
@@ -146,6 +145,6 @@ export class DeadLetters implements Feature {
     // only the last owner knew of the calls of its attempts, and the attempts at this one may crash before they call
     const mayBeInherited = epoch.epoch > 1 && epoch.env.tasks.now() - millis - epoch.openedAt < inheritedMillis
     if (item.usedKeys === undefined && !mayBeInherited) return
-    usedKeys.of(epoch).onFailure(originOfLetter(epoch, item), millis, item.usedKeys?.minLifetime ?? 0)
+    usedKeys.of(epoch).onFailure(originOfLetter(item), millis, item.usedKeys?.minLifetime ?? 0)
   }
 }

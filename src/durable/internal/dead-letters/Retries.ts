@@ -37,9 +37,7 @@ class Retries {
   /** Returns the writes for the step that sends the message again. */
   add(note: RetryNote): ReadonlyArray<Row> {
     this.remember(note)
-    return this.epoch.isUpgraded
-      ? [{ table: "counters", key: prefix + hashed(note.origin), value: retryRow.encode(note) }]
-      : []
+    return [{ table: "counters", key: prefix + hashed(note.origin), value: retryRow.encode(note) }]
   }
 
   drop(origin: string): void {

@@ -4,7 +4,7 @@
  *
  * So the admitted host writes a note `#barred/name` into `members` for each such release. It then raises the epochs of the
  * partitions that their hosts own, which fences their commits. A host learns of a new epoch only from a view, and that view has the
- * note. The next admission of the barred release deletes it. Hosts of Synod 0.4.0 ignore these notes.
+ * note. The next admission of the barred release deletes it.
  */
 import * as Effect from "effect/Effect"
 import type { Claim, View, Write } from "../../../protocols/durable-actors/Rows.js"

@@ -51,7 +51,7 @@ export class Conversions implements Feature {
     })
     if (runs.size === 0 && !membership.hasRequests) return
     for (const { type } of types.values()) {
-      const isAllowed = epoch.status === "serving" && epoch.isUpgraded && !releases.hasOther(type)
+      const isAllowed = epoch.status === "serving" && !releases.hasOther(type)
       const request = isAllowed ? membership.notes.get(requestKey(type)) : undefined
       const earlier = runs.get(type)
       if (earlier?.request === request) continue

@@ -71,7 +71,7 @@ export class MessageChecks {
       for (const { formats: [format], jobs, number } of starts.toReversed()) {
         if (open.length === 0 || number === 0) break
         const manifest = yield* formats.manifestOf(format!)
-        // Synod 0.4.0 has not recorded its jobs. With the same Schemas, this is taken to be the same program.
+        // A stored start may lack its jobs. With the same Schemas, this is taken to be the same program.
         const tags = jobs === undefined && format !== type.format
           ? open.filter((tag) => hasClass(manifest, tag))
           : movedTags({ manifest, jobs }, type).filter((tag) => open.includes(tag))

@@ -33,7 +33,7 @@ const absentTypes = ({ formats, store, types }: Environment): Names =>
     return absent
   })
 
-/** Returns the types that the last host to start has lacked. Synod 0.4.0 has not recorded them, so its hosts lack none. */
+/** Returns the types that the last host to start has lacked. Without the row, it has lacked none. */
 const absentAtLastStart = ({ store }: Environment): Names =>
   Effect.map(
     store.get([{ table: "schemas", partition: 0, key }]),
@@ -97,7 +97,7 @@ export const admitNewType = (
     }
     const droppedEarlier = absent.length === 0 ? [] : yield* absentAtLastStart(env)
     for (const other of absent) {
-      // version 0.3.0 has recorded only the ranks
+      // a store may have only the ranks of a type, and no starts
       const format = (yield* env.formats.starts(other)).at(-1)?.formats[0] ??
         [...yield* env.formats.ranks(other)].sort(([, a], [, b]) => b - a)[0]![0]
       const likeness = likenessOf(type, yield* env.formats.manifestOf(format), droppedEarlier.includes(other))

@@ -154,7 +154,7 @@ export class Admission {
       const names = [...ranks].sort(([, a], [, b]) => a - b).map(([name]) => name)
       const manifestsOf = (all: ReadonlyArray<string>) => Effect.forEach(all, (name) => formats.manifestOf(name))
       const stored = yield* manifestsOf(names.filter((name) => name !== type.format))
-      // a start that was withdrawn has the number 0, and version 0.3.0 has recorded only the ranks
+      // a start that was withdrawn has the number 0, and a store may have the rank of a format without its start
       const hasServed = starts.some((one) => one.number > 0 && type.hasChain(one.formats)) ||
         (ranks.has(type.format) && !starts.some((one) => one.formats[0] === type.format))
 

@@ -9,7 +9,7 @@ import type { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js
 import * as Durations from "../../../time/Durations.js"
 import { removeDeadLetter } from "../calls/inspection.js"
 import { Refused } from "../errors.js"
-import { counter, hostsIn, notesIn, releaseOf } from "../hosts/Membership.js"
+import { counter, hostsIn, notesIn } from "../hosts/Membership.js"
 import type { Node } from "../node.js"
 import { findReminder, isByName } from "../reminders/handles.js"
 import * as records from "../rows/records.js"
@@ -188,17 +188,12 @@ export const migrationStatus = (
     for (const host of hosts) {
       const [release] = yield* releases.read([host])
       if (release?.get(type.name)?.formats[0] === type.format) continue
-      const what = releaseOf(host.id) === "" ? "runs Synod 0.3.0" : `has other Schemas of ${type.name} than this node`
-      obstacles.push(`${nodeOf(host.id)} ${what}`)
+      obstacles.push(`${nodeOf(host.id)} has other Schemas of ${type.name} than this node`)
     }
-    const notes = notesIn(view)
-    const request = notes.get(requestKey(type))
+    const request = notesIn(view).get(requestKey(type))
     if (request === undefined && obstacles.length === 0) {
       if (begins) yield* store.coordinate([counter(requestKey(type), membership.stamp())], [])
       else obstacles.push("DurableActors.migrate has not been called under these Schemas")
-    }
-    if (!notes.has("#format")) {
-      obstacles.push("the store keeps the format of Synod 0.3.0 for ten minutes after its last host")
     }
     const keys = view.partitions.map((
       _,

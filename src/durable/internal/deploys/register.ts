@@ -80,7 +80,7 @@ export const register = (given: Environment, bars: Bars, isHost: boolean): Effec
     const changed = all.find(({ chain }) =>
       chain.some((one) => missing.some(({ key }) => key === rowOfFormat(one).key))
     )
-    // a release that has served under Synod 0.4.0 adds the rows of its jobs, and must start in any case
+    // a release that has served may still lack the rows of its jobs, and must start in any case
     if (changed !== undefined || (missing.length > 0 && admissions.some(({ isNew }) => isNew))) {
       yield* requireRoom(env, (changed ?? all[0])?.name ?? "", missing.length + admitted.flat().length)
     }

@@ -2,7 +2,7 @@
  * What one step does to the events of its actor. The row of the actor has the positions of the first and the last stored one.
  *
  * The events of a deleted actor remain for a minute, so that its subscribers get the last ones. A reminder then removes them
- * in portions. Its name is `purge/n`, where n is the last event to remove. Synod 0.3.0 wrote it without a number. The step that
+ * in portions. Its name is `purge/n`, where n is the last event to remove. A stored name may lack n. The step that
  * removes the last one replaces the row with its `Remains`.
  */
 import { maxKeyLength } from "../../../protocols/durable-actors/Rows.js"
@@ -122,8 +122,8 @@ export class EventsPart implements StepPart {
   }
 
   finish(): void {
-    const { draft, draft: { actor: { epoch }, isErased, row } } = this
-    const isGone = isErased ? row.lastEvent > 0 : hasOnlyNumbers(row) && epoch.isUpgraded && !this.isInTransaction
+    const { draft, draft: { isErased, row } } = this
+    const isGone = isErased ? row.lastEvent > 0 : hasOnlyNumbers(row) && !this.isInTransaction
     if (isGone) this.applyRemains = this.remains.replaceRow(draft)
   }
 

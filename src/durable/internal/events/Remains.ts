@@ -2,7 +2,7 @@
  * What stays of a deleted actor when its last event has gone. Its row would hold only its id and the numbers of its events.
  *
  * ```
- * an actor of the application   a tombstone: those numbers, under a hash of its key. Synod reads it from 0.4.0 on
+ * an actor of the application   a tombstone: those numbers, under a hash of its key
  * an execution of a workflow    nothing. Its last number raises the floor of its partition, above which executions begin
  * ```
  *

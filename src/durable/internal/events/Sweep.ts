@@ -2,8 +2,8 @@
  * Replaces the rows that deleted actors have left before Synod 0.7.0 with their `Remains`. It goes through a partition once. The row
  * `~swept` of `counters` has its position, so the next owner continues there.
  *
- * It waits for a `Tripwire`, which is written ten minutes after the last earlier host has left. After a downgrade, such hosts leave
- * rows again. They also delete the tripwire, so the next upgrade begins another sweep.
+ * Synod 0.7.0 and 0.8.0 stored the name of a tripwire with the position. A host of 0.6.0 or earlier, which left such rows again,
+ * deleted the row `#host/since-7/name` of `members`. So such a position counts only if that row is still there.
  */
 import * as Effect from "effect/Effect"
 import { type AnyFiber, interrupt } from "../../../actor/internal/fiber.js"
@@ -12,7 +12,7 @@ import * as Durations from "../../../time/Durations.js"
 import type { Epoch } from "../partition/Epoch.js"
 import { pageRows, Pass, type Site, type Work } from "../passes/Pass.js"
 import { actorRow, sweepRow } from "../rows/records.js"
-import { actorKey, endOf, part } from "../rows/rowKeys.js"
+import { actorKey, endOf, part, sweepTripwirePrefix } from "../rows/rowKeys.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import type { Draft } from "../step/Draft.js"
 import { readable } from "../stores/listings.js"
@@ -27,8 +27,6 @@ const pauseMillis = 100
 
 export class Sweep {
   private readonly epoch: Epoch
-  /** The name of the tripwire under which the sweep has begun, or "". */
-  private tripwire = ""
   /** The last key that is done. */
   private position = ""
   /** The monotonic time before which a sweep that has failed does not continue. */
@@ -41,18 +39,13 @@ export class Sweep {
     this.epoch.onClose.add(() => this.fiber && interrupt(this.fiber))
     const value = this.epoch.inheritance.notes.get(sweepKey)
     if (value === undefined) return
-    const stored = sweepRow.decode(value)
-    this.tripwire = stored.tripwire
-    this.position = stored.position
+    const { position, tripwire } = sweepRow.decode(value)
+    if (tripwire === "" || this.epoch.env.membership.notes.has(sweepTripwirePrefix + tripwire)) this.position = position
   }
 
   heartbeat(): void {
-    const { epoch, epoch: { env: { membership: { sweepTripwire }, reads, tasks } } } = this
-    if (epoch.status !== "serving" || this.fiber !== undefined || sweepTripwire.name === undefined) return
-    if (!sweepTripwire.isIntact(this.tripwire)) {
-      this.tripwire = sweepTripwire.name
-      this.position = ""
-    }
+    const { epoch, epoch: { env: { membership, reads, tasks } } } = this
+    if (epoch.status !== "serving" || this.fiber !== undefined || membership.isFresh) return
     if (this.position === afterAllKeys || tasks.now() < this.restsUntil) return
 
     this.fiber = epoch.run(this.run(), (exit) => {
@@ -111,7 +104,7 @@ export class Sweep {
 
   private save(position: string): Effect.Effect<void> {
     this.position = position
-    const value = sweepRow.encode({ tripwire: this.tripwire, position })
+    const value = sweepRow.encode({ tripwire: "", position })
     return this.epoch.commit({ writes: [{ table: "counters", key: sweepKey, value }] })
   }
 }

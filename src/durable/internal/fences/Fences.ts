@@ -50,7 +50,7 @@ export class Fences implements Feature {
   }
 
   afterHandler(draft: Draft): void {
-    if (orderIn(draft.input.call?.body.origin)?.isFence === true && draft.actor.epoch.isUpgraded) draft.part(this)
+    if (orderIn(draft.input.call?.body.origin)?.isFence === true) draft.part(this)
   }
 
   newPart(draft: Draft): StepPart {
@@ -77,7 +77,7 @@ export class Fences implements Feature {
     const fences = this.fences.of(epoch)
     const expired: Array<string> = []
     for (const [key, { age }] of fences) {
-      if (expired.length === 16 || !epoch.isUpgraded || epoch.age - age < epoch.env.settings.keyLifetime) break
+      if (expired.length === 16 || epoch.age - age < epoch.env.settings.keyLifetime) break
       fences.delete(key)
       expired.push(key)
     }

@@ -10,7 +10,7 @@ import * as Host from "../../../protocols/durable-actors/Host.js"
 import * as Protocol from "../../../protocols/durable-actors/Types.js"
 import { type CallWithTerms, stored, type Terms } from "../rows/records.js"
 import { Gathering } from "../runtime/Gathering.js"
-import { idSuffixOf, isLater } from "./Membership.js"
+import { idSuffixOf } from "./Membership.js"
 import { Peers } from "./Peers.js"
 import { Progress } from "./Progress.js"
 import { type Dependencies, StoreLink } from "./StoreLink.js"
@@ -32,8 +32,6 @@ export interface Listener {
   readonly onActorSend: (call: Protocol.Call<V>) => void
   /** Another attempt of a call has arrived, for which steps wait. */
   readonly onRepeat: (call: CallWithTerms) => void
-  /** Returns whether a partition may get rows of layout 2. */
-  readonly canUpgrade: (partition: number) => boolean
   /** Called when an input may have left work for the next tick. */
   readonly onWork: () => void
 }
@@ -166,11 +164,6 @@ export class Driver {
 
   receive(from: NodeId, message: Protocol.PeerMessage<V> | CallWithTerms): void {
     this.listener().onWork()
-    if (
-      message._tag === "Release" && message.answered !== undefined && !this.listener().canUpgrade(message.partition)
-    ) {
-      return this.handle(from, { ...message, answered: undefined })
-    }
     this.hasWorked = true
     this.handle(from, message)
     if ("blocked" in message && message.blocked !== undefined && message.isRetry) this.listener().onRepeat(message)
@@ -280,16 +273,14 @@ export class Driver {
     }
   }
 
-  /** Returns a message in the form that its receiver reads, or undefined if it must not leave. */
+  /** Returns a message with its present terms, or undefined if it must not leave. */
   private prepare(message: Protocol.PeerMessage<V>): Protocol.PeerMessage<V> | CallWithTerms | undefined {
-    if (message._tag === "Answer") return message
-    const readsLayout2 = isLater(this.state.routes[message.partition]!.owner)
-    if (message._tag === "Release") return message.answered === undefined || readsLayout2 ? message : undefined
+    if (message._tag !== "Call") return message
     const deadline = this.deadlines.get(message.body)
     const isSend = message.session !== this.state.session
     if (isSend && deadline === undefined) return message
     const terms: Terms | undefined = isSend ? {} : this.listener().onSend(message)
-    if (terms === undefined || !readsLayout2) return terms && message
+    if (terms === undefined) return undefined
     const { _tag, after, body, epoch, floor, isRetry, partition, sentAt, sequence, session } = message
     const { blocked } = terms
     const timeout = deadline === undefined ? terms.timeout : deadline - this.env.tasks.now()

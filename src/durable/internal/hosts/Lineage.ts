@@ -15,7 +15,7 @@ import { identityIn } from "../stores/lineage.js"
 
 type Message = PeerMessage<Uint8Array>
 
-/** The nodes of a store that was never restored send plain messages, as 0.3.0 does. */
+/** The nodes of a store that was never restored send plain messages. */
 export type Marked = Message | { readonly _tag: "Marked"; readonly identity: number; readonly message: Message }
 
 export const marked = (identity: number, message: Message): Marked =>

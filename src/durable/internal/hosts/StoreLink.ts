@@ -177,9 +177,9 @@ export class StoreLink {
         this.roundBeganAt = -Infinity
         reads.report(exit.cause)
       } else if (round === latest && this.env.lineage.admits(exit.value, routes)) {
-        const view = membership.observe(exit.value, since)
+        membership.observe(exit.value, since)
         this.losses.observe(membership.notes)
-        client.reply({ _tag: "View", round, view })
+        client.reply({ _tag: "View", round, view: exit.value })
       }
       client.onRoundEnd()
     })

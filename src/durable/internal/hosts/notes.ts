@@ -1,16 +1,14 @@
 /**
- * What a host publishes beside its row of `members`. Version 0.3.0 decodes each row there, so the values are numbers.
+ * What a host publishes beside its row of `members`. The values are numbers.
  *
  * ```
  * #host/tag             its rank, until it leaves
  * #host/tag/at/address  its port
  * #host/tag/cut/tag     1, while it cannot reach that host
  * #host/tag/failing     1, while its commits or reads keep failing
- * #host/tag/version     5 for Synod 0.5.0, 6 for 0.6.0, and 7 from 0.7.0 on
- * #host/since/name      1. It belongs to no host: see `Tripwire.ts`
- * #host/since-7/name    the same, for `events/Sweep.ts`
  * ```
- * The row of a host that waits says that it is leaving, so each version gives it no partitions. Its rank tells the two apart.
+ * The row of a host that waits says that it is leaving, so that it gets no partitions. Its rank tells the two apart.
+ * The tripwires have the same prefix, and belong to no host: see `rows/rowKeys.ts`.
  */
 import type { Address } from "../../../network/TcpOptions.js"
 import type { Candidate } from "../../../protocols/durable-actors/Cuts.js"
@@ -30,10 +28,8 @@ export interface Host extends Candidate {
   readonly isWaiting: boolean
   readonly isLeaving: boolean
   readonly address: Address | undefined
-  /** True if it runs Synod 0.4.0 or an earlier version. */
-  readonly isEarlier: boolean
-  /** The minor version that it has published, or 0. */
-  readonly version: number
+  /** @deprecated It is never set. Only `transactions` still reads it. */
+  readonly isEarlier?: boolean
   /** True if its commits or reads keep failing, so that it could not take over the actors of another host. */
   readonly isFailing: boolean
 }
@@ -52,7 +48,7 @@ export const counter = (key: string, value: number): Write<V> => ({
 const decoded = new WeakMap<V, ReturnType<typeof stored.decode>>()
 
 /** Several parts of a node read each view, and an idle store returns the same values again. */
-export const rowIn = (value: V) => {
+const rowIn = (value: V) => {
   let row = decoded.get(value)
   if (row === undefined) decoded.set(value, row = stored.decode(value))
   return row
@@ -73,19 +69,8 @@ export const hostsIn = (view: View<V>, notes = notesIn(view)): ReadonlyArray<Hos
     const rank = notes.get(prefix + tag)
     const isWaiting = isLeaving && rank !== undefined
     const role = { isServing: !isLeaving, isWaiting, isLeaving: isLeaving && !isWaiting }
-    const version = notes.get(`${prefix}${tag}/version`) ?? 0
     const isFailing = notes.has(`${prefix}${tag}/failing`)
-    hosts.set(tag, {
-      id,
-      beat,
-      ...role,
-      rank: rank ?? 0,
-      cuts: [],
-      address: undefined,
-      isEarlier: version === 0,
-      version,
-      isFailing
-    })
+    hosts.set(tag, { id, beat, ...role, rank: rank ?? 0, cuts: [], address: undefined, isFailing })
   }
   for (const [key, port] of notes) {
     const [, tag = "", kind, text = ""] = key.startsWith(prefix) ? key.split("/") : []
@@ -105,7 +90,7 @@ export const notesOf = (
   { address, cuts = [], isFailing, rank }: Partial<Pick<Host, "address" | "cuts" | "isFailing" | "rank">>
 ): Notes => {
   const own = prefix + tagOf(id)
-  const notes = new Map([[`${own}/version`, 7]])
+  const notes = new Map<string, number>()
   if (rank !== undefined) notes.set(own, rank)
   if (isFailing === true) notes.set(`${own}/failing`, 1)
   if (address !== undefined && publishable.test(address.host)) notes.set(`${own}/at/${address.host}`, address.port)

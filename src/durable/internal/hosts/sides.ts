@@ -5,7 +5,7 @@ import { type Marked, marked } from "./Lineage.js"
 /** No session of a caller or an actor begins so. */
 const prefix = "#timeline/"
 
-/** A side travels as the answer to a call that nobody has made, because earlier releases ignore such an answer. */
+/** A side travels as the answer to a call that nobody has made. */
 export const messageOf = (identity: number, side: Side): Marked =>
   marked(identity, {
     _tag: "Answer",

@@ -66,7 +66,7 @@ export class Build {
     this.jsonPass = new Pass(site, type, (text) => this.jsonObstacle ??= text.slice(0, 500))
   }
 
-  /** Call it before the first step of the epoch, or when the store has been upgraded. */
+  /** Call it before the first step of the epoch. */
   start(): void {
     const { site: { epoch }, type } = this
     const value = epoch.inheritance.notes.get(buildKey(type.name))

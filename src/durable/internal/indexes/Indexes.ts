@@ -2,7 +2,6 @@
 import * as Effect from "effect/Effect"
 import type { Collections } from "../collections/Collections.js"
 import type { Feature, Host, Partition } from "../Feature.js"
-import type { Epoch } from "../partition/Epoch.js"
 import { keepsJson } from "../partition/json.js"
 import { entryRow } from "../rows/records.js"
 import { entryKey } from "../rows/rowKeys.js"
@@ -19,7 +18,7 @@ const derivedAfter = (draft: Draft): Derived | undefined => {
   const isRenewed = input.source === "runtime"
     ? input.rewrites !== undefined
     : draft.row !== before && draft.writesState
-  if (!epoch.isUpgraded || (stored === undefined && !(isRenewed && before.state !== undefined))) return undefined
+  if (stored === undefined && !(isRenewed && before.state !== undefined)) return undefined
   const earlier = () => type.read("state", state.own, undefined)
   return derivedOf(epoch.env, type, draft.row, next === undefined ? state.value : next[1], earlier)
 }
@@ -34,20 +33,12 @@ const writeEntries = (draft: Draft): void => {
 }
 
 export class Indexes implements Feature {
-  private readonly started = new WeakSet<Epoch>()
   /** For each type, two partitions of a node build at a time. */
   private readonly turns = new Map<string, Effect.Semaphore>()
 
   constructor(private readonly host: Host, private readonly collections: Collections) {}
 
-  open(partition: Partition): void {
-    this.heartbeat(partition)
-  }
-
-  /** A store in the format of 0.3.0 has no indexes, so the builds may have to wait for its upgrade. */
-  heartbeat({ epoch }: Partition): void {
-    if (this.started.has(epoch) || !epoch.isUpgraded) return
-    this.started.add(epoch)
+  open({ epoch }: Partition): void {
     for (const [name, { type }] of epoch.env.types) {
       const turns = cached(this.turns, name, () => Effect.unsafeMakeSemaphore(2))
       new Build({ host: this.host, collections: this.collections, epoch, turns }, type).start()

@@ -8,6 +8,7 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
 import type { Range } from "../../../declare/internal/collections.js"
+import { isUnused } from "../../../protocols/durable-actors/Imports.js"
 import { QueryRefused, textOf } from "../errors.js"
 import type { Environment } from "../partition/Environment.js"
 import { actorRow, buildRow } from "../rows/records.js"
@@ -104,8 +105,8 @@ class Query {
     const open = rows.filter((_, i) => epochs[i] === undefined)
     if (open.length === 0) return Effect.succeed(epochs.join())
     const obstacle = open.find((row) => row?.obstacle !== undefined)?.obstacle
-    const cause = !this.env.membership.isUpgraded
-      ? "No host has started, or the store keeps the format of Synod 0.3.0 for ten minutes after its last host"
+    const cause = isUnused(this.env.driver.state.routes)
+      ? "No host has started"
       : open.some((row) => !hasAny(row?.wanted))
       ? "Some hosts do not have it as this node does. If they only compile its function differently, give it a `version`"
       : open.some((row) => !hasAny(row!.wanted, states ?? version))

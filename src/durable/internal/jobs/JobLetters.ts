@@ -4,7 +4,7 @@
  */
 import { type Epoch, removal, type Row } from "../partition/Epoch.js"
 import type { RowLocks } from "../partition/RowLocks.js"
-import { mayBeCancelled } from "../rows/jobNotes.js"
+import { mayBeCancelled, ownTripwire } from "../rows/format4Tripwires.js"
 import type * as records from "../rows/records.js"
 import { type Job, nameIn } from "./Job.js"
 import { blankNote, noteRow } from "./notes.js"
@@ -41,10 +41,10 @@ export class JobLetters {
   mayBeCancelled(key: string): boolean {
     const letter = this.byKey.get(key)
     return letter?.isInherited === true &&
-      mayBeCancelled(letter, this.epoch.env.membership.tripwire)
+      mayBeCancelled(letter, this.epoch.env.membership.notes)
   }
 
-  /** Takes over the note of an earlier owner. One of 0.4.0 removes a dead letter without its note, which would stay for good. */
+  /** Takes over the note of an earlier owner. It deletes a note whose dead letter has gone, which would stay for good. */
   inherit(noted: Letter): void {
     const { epoch } = this
     const letter = { ...noted, isInherited: true }
@@ -65,10 +65,10 @@ export class JobLetters {
 
   /** A job becomes the dead letter with this key. Returns the writes for the same step. */
   keep({ actorKey, formats, generation, key: rowKey, row }: Job, key: string): ReadonlyArray<Row> {
-    const letter = { key, actorKey, name: nameIn(rowKey), tripwire: this.epoch.env.membership.tripwire.name }
+    const letter = { key, actorKey, name: nameIn(rowKey), tripwire: ownTripwire }
     if (letter.name === undefined && formats.length === 0) return []
     this.add({ ...letter, formats, generation, jobKey: row.key })
-    return this.epoch.isUpgraded ? [noteRow(row.key, { ...blankNote, formats, generation, letter })] : []
+    return [noteRow(row.key, { ...blankNote, formats, generation, letter })]
   }
 
   /** Returns the writes that delete a dead letter with its note. */

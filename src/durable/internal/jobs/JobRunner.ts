@@ -236,7 +236,7 @@ export class JobRunner extends JobTable implements Runnable {
     job.failures = { ...withFailure(job), delay }
     job.lastError = briefOf(text)
     job.streak = streakAfter(job.streak, failure)
-    if (job.epoch.isUpgraded) job.epoch.storeClock(1_000)
+    job.epoch.storeClock(1_000)
     storeNotes(job)
     this.offerAfter(job, delay)
   }

@@ -10,9 +10,10 @@ import type { BacklogSource, Waiting } from "../runtime/backlog.js"
 import { cached } from "../schemas/manifests.js"
 import { isTaskType } from "../schemas/taskNames.js"
 import type { Outbox } from "../step/Outbox.js"
+import { migrateFailures } from "./format4Failures.js"
 import { chargeOf, type Job, nameIn } from "./Job.js"
 import { JobLetters } from "./JobLetters.js"
-import { inheritedNotes, inheritPositions, noteRow, removalOf, withEarlierFailures } from "./notes.js"
+import { inheritedNotes, inheritPositions, noteRow, removalOf } from "./notes.js"
 import { classOf, Places } from "./Places.js"
 import { Pool, Slot } from "./Pool.js"
 
@@ -99,20 +100,16 @@ export class JobTable implements BacklogSource {
         epoch.setAside("jobs", [key, value], error)
         continue
       }
-      this.insert(
-        epoch,
-        [key, row],
-        withEarlierFailures(epoch, row.key, notes.get(row.key)),
-        epoch.inheritance.isUnclean
-      )
+      this.insert(epoch, [key, row], notes.get(row.key), epoch.inheritance.isUnclean)
       notes.delete(row.key)
     }
     for (const [jobKey, { formats, generation, letter }] of notes) {
-      // a host of 0.4.0 leaves the note behind when it ends a job
+      // a stored note may have outlasted its job
       if (letter === undefined) epoch.step({ writes: [noteRow(jobKey, undefined)] })
       else letters.inherit({ ...letter, formats, generation, jobKey })
     }
     const jobs = this.all(epoch)
+    migrateFailures(epoch, jobs)
     inheritPositions(epoch, jobs)
     return jobs
   }

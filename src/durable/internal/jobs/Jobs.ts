@@ -7,6 +7,7 @@ import type { Feature, Host, Partition, RequestHandlers, Self, Trouble } from ".
 import type { Keys } from "../keys/Keys.js"
 import type { Epoch, Row } from "../partition/Epoch.js"
 import type { Quarantine } from "../quarantine/Quarantine.js"
+import { tripper } from "../rows/format4Tripwires.js"
 import { jobMarkOf } from "../rows/origins.js"
 import * as records from "../rows/records.js"
 import { part } from "../rows/rowKeys.js"
@@ -147,8 +148,7 @@ export class Jobs implements Feature {
   constructor(host: Host, { suspects }: Quarantine, { spentKeys }: Keys, caller: Caller) {
     const { env, outbox } = host
     // an attempt that begins during a handover must be able to have all its time at this node
-    const mayStart = (epoch: Epoch) =>
-      epoch.handover === undefined || (!env.driver.isStopping && this.moved.isPossible(epoch))
+    const mayStart = (epoch: Epoch) => epoch.handover === undefined || !env.driver.isStopping
     this.env = env
     this.runner = new JobRunner(env, { host, mayStart, outbox, suspects, spentKeys })
     this.moved = new MovedAttempts(env, caller, spentKeys)
@@ -174,7 +174,7 @@ export class Jobs implements Feature {
   isVoid(epoch: Epoch, key: string): boolean {
     const letters = this.runner.letters.get(epoch)!
     const { actorKey, name } = letters.get(key) ?? {}
-    // a host of 0.4.0 leaves the dead letter when it runs a job of the same name
+    // a stored dead letter may stand beside a later job of the same name
     return letters.isVoided(key) || (name !== undefined && this.runner.named(actorKey!, name) !== undefined)
   }
 
@@ -182,7 +182,7 @@ export class Jobs implements Feature {
   obstaclesToRetry(epoch: Epoch, key: string, { message }: records.DeadLetterRow): ReadonlyArray<string> {
     const letters = this.runner.letters.get(epoch)!
     const cancellation = letters.mayBeCancelled(key)
-      ? `the actor may have cancelled or replaced the job ${message.tag} at a host of Synod 0.4.0, which keeps no ` +
+      ? `the actor may have cancelled or replaced the job ${message.tag} at ${tripper}, which kept no ` +
         "record of that. Discard it, or retry it with force if the actor still needs it"
       : undefined
     return [cancellation, migrationSince(epoch.env, letters.get(key)?.formats)].filter((one) => one !== undefined)
@@ -214,7 +214,7 @@ export class Jobs implements Feature {
     }
     const job = runner.insert(epoch, [rowKeyOf(epoch.epoch, row, letter?.name), row], note)
     const stored: Row = { table: "jobs", key: job.key, value: records.jobRow.encode(row) }
-    return { writes: [stored, ...epoch.isUpgraded ? notesOf(job) : []], start: () => runner.start(job) }
+    return { writes: [stored, ...notesOf(job)], start: () => runner.start(job) }
   }
 
   needsAge(epoch: Epoch): boolean {
@@ -228,7 +228,7 @@ export class Jobs implements Feature {
   delaysHandover(epoch: Epoch): boolean {
     const { settings, shutdown, tasks } = epoch.env
     const jobs = this.runner.all(epoch)
-    if (!this.moved.isPossible(epoch)) return jobs.some(({ status }) => status === "running")
+    if (!epoch.env.driver.hasSuccessor) return jobs.some(({ status }) => status === "running")
     const isInDoubt = shutdown.hasBegun && tasks.now() - epoch.handover!.since < settings.lostAfter / 4
     return isInDoubt && jobs.some(({ attempt }) => attempt !== undefined)
   }
@@ -252,7 +252,7 @@ export class Jobs implements Feature {
   drain({ epoch }: Partition): void {
     const { shutdown, tasks } = epoch.env
     const deadline = Math.max(epoch.handover!.deadline, shutdown.finalDeadline)
-    const canMove = this.moved.isPossible(epoch)
+    const canMove = epoch.env.driver.hasSuccessor
     for (const attempt of this.runner.attempts) {
       const { job } = attempt
       if (job.epoch !== epoch || job.attempt !== attempt || job.status === "removed") continue

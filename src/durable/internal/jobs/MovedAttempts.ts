@@ -13,7 +13,6 @@ import { Refused } from "../errors.js"
 import { lostAfterRounds } from "../hosts/Driver.js"
 import type { SpentKeys } from "../keys/SpentKeys.js"
 import type { Environment } from "../partition/Environment.js"
-import type { Epoch } from "../partition/Epoch.js"
 import * as records from "../rows/records.js"
 import { type Attempt, noteFailure, type Outcome, type Remote } from "./Attempt.js"
 import { isHopeless, nextDelay, Parked, Unreadable, withFailure } from "./attempts.js"
@@ -77,7 +76,7 @@ class MovedAttempt implements Remote {
     return this.services.caller.call({ partition, body, timeout: deadline - this.env.tasks.now() })
   }
 
-  /** Repeats a report until it is answered, or the owner has been silent for too long. An earlier version may not know it. */
+  /** Repeats a report until it is answered, or the owner has been silent for too long. A node whose release is refused gives up. */
   private answerTo(report: Report): Effect.Effect<records.Outcome | undefined> {
     const { settings, tasks } = this.env
     const until = (deadline: number): Effect.Effect<records.Outcome | undefined> =>
@@ -179,12 +178,6 @@ export class MovedAttempts {
   private onIdle: (() => void) | undefined = undefined
 
   constructor(private readonly env: Environment, readonly caller: Caller, readonly spentKeys: SpentKeys) {}
-
-  /** True if a running attempt could outlast the handover of this partition. That needs a next owner that knows leases. */
-  isPossible({ isUpgraded }: Epoch): boolean {
-    const { driver, membership } = this.env
-    return isUpgraded && driver.hasSuccessor && membership.others.every(({ isEarlier }) => !isEarlier)
-  }
 
   /** Stores the lease of an attempt, which then no longer ends with its epoch. Call it before the last commit of that. */
   add(attempt: Attempt, deadline: number): void {

@@ -203,9 +203,9 @@ export const attempt = (
 
 /** Returns the failures of a job with one more, which has just happened. */
 export const withFailure = ({ epoch, failures }: Attempted): Omit<records.Failures, "delay"> => {
-  const { controls, tasks } = epoch.env
+  const { controls } = epoch.env
   const count = (failures?.count ?? 0) + 1
-  const lastAt = controls?.timeOfFailure(failures, count) ?? (epoch.isUpgraded ? epoch.age : tasks.now())
+  const lastAt = controls?.timeOfFailure(failures, count) ?? epoch.age
   return { count, firstAt: Math.min(failures?.firstAt ?? lastAt, lastAt), lastAt }
 }
 

@@ -2,15 +2,16 @@
  * How the calls of a job get their automatic keys: by their content, or by their position as in Synod 0.4.0. A call that got
  * one kind of key in one attempt and the other kind in the next would take effect twice, so a job never mixes them:
  *
- * - The key of a job ends with the name of the `Tripwire` at its creation. While that is intact, no host of 0.4.0 has made an
- *   attempt, and the job may begin to call by content.
- * - Before its first such call leaves, its notes say so. From then on it calls by content, and hosts of 0.4.0 hold it back.
+ * - The key of a job ends with the name of a tripwire: see `rows/format4Tripwires.ts`. If that is intact, no attempt has called by
+ *   position, and the job calls by content. That is so for each new job.
+ * - Before its first such call leaves, its notes say so. From then on it calls by content in any case.
  * - Any other job calls by position, to its end.
  */
 import * as Effect from "effect/Effect"
 import type { Refused } from "../errors.js"
 import { contentOf } from "../keys/digest.js"
 import type { Epoch } from "../partition/Epoch.js"
+import { isIntact, ownTripwire } from "../rows/format4Tripwires.js"
 import type { Value } from "../rows/records.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import { earlierSteps, type Gated } from "../step/gate.js"
@@ -18,13 +19,10 @@ import { trustOfNewKey } from "../step/UsedKeys.js"
 import type { Job } from "./Job.js"
 import { storeNotes } from "./notes.js"
 
-export const newJobKey = ({ env, isUpgraded }: Epoch): string => {
-  const { name } = env.membership.tripwire
-  return isUpgraded && name !== undefined ? `${env.unique()}-${name}` : env.unique()
-}
+export const newJobKey = ({ env }: Epoch): string => `${env.unique()}-${ownTripwire}`
 
 export const callsByContent = ({ epoch, formats, row }: Job): boolean =>
-  formats.length > 0 || epoch.env.membership.tripwire.isIntact(row.key.split("-")[1] ?? "")
+  formats.length > 0 || isIntact(row.key.split("-")[1], epoch.env.membership.notes)
 
 /** Names the content of a message as the release did that has made the job's first call to this type. `fetchFormats` has read its Schemas. */
 export const contentIn = ({ epoch, formats, generation }: Job, type: ActorType, message: Value): string => {

@@ -12,7 +12,7 @@ export const stuckFailures = 3
 
 /** The note of a job has the time of its first failure, so a job that another owner has begun counts at least from there. */
 const firstAttemptOf = ({ epoch, failures, firstStartedAt }: Job, now: number): number => {
-  const failingFor = failures === undefined ? 0 : (epoch.isUpgraded ? epoch.age : now) - failures.firstAt
+  const failingFor = failures === undefined ? 0 : epoch.age - failures.firstAt
   return Math.min(firstStartedAt ?? now, now - failingFor)
 }
 

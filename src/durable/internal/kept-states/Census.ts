@@ -1,4 +1,4 @@
-/** The number of kept states in one partition. Earlier versions of Synod store no such number, so the owner counts the rows. */
+/** The number of kept states in one partition. It is not stored, so the owner counts the rows. */
 import type { Epoch } from "../partition/Epoch.js"
 import { keptPrefix } from "../rows/rowKeys.js"
 import { countRows } from "../runtime/Reads.js"

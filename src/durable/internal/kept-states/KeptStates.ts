@@ -73,11 +73,11 @@ class Copies implements StepPart {
 
   /** Copies the stored state, unless this release has done so before. That copy has all fields that the state still carries. */
   private keepState(fields: ReadonlyArray<string>): void {
-    const { draft, draft: { actor: { epoch, type } } } = this
+    const { draft, draft: { actor: { type } } } = this
     const { kept = [], keptBy, state } = draft.row
     if (keptBy === type.format) return
     const name = this.keep(state!, fields)
-    if (epoch.isUpgraded) draft.row = { ...draft.row, kept: [...new Set([...kept, name])], keptBy: type.format }
+    draft.row = { ...draft.row, kept: [...new Set([...kept, name])], keptBy: type.format }
   }
 
   /** The copies go with their actor, unless they have fields of a release that may return. The handler has not seen those. */

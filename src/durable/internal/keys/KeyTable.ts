@@ -2,8 +2,10 @@
  * The keys of messages in one partition. A message whose key has a row gets the answer in that row.
  *
  * A key has a row of `keys` under its hash, and a row of `expiry` that begins with the age of the partition when the key
- * was made. So it expires by elapsed time, and by the present `keyLifetime`. Until the store is upgraded, keys have the
- * rows of 0.3.0, which expire by the time of day. After the upgrade those count as made at the age 0.
+ * was made. So it expires by elapsed time, and by the present `keyLifetime`.
+ *
+ * A store may still have keys of Synod 0.3.0: a row of `keys` under the name, and a row of `expiry` that begins with a time of day.
+ * They cannot be converted, so they run out. They count as made at the age 0, which is when a later host first served the partition.
  *
  * A dead letter relies on the keys of its calls, so a lower `keyLifetime` does not apply to those that handlers and jobs have made.
  */
@@ -122,7 +124,7 @@ export class KeyTable {
   private readonly byTime: Cursor
 
   constructor(private readonly epoch: Epoch, private readonly locks: RowLocks, expiry: DueRows) {
-    const { settings: { keyLifetime }, time } = epoch.env
+    const { keyLifetime } = epoch.env.settings
     /** `prolong` gets the row of the key. It returns the writes that replace its removal, or undefined. */
     const expire = (
       key: string,
@@ -146,7 +148,7 @@ export class KeyTable {
       ...common,
       start: endOfTimes,
       end: "~",
-      now: () => epoch.isUpgraded ? Math.max(never, epoch.age - keyLifetime) : never,
+      now: () => Math.max(never, epoch.age - keyLifetime),
       timeOf: (key) => 1_000 * secondIn(key),
       boundOf: (age) => boundOfSecond(Math.ceil(age / 1_000)),
       onDue: ([key, value], onEnd) => {
@@ -169,7 +171,7 @@ export class KeyTable {
       ...common,
       start: "",
       end: endOfTimes,
-      now: () => epoch.isUpgraded ? epoch.age < keyLifetime ? never : always : time.now(),
+      now: () => epoch.age < keyLifetime ? never : always,
       timeOf,
       boundOf: ordered,
       onDue: (row, onEnd) => {
@@ -190,7 +192,7 @@ export class KeyTable {
   admit(call: KeyedCall, onNew: (reservation: Reservation) => void, onExpired: () => void): void {
     const { epoch } = this
     const { copy, hash, mark, name } = namesOf(call)
-    const rows = () => [epoch.isUpgraded ? hash : undefined, this.byTime.isEmpty ? undefined : name, copy]
+    const rows = () => [hash, this.byTime.isEmpty ? undefined : name, copy]
     this.locks.hold(
       { table: "keys", name: hash, keys: rows, expiry: { at: call.deadline, onExpired } },
       ([original, namedRow, copiedRow], release) => {
@@ -240,7 +242,7 @@ export class KeyTable {
     })
   }
 
-  /** Returns the rows in which `lookUp` finds this outcome. It requires `isUpgraded`. */
+  /** Returns the rows in which `lookUp` finds this outcome. */
   rowsOf(call: Keyed, outcome: Uint8Array): ReadonlyArray<Row> {
     return this.newRows(call, namesOf(call).hash, { digest: nothing, format: undefined, actor: undefined, outcome })
   }
@@ -327,18 +329,8 @@ export class KeyTable {
     release: () => void
   ): Reservation {
     const { key, message, type } = call
-    const { epoch } = this
-    const { settings, time, unique } = epoch.env
     let digest: Uint8Array = nothing
     const rowsFor = (outcome: Uint8Array, isDeadLetter: boolean): ReadonlyArray<Row> => {
-      if (!epoch.isUpgraded) {
-        const row = { layout: key.layout, tag: message.tag, digest: digestOfBytes(message), outcome }
-        const due = `${ordered(time.now() + settings.keyLifetime)}/${unique()}`
-        return [
-          { table: "keys", key: name, value: records.namedKeyRow.encode(row) },
-          { table: "expiry", key: due, value: records.expiryRow.encode(name) }
-        ]
-      }
       const format = formatOf(outcome) === undefined ? type.format : undefined
       const actor = format === undefined ? mark.slice(1) : undefined
       return this.newRows(call, hash, { digest, format, actor, outcome: isDeadLetter ? deadLettered() : outcome })

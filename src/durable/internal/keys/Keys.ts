@@ -46,7 +46,7 @@ class KeysPart implements StepPart {
     const hasCalled = draft.origin?.hasUsedKeys === true
     this.isRepeatable = reservation?.isDerived === true && (this.onlyConverts || !draft.hasWrites) &&
       !(hasCalled && records.outcome.decode(outcome)._tag === "Failure")
-    // only a caller that names its actor can read that answer: one of 0.4.0 does neither
+    // only a caller that names its actor reuses a key
     draft.isKeyUnused = this.isRepeatable && !hasCalled && senderIn(draft.input.call?.body.origin) !== undefined
     if (this.isRepeatable) return
     for (const row of reservation?.rowsFor(outcome, draft.isDeadLetter) ?? []) draft.rows.push(row)

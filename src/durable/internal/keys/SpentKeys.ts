@@ -23,11 +23,11 @@ export class SpentKeys {
   constructor(private readonly env: Environment, private readonly caller: Caller) {}
 
   /** `timeout` is the time for which a caller may still repeat the message of the step. */
-  add({ keys, longestTimeout, minKeyLifetime = 0 }: Origin, timeout: number): void {
-    const { membership, settings: { keyLifetime, sessionLifetime }, tasks } = this.env
+  add({ keys, longestTimeout, minKeyLifetime }: Origin, timeout: number): void {
+    const { settings: { keyLifetime, sessionLifetime }, tasks } = this.env
     const extra = longestTimeout + timeout + jobLeaseMillis
     const delay = Math.max(marginMillis, sessionLifetime) + extra
-    if (!membership.isUpgraded || extra > maxTimeoutMillis || 2 * delay > Math.max(keyLifetime, minKeyLifetime)) return
+    if (extra > maxTimeoutMillis || 2 * delay > Math.max(keyLifetime, minKeyLifetime)) return
     const at = tasks.now() + delay
     for (const { callee: { key, partition }, stable, text } of keys) {
       if (this.waiting.length < maxKeys) this.waiting.push({ at, partition, hash: hashOfDerived(key, stable ?? text) })

@@ -4,7 +4,6 @@ import { keyOfCaller, type Target } from "../calls/calls.js"
 import * as records from "../rows/records.js"
 import { hashOfGiven } from "./KeyTable.js"
 
-/** A host of 0.4.0 refuses the question as `Unsupported`. */
 export const isKeyUsed = ({ key: actorKey, node, partition }: Target, caller: string, key: string, timeout: number) => {
   const body = records.body.encode({ _tag: "FindKey", row: hashOfGiven(actorKey, keyOfCaller(caller, key)) })
   return Effect.map(node.caller.call({ partition, body, timeout }), ({ _tag }) => _tag === "Done")

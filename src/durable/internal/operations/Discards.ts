@@ -79,13 +79,7 @@ export class Discards implements Feature {
     const known = epoch.owned?.sessions.get(session)
     const entry = known?.entries.get(sequence)
     const key = prefix + receipt
-    if (!epoch.isUpgraded) {
-      epoch.decline(
-        delivery,
-        "Unsupported",
-        "a send can be discarded ten minutes after the last host of 0.3.0 has gone"
-      )
-    } else if (
+    if (
       marks.has(key) || entry?.isHandled === true ||
       (known !== undefined && Sessions.hasEnded(known, Number(sequence)))
     ) {

@@ -189,7 +189,7 @@ export class Operations implements Feature {
     if (!pauses.has(key) && pauses.actors.size >= maxPauses) {
       return `${maxPauses} actors of the partition ${partition} are paused; resume one`
     }
-    return this.env.membership.upgrade() ? undefined : "a host of Synod 0.3.0 would ignore a pause; upgrade all hosts"
+    return undefined
   }
 
   private pause(call: Call): void {

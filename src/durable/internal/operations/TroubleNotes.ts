@@ -144,7 +144,6 @@ export class TroubleNotes implements Feature {
    * only the last note of an epoch is written for the sake of its reasons.
    */
   store(epoch: Epoch, mayHaveSends: boolean): void {
-    if (!epoch.isUpgraded) return
     const book = this.books.of(epoch)
     const { settings, tasks, time } = epoch.env
     const offset = time.now() - tasks.now()

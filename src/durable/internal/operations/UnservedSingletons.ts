@@ -50,7 +50,7 @@ export class UnservedSingletons implements Feature {
       for (const id of type.declared.singletons ?? []) {
         const { owner } = driver.state.routes[partitionOf(actorKey(name, id), store.partitions)]!
         const known = isHost(owner) ? releases.typesOf(releaseOf(owner)) : undefined
-        // a host of 0.3.0 does not tell its types
+        // a release whose row the store lacks has no types
         if (known === undefined || known.length === 0 || known.includes(name)) continue
         const title = isCronTask({ id, type }) ? `the cron task ${JSON.stringify(name)}` : nameOf(name, id)
         found.set(name, `${title} does not run, because its host ${nodeOf(owner)} lacks it. Deploy it to all hosts`)

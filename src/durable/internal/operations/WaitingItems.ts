@@ -125,7 +125,7 @@ export class WaitingItems implements Feature, BacklogSource {
     }
   }
 
-  /** A host of 0.6.0 changes a queue without its note. */
+  /** A stored note may be behind its queue. */
   private correct(epoch: Epoch, key: string, line: Line, row: Row["value"]): void {
     const lines = this.lines.of(epoch)
     const [heads] = readable(() => row && actorRow.decode(row).collections)
@@ -145,7 +145,7 @@ export class WaitingItems implements Feature, BacklogSource {
       ? changes.found === 0
       : changes.found === line.count && line.isIntended === (changes.isIntended ?? false) &&
         line.failing === changes.failing
-    if (!epoch.isUpgraded || (isKnown && changes.added.length + changes.removed.length === 0)) return
+    if (isKnown && changes.added.length + changes.removed.length === 0) return
     draft.part(this).changes = changes
   }
 

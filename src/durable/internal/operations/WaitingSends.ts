@@ -7,7 +7,6 @@ import { isHost } from "../../../protocols/durable-actors/Imports.js"
 import { type Lane, nodeOf, type Pending } from "../../../protocols/durable-actors/Types.js"
 import type { Caller } from "../calls/Caller.js"
 import type { Host } from "../Feature.js"
-import { isLater } from "../hosts/Membership.js"
 import type { Epoch } from "../partition/Epoch.js"
 import { PerEpoch } from "../partition/PerEpoch.js"
 import * as records from "../rows/records.js"
@@ -149,10 +148,7 @@ export class WaitingSends {
 
   private silenceOf(partition: number): string {
     const node = nodeOf(this.host.env.driver.state.routes[partition]!.owner)
-    const answer = this.answers.get(partition)
-    return answer !== undefined && answer.reasons === undefined
-      ? `${node} owns its receiver, and runs a version of Synod that gives no reason`
-      : `${node} owns its receiver, and has not given a reason`
+    return `${node} owns its receiver, and has not given a reason`
   }
 
   /** Asks the other owners about the sends that `summary` will list. Call it every few seconds. */
@@ -166,8 +162,7 @@ export class WaitingSends {
     for (const one of selected) questions.get(one.lane.partition)?.push(questionOf(one))
     for (const partition of this.answers.keys()) if (!questions.has(partition)) this.answers.delete(partition)
     for (const [partition, list] of questions) {
-      const canAnswer = this.obstacleTo(partition) === undefined && isLater(driver.state.routes[partition]!.owner)
-      if (!canAnswer || driver.isStopping || this.asking.has(partition)) continue
+      if (this.obstacleTo(partition) !== undefined || driver.isStopping || this.asking.has(partition)) continue
       const target = encodeQuestions(list, settings.maxStepBytes / 2)
       const request = { _tag: "Operate", action: "report", type: "", id: "", by: "", target, state: undefined } as const
       this.asking.add(partition)
@@ -177,7 +172,7 @@ export class WaitingSends {
         if (exit._tag === "Failure" || exit.value._tag !== "Report") return
         const answer: Explanation = JSON.parse(exit.value.json)
         const paused = new Set(answer.paused.map(({ id, type }) => actorKey(type, id)))
-        this.answers.set(partition, answer.reasons === undefined ? { paused } : { paused, reasons: answer.reasons })
+        this.answers.set(partition, { paused, reasons: answer.reasons })
       })
     }
   }

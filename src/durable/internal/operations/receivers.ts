@@ -8,11 +8,10 @@ import type { Address } from "../rows/rowKeys.js"
 /** One send: its session and its number, and the key of its receiver. */
 export type Question = readonly [session: string, sequence: number, to: string]
 
-/** A host of 0.4.0 ignores the questions, and answers with its report. That has only `paused`. */
 export interface Explanation {
   readonly paused: ReadonlyArray<Address>
   /** By `session/number`. `seconds` is the time since the send was first declined here. */
-  readonly reasons?: Readonly<Record<string, { readonly reason: string; readonly seconds: number }>>
+  readonly reasons: Readonly<Record<string, { readonly reason: string; readonly seconds: number }>>
 }
 
 export const answerKey = (session: string, sequence: number): string => `${session}/${sequence}`

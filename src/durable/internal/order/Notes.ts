@@ -65,7 +65,7 @@ export class Notes {
     return this.byReceiver.get(receiver)?.keys() ?? none
   }
 
-  /** The outbox decides this, and not the note. So a retry that was discarded, or that 0.4.0 has handled, holds nothing back. */
+  /** The outbox decides this, and not the note. So a retry that was discarded or handled holds nothing back. */
   isOnItsWay({ isRetried, receiver, sender }: OrderNote): boolean {
     const { owned } = this.epoch
     return isRetried && (owned === undefined || lastSend(owned, retryLaneOf(sender), receiver) !== undefined)

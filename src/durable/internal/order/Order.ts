@@ -14,6 +14,7 @@ import { briefOf, textOf } from "../errors.js"
 import type { Feature, Host, Partition } from "../Feature.js"
 import type { Epoch, Row } from "../partition/Epoch.js"
 import { PerEpoch } from "../partition/PerEpoch.js"
+import { tripper } from "../rows/format4Tripwires.js"
 import { hasSender, kindOfName, maxPassedBy, namedSuffix, orderPrefix, standingOf } from "../rows/orderNotes.js"
 import { isResult, senderIn } from "../rows/origins.js"
 import { type DeadLetterRow, type OrderNote, orderRow } from "../rows/records.js"
@@ -74,7 +75,7 @@ export class Order implements Feature {
     return sender === undefined ? undefined : { sender, own }
   }
 
-  /** An owner of 0.4.0 removes a dead letter without its note, which would then hold messages back for good. */
+  /** Deletes the stored notes whose dead letters have gone. They would hold messages back for good. */
   open({ epoch }: Partition): void {
     const notes = this.notes.of(epoch)
     for (const { isRetried, letter, origin } of notes.all) {
@@ -212,13 +213,13 @@ export class Order implements Feature {
   private placeOfStep(draft: Draft): Place | undefined {
     const { actor, input, isDeadLetter } = draft
     const place = this.placeOf(actor, input)
-    const sender = place === undefined && isDeadLetter && actor.epoch.isUpgraded ? namedSenderOf(draft) : undefined
+    const sender = place === undefined && isDeadLetter ? namedSenderOf(draft) : undefined
     return sender === undefined ? place : { sender, own: undefined }
   }
 
   // ---- Failures
 
-  /** A send of 0.4.0 names no sender, but has its place in an outbox like any other. Results and retried reminders have none. */
+  /** A stored send without an origin names no sender, but has its place in an outbox like any other. Results and retried reminders have none. */
   private isStrictSend(actor: Subject, input: Input): boolean {
     if (!isStrict(actor.type) || !(input instanceof SendItem)) return false
     const sender = this.placeOf(actor, input)?.sender
@@ -259,7 +260,7 @@ export class Order implements Feature {
     if (added === undefined && !this.isStrictSend(actor, input)) return undefined
     const reason = this.notes.of(actor.epoch).size >= maxNotes
       ? `its partition already follows ${maxNotes} dead letters`
-      : "an earlier version of Synod has sent it, or still runs"
+      : "an earlier version of Synod has sent it"
     throw new Error(
       `${letter.message.tag} cannot keep its strict order as a dead letter, because ${reason}: ${letter.cause}`
     )
@@ -271,7 +272,7 @@ export class Order implements Feature {
   obstacleToRetry({ actors, epoch }: Partition, key: string, letter: DeadLetterRow): string | undefined {
     const notes = this.notes.of(epoch)
     const own = notes.get(letter.origin)
-    const { isStale, needsForce, passedBy, sender } = standingOf(key, letter, own, epoch.env.membership.tripwire)
+    const { isStale, needsForce, passedBy, sender } = standingOf(key, letter, own, epoch.env.membership.notes)
     const receiver = actorKey(letter.type, letter.id)
     if (key.endsWith(namedSuffix)) {
       const reason = (own?.letter === key ? withdrawalOf(own) : undefined) ??
@@ -302,7 +303,7 @@ export class Order implements Feature {
     }
     if (needsForce) {
       const cause = isStale === true
-        ? "because a host of Synod 0.4.0, which records none, may have run since it has failed"
+        ? `because ${tripper}, which recorded none, may have run since it has failed`
         : "which has no record of them"
       return `later messages of ${from} may have overtaken ${subject}, ${cause}. ${advice}`
     }
@@ -319,7 +320,7 @@ export class Order implements Feature {
     letter: DeadLetterRow,
     { isForced, isRetried }: Pick<OrderNote, "isForced" | "isRetried">
   ): Removal | undefined {
-    if (!hasSender(key, letter) || !epoch.isUpgraded) return undefined
+    if (!hasSender(key, letter)) return undefined
     const { id, message: { tag }, origin, type } = letter
     const notes = this.notes.of(epoch)
     const own = notes.get(origin)?.letter === key ? notes.get(origin) : undefined

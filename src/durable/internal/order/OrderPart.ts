@@ -1,5 +1,6 @@
 /** What one step does to the notes of its sender's dead letters: it adds one, passes some, or ends the retry of one. */
 import { done, type Row, sizeOf } from "../partition/Epoch.js"
+import { ownTripwire } from "../rows/format4Tripwires.js"
 import { kindOfName, maxPassedBy, namedSender, namedSuffix, tellSuffix } from "../rows/orderNotes.js"
 import type { DeadLetterRow, OrderNote } from "../rows/records.js"
 import { ordered, timeOf } from "../rows/rowKeys.js"
@@ -62,8 +63,8 @@ export class OrderPart implements StepPart {
     this.replaced = notes.ofPair(receiver, sender).find((note) => note.letter === earlier && !note.isRetried)
     // an outage can end many reminders at once, and a strict type needs room for the notes of its sends
     const hasRoom = this.replaced !== undefined || notes.size < (isNamed ? maxNotes / 2 : maxNotes)
-    if (own === undefined ? epoch.isUpgraded && hasRoom : own.isComplete) {
-      const { passedBy, tripwire } = own ?? { passedBy: [], tripwire: epoch.env.membership.tripwire.name }
+    if (own === undefined ? hasRoom : own.isComplete) {
+      const { passedBy, tripwire } = own ?? { passedBy: [], tripwire: ownTripwire }
       this.added = { origin, receiver, sender, letter, tag, passedBy, tripwire, ...fresh }
     }
     return { key: letter, hasNote: this.added !== undefined }
@@ -73,7 +74,7 @@ export class OrderPart implements StepPart {
   addWithdrawn({ message: { tag }, origin }: DeadLetterRow, jobMark: string): string {
     const { draft, draft: { actor: { epoch, key: receiver } }, notes, withdrawn } = this
     const letter = usedKeys.of(epoch).stamp(epoch.deadLetterKey() + namedSuffix, origin)
-    const [sender, tripwire] = [namedSender(receiver, "job", jobMark), epoch.env.membership.tripwire.name]
+    const [sender, tripwire] = [namedSender(receiver, "job", jobMark), ownTripwire]
     if (notes.size + withdrawn.length < maxNotes / 2) {
       withdrawn.push({ origin, receiver, sender, letter, tag, passedBy: [passerOf(draft)], tripwire, ...fresh })
     }

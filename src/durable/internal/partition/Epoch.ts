@@ -112,23 +112,15 @@ export class Epoch {
     if (this.pauses.holdsAll) env.tasks.warn("paused store", pausedStore)
     this.latestTime = clock?.time ?? -Infinity
     this.isMarked = clock !== undefined
-    if (clock === undefined) return
-    this.born = env.driver.link.served - (this.storedAge = clock.age)
-    env.membership.isUpgraded = true
+    if (clock !== undefined) this.born = env.driver.link.served - (this.storedAge = clock.age)
   }
 
   get isOpen(): boolean {
     return this.status !== "closed"
   }
 
-  /** Whether steps may write layout 2. The first write then marks the partition. */
-  get isUpgraded(): boolean {
-    return this.env.membership.isUpgraded
-  }
-
-  /** The time for which upgraded hosts have served this partition. No clock can make it run faster than real time. */
+  /** The time for which hosts have served this partition. No clock can make it run faster than real time. */
   get age(): number {
-    invariant(this.isUpgraded, "only an upgraded partition has an age")
     const now = this.env.driver.link.served
     return now - (this.born ??= now)
   }
@@ -178,7 +170,7 @@ export class Epoch {
     this.onWrites?.(writes)
     for (const watch of this.writeWatchers) watch(writes)
     const due = writes.filter(({ table, value }) => value !== undefined && dueWatchers[table] !== undefined)
-    if (writes.length > 0 && this.isUpgraded) {
+    if (writes.length > 0) {
       this.storeClock(due.length === 0 ? Infinity : this.env.time.now() > this.latestTime + 5_000 ? 0 : 1_000)
     }
     return due
@@ -216,7 +208,7 @@ export class Epoch {
     return `${this.epoch.toString(36)}.${(this.serial++).toString(36)}`
   }
 
-  /** Marks the partition, and stores its age if the stored one is behind by `maxLag`. It requires `isUpgraded`. */
+  /** Stores the age of the partition if it has none, or if the stored one is behind by `maxLag`. */
   storeClock(maxLag: number): void {
     if (this.isMarked && (maxLag === Infinity || this.age - this.storedAge < maxLag)) return
     const { age, epoch, partition } = this
@@ -234,14 +226,12 @@ export class Epoch {
     this.step({ delivery, outcome: records.outcome.encode(outcome) })
   }
 
-  decline(delivery: Delivery, given: records.Refusal, detail: string): void {
+  decline(delivery: Delivery, reason: records.Refusal, detail: string): void {
     // a send behind an unhandled one has that as its reason, and thousands of those would fill the table
     if (isDurable(delivery.call.session) && this.isNext(delivery)) {
       this.declines.add(callIdOf(delivery.call), detail, this.env.tasks.now())
     }
-    // a caller of 0.3.0 sends no timeout, and cannot wait
-    const isLater = (given === "Unknown" || given === "Paused") && delivery.call.timeout === undefined
-    this.reply(delivery, { _tag: "Refused", reason: isLater ? "Unsupported" : given, detail } as records.Outcome) // it is one of two
+    this.reply(delivery, { _tag: "Refused", reason, detail } as records.Outcome) // it is one of two
   }
 
   /** Answers at once, without a step. */

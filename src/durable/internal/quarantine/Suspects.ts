@@ -130,7 +130,7 @@ export class Suspects {
     const suspects = this.suspects.of(epoch)
     if (suspects.size === 0 && !isEarly) return undefined
     const key = prefix + hashed(name())
-    if (!suspects.has(key) && isEarly && epoch.isUpgraded) {
+    if (!suspects.has(key) && isEarly) {
       const counts = { losses: 0, timeouts: 0 }
       suspects.set(key, { epoch, key, status: "new", ...counts, ticket: storeMark(epoch, key, counts) })
     }

@@ -32,7 +32,7 @@ interface Running {
 /** The jobs with one rank have equal evidence. The lowest rank is the most suspicious. */
 const rankOf = ({ group, level }: Evidence): number => (group === 0 ? 2 ** 32 : group) * (maxLevel + 1) + level
 
-/** A mark of 0.6.0 has no evidence. Its `timeouts` each stand for two levels. */
+/** In a mark without evidence, the `timeouts` each stand for two levels. */
 const evidenceOf = ({ evidence, losses, timeouts }: Suspect): Evidence =>
   evidence ?? { group: losses > 0 ? 1 : 0, level: Math.min(maxLevel, 2 * timeouts), isHealthy: false }
 

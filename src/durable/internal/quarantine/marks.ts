@@ -1,4 +1,4 @@
-/** The stored mark of a suspect. Synod 0.6.0 reads the same rows. */
+/** The stored mark of a suspect. */
 import type { Epoch } from "../partition/Epoch.js"
 import { suspectRow } from "../rows/records.js"
 import { readable } from "../stores/listings.js"
@@ -37,7 +37,7 @@ export interface Mark {
 
 export const maxLevel = 8
 
-/** The evidence is stored as a negative `trustedUntil`, which 0.6.0 takes for a trust that has ended. */
+/** The evidence is stored as a negative `trustedUntil`. */
 const packed = ({ group, isHealthy, level }: Evidence): number => -(1 + level + (isHealthy ? 16 : 0) + 32 * group)
 
 const unpacked = (number: number): Evidence => {

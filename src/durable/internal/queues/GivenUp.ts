@@ -2,8 +2,8 @@
  * The items that a queue has given up. Each has a row in `failed` until its retention ends. If no execution gets its failure, it also
  * has a dead letter, through which operators count, list, retry and discard it. Its message is `RetryItem`.
  *
- * Hosts before 0.8.0 write no dead letters. The state has the size of `failed` as this version has left it, so another size shows
- * that such a host has been at work. A review then goes through the rows, and adds the missing ones.
+ * Synod 0.6.0 and 0.7.0 wrote no dead letters. The state counts the rows of `failed`, which they did not, so another size shows
+ * that a queue has such rows. A review then goes through the rows, and adds the missing ones.
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"

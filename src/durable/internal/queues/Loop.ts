@@ -37,7 +37,7 @@ export class Loop {
     return first.next
   }
 
-  /** After a failure it sends the outcome alone, which every owner understands, and which is safe to repeat. */
+  /** After a failure it sends the outcome alone, which is safe to repeat. */
   settle(ending: Ending, timeout: number): Effect.Effect<void, Error> {
     const { maxAttempts, queue } = this
     const { node, type } = queue

@@ -196,7 +196,7 @@ export class Step {
   private admitSuspects(): Effect.Effect<void> {
     return Effect.gen(this, function*() {
       for (const [key, item] of yield* new Suspects(this.self.collections).admit()) {
-        this.self.cancel(key)
+        this.self.cancel(key) // a stored suspect may have a reminder
         yield* this.makeReady(key, item)
       }
     })
@@ -219,11 +219,11 @@ export class Step {
     )
   }
 
-  /** A suspect waits for its turn. Its reminder is for the case that a host of 0.6.0 takes the queue over. */
+  /** A suspect waits for its turn. */
   private resume(key: string, item: Item): Effect.Effect<void> {
     if (!isSuspect(item)) return this.makeReady(key, item)
     return Effect.sync(() => {
-      this.keep(key, { ...item, status: "delayed" }, this.settings.lease)
+      this.self.collections.items.set(key, { ...item, status: "delayed" })
       new Suspects(this.self.collections).enqueue(key, item)
     })
   }

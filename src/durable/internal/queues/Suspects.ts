@@ -2,7 +2,7 @@
  * Finds the item that kills its process. Such an item costs all items there their worker, so one loss says nothing. An item with
  * further losses in a row is a suspect, and needs a place on trial. Each loss allows it fewer others beside it, and at last none.
  *
- * The rows are in `elements`, whose other keys are hashes. A host of 0.6.0 ignores them, so they count only if their items agree.
+ * The rows are in `elements`, whose other keys are hashes. They count only if their items agree.
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -37,8 +37,7 @@ export const withLoss = (item: Item): Item => {
 }
 
 /**
- * The renewal by which a worker says that its node has begun to stop. It is failing without a trouble, which no other renewal
- * is, and which a host of 0.7.0 takes for a plain one.
+ * The renewal by which a worker says that its node has begun to stop. It is failing without a trouble, which no other renewal is.
  */
 export const stopNotice = ({ key, lease }: Lease): Renew => new Renew({ key, lease, isFailing: true })
 

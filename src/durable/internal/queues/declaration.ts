@@ -65,11 +65,10 @@ const ending = {
 }
 export class Settle extends Request("Settle", { payload: ending, success: Schema.Void }) {}
 export type Ending = Pick<Settle, keyof typeof ending>
-/** A host of 0.6.0 does not know it. */
 export class SettleAndTake
   extends Request("SettleAndTake", { payload: { ...ending, maxAttempts: Num }, success: Taken })
 {}
-/** The message in the dead letter of an item that was given up. Hosts before 0.8.0 do not know it, so it waits for a later one. */
+/** The message in the dead letter of an item that was given up. */
 export class RetryItem extends Message("RetryItem", { key: Text, id: Text, element: Text }) {}
 export class Due extends Message("Due", { key: Text }) {}
 

@@ -12,7 +12,7 @@ export const uniqueIdOf = (id: string, incarnation: string, repairs: number): st
 
 const isOwner = ({ incarnation, length = 0, status }: Summary, { id, key }: Lease): boolean => {
   if (status === "terminated" || status === "absent" || status === "early") return false
-  // a host of 0.6.0 does not tell it
+  // the replay of a model does not tell it
   if (incarnation === undefined) return true
   // each repair has an entry in the history
   for (let repairs = 0; repairs <= length; repairs++) {

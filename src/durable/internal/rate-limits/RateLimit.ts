@@ -9,7 +9,7 @@ const { Boolean: Flag, Finite, String: Text } = Schema
 
 /** `attempt` gives each attempt of an activity other automatic keys, so that a retry takes tokens of its own. */
 const shared = { attempt: Text }
-/** `at` is the time of day of the answer. A host of 0.6.0 gives none. */
+/** `at` is the time of day of the answer. The stored answer of a key may lack it. */
 const success = Schema.Struct({ tokens: Finite, millis: Finite, at: Schema.optional(Finite) })
 
 export class FixedWindow extends Request("FixedWindow", {

@@ -21,10 +21,6 @@ const inStep =
   "a handler cannot call ActorGateway.recheck, because its step is not committed yet, and gateways would " +
   "find the old rights. Call it from a job that the handler starts"
 
-const olderOwner =
-  "ActorGateway.recheck has no effect while a host is older than Synod 0.8.0. Open streams are checked " +
-  "after recheckAfter"
-
 export const recheck = Effect.fnUntraced(function*(node: Node, type: string, id: string) {
   const { env } = node
   if (typeof id !== "string") throw new TypeError(`the id of ${type} must be a string, got ${typeof id}`)
@@ -33,11 +29,7 @@ export const recheck = Effect.fnUntraced(function*(node: Node, type: string, id:
   const caller = env.tasks.mode.outside(node.caller)
   if (caller === undefined) return
   const body = records.body.encode({ _tag: "Recheck", actor: digestOf(type, id) })
-  yield* Effect.catchAll(caller.call({ partition, body, timeout: env.settings.timeout }), (error) => {
-    // a job would repeat the call in vain until the upgrade has ended, and might become a dead letter
-    const isOlderOwner = error.reason === "Unsupported" && caller.problem === undefined
-    return isOlderOwner ? Effect.sync(() => env.tasks.warn("recheck", olderOwner)) : Effect.fail(error)
-  })
+  yield* caller.call({ partition, body, timeout: env.settings.timeout })
 })
 
 /** Waits for the rechecks after those that a gateway has `known`. */

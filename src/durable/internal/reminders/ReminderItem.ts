@@ -170,7 +170,7 @@ export class ReminderItem extends Item {
     const { epoch } = actor
     const { row } = this.due
     if (isOfAbsentTask(actor, row)) return this.fire(draft, { ...row, repeat: undefined }, 0)
-    const isCounted = row.repeat !== undefined && epoch.isUpgraded
+    const isCounted = row.repeat !== undefined
     const earlier = isCounted ? row.failures : undefined
     const key = this.announceDeadLetter(actor, draft, letter, earlier?.key)
     if (earlier !== undefined && earlier.key !== key) draft.rows.push(removal("dead_letters", earlier.key))

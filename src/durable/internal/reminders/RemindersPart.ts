@@ -48,8 +48,6 @@ export interface NextAttempt {
 }
 
 const maxInRow = 16
-/** The format of 0.3.0 has no collections. */
-const maxBeforeUpgrade = 1_000
 
 /** The key of a repeated reminder ends with these hashes, so that `onWake` can compare it without a read. */
 const suffixOf = ({ message, repeat }: records.ReminderRow): readonly [ofRepeat: string, ofMessage: string] => {
@@ -105,7 +103,7 @@ export class RemindersPart implements StepPart {
       name: `:${name}`,
       repeat,
       message: encodeMessage(epoch, type, message),
-      scheduledAt: hasDelay && epoch.isUpgraded ? now : undefined,
+      scheduledAt: hasDelay ? now : undefined,
       ...storedTrace(step)
     })
   }
@@ -120,15 +118,14 @@ export class RemindersPart implements StepPart {
     change: (key: string | undefined) => string | undefined,
     known?: string
   ): void {
-    const { epoch, step, step: { row: { reminders } } } = this
+    const { step, step: { row: { reminders } } } = this
     const replace = (key: string | undefined) => {
       const next = change(key)
       if (key !== undefined && next !== key) step.rows.push(removal("reminders", key))
       return next
     }
     const inRow = reminders.find(([other]) => other === name)?.[1]
-    const hasRoom = !epoch.isUpgraded ||
-      (reminders.length < maxInRow && !(this.usesCollections && this.changes.has(reminderNames)))
+    const hasRoom = reminders.length < maxInRow && !(this.usesCollections && this.changes.has(reminderNames))
     if (inRow === undefined && !hasRoom && name.startsWith(":")) {
       const { decode, encode } = records.reminderNameRow
       this.changes.of(reminderNames).update(part(name), bytes, (row) => {
@@ -141,21 +138,16 @@ export class RemindersPart implements StepPart {
     }
     const next = replace(inRow)
     if (next === inRow) return
-    if (inRow === undefined && reminders.length >= maxBeforeUpgrade && !epoch.isUpgraded) {
-      throw new RangeError(
-        `an actor has at most ${maxBeforeUpgrade} reminders while the store has the format of Synod 0.3.0`
-      )
-    }
     const others = reminders.filter(([other]) => other !== name)
     step.row = { ...step.row, reminders: next === undefined ? others : [...others, [name, next]] }
   }
 
   /** Adds the row of a reminder, and returns its key. */
   private addRow(due: number, reminder: records.ReminderRow, middle = this.middleAt(due)): string {
-    const { env: { time }, isUpgraded } = this.epoch
+    const { time } = this.epoch.env
     const { repeat } = reminder
-    const key = isUpgraded ? keyOfReminder(reminder, middle) : middle
-    const row = isUpgraded && repeat !== undefined ? { ...reminder, scheduledAt: time.now() } : reminder
+    const key = keyOfReminder(reminder, middle)
+    const row = repeat !== undefined ? { ...reminder, scheduledAt: time.now() } : reminder
     this.scheduledAt = Math.max(this.scheduledAt, row.scheduledAt ?? -Infinity)
     this.step.rows.push({ table: "reminders", key, value: records.reminderRow.encode(row) })
     return key

@@ -10,7 +10,7 @@ import { findResult, isNameOfResult } from "./retries.js"
 /** The names that an application gives begin like this, as do handles. The key of a row never does. */
 export const isByName = (key: string): boolean => key.startsWith(":")
 
-/** The handle of a waiting result has its identity in place of a name. A host of 0.4.0 finds nothing under it. */
+/** The handle of a waiting result has its identity in place of a name. */
 export const handleOf = (type: string, id: string, name: string, key: string): string => {
   const parts = isNameOfResult(name) ? [null, identityOfReminder(key)] : [name.slice(1)]
   return `:${Buffer.from(JSON.stringify([type, id, ...parts])).toString("base64url")}`

@@ -1,6 +1,6 @@
 /**
  * The further attempts of a reminder whose handler has crashed. Its row moves to the time of the next attempt, so the mailbox
- * is free meanwhile and any owner can continue. The count is in the key of the row, because 0.4.0 must still read the row.
+ * is free meanwhile and any owner can continue. The count is in the key of the row.
  *
  * The attempts are counted, and not timed. A pause, a restore or a jump of the clock therefore uses none of them up.
  */
@@ -23,9 +23,9 @@ export const maxRetries = 20
 /** A repeated reminder gets these retries even if its next time comes first, so that a single crash makes no dead letter. */
 export const minRetries = 4
 
-/** An explicit `supervision` keeps its meaning. A host of 0.3.0 would give the calls of a moved reminder new keys. */
-export const getsRetries = ({ epoch, type }: Actor, { isInterrupted, message }: MailboxItem): boolean =>
-  type.declared.supervision === undefined && epoch.isUpgraded && message !== undefined && !isInterrupted
+/** An explicit `supervision` keeps its meaning. */
+export const getsRetries = ({ type }: Actor, { isInterrupted, message }: MailboxItem): boolean =>
+  type.declared.supervision === undefined && message !== undefined && !isInterrupted
 
 /** Returns the part of a key that precedes its `@`. */
 export const markOf = ({ failures, firstFailedAt, regularDue }: Retry): string =>

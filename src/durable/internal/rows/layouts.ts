@@ -74,7 +74,7 @@ export const actor = { type: Text, id: Text }
 /** A key that a handler's call got by itself is `isDerived`. `layout` names the Schema of the message. */
 export const key = { text: Text, isDerived: Flag, layout: Text }
 
-/** A derived `text` is that of 0.3.0. `stable` replaces it where the text depends on the bytes of an earlier message. */
+/** `stable` replaces a derived `text` that depends on the bytes of an earlier message. The `text` still finds a `namedKeyRow`. */
 export const Key = Struct({ ...key, stable: optional(Text), minLifetime: optional(Num) })
 export type Key = typeof Key.Type
 

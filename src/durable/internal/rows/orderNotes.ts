@@ -1,4 +1,6 @@
 /** The note beside a dead letter that records which later messages of its sender have passed it. `order` keeps these notes. */
+import type { Notes } from "../hosts/notes.js"
+import { isIntact } from "./format4Tripwires.js"
 import { senderIn } from "./origins.js"
 import type { DeadLetterRow, OrderNote } from "./records.js"
 import { hashed } from "./rowKeys.js"
@@ -36,29 +38,26 @@ export interface Standing {
   readonly sender: string | undefined
   readonly passedBy: ReadonlyArray<string>
   readonly needsForce: boolean
-  /** True if it has a note, which may lack the messages that a host of 0.4.0 has handled. */
+  /** True if it has a note whose tripwire is broken, so that it may lack messages. */
   readonly isStale?: boolean
 }
 
 /**
- * A dead letter that lacks its note may have been passed, so it counts as passed. So does one whose note a host of 0.4.0 may
- * have left out of date. `note` is the one under its origin.
+ * A dead letter that lacks its note may have been passed, so it counts as passed. So does one whose note is stale.
+ * `note` is the one under its origin, and `shared` are the notes of `members`.
  */
 export const standingOf = (
   key: string,
   letter: DeadLetterRow,
   note: OrderNote | undefined,
-  tripwire: { isIntact(name: string): boolean }
+  shared: Notes
 ): Standing => {
   if (!hasSender(key, letter)) return { sender: undefined, passedBy: [], needsForce: false }
   if (note?.letter !== key) return { sender: senderIn(letter.origin), passedBy: [], needsForce: true }
-  const isStale = note.tripwire === undefined || !tripwire.isIntact(note.tripwire)
+  const isStale = !isIntact(note.tripwire, shared)
   const sender = kindOfName(note.sender) === undefined ? note.sender : undefined
   return { sender, passedBy: note.passedBy, needsForce: isStale || note.passedBy.length > 0, isStale }
 }
 
-/**
- * A request to retry a dead letter by force has this before its key, because 0.4.0 could not decode a further field. An owner of
- * that version finds no such dead letter, and the caller then asks again without the prefix.
- */
+/** A request to retry a dead letter by force has this before its key. */
 export const forcePrefix = "force/"

@@ -1,7 +1,6 @@
 /**
- * The field `origin` of a message. To every release it is a unique name, from which the keys of the handler's calls are made,
- * and which a dead letter keeps. Since 0.5.0 its beginning also says where the message comes from. Earlier releases pass that
- * on without knowing it, and none of their own origins begins in this way.
+ * The field `origin` of a message. It is a unique name, from which the keys of the handler's calls are made, and which a dead letter
+ * keeps. Its beginning also says where the message comes from. A stored origin may lack such a beginning.
  */
 import { Buffer } from "node:buffer"
 import * as records from "./records.js"

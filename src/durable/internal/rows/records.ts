@@ -1,7 +1,6 @@
 /**
  * The encodings of rows and of the messages between nodes. Each begins with the number of its layout, and a reader
- * refuses one that it does not know. Version 0.3.0 knows only layout 1, so a value uses layout 2 only if it must, and
- * only when its reader is known to be later: see `hosts/Membership.ts`.
+ * refuses one that it does not know. A value has the lowest layout that can hold it.
  */
 import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
@@ -63,7 +62,7 @@ const AttemptReport = Union(
   /** Without a delay the job is given up. */
   TaggedStruct("Failed", { text: Text, json: UndefinedOr(Text), delay: UndefinedOr(Num) }),
   TaggedStruct("Interrupted", {}),
-  /** The elements of a Stream that follow the first `after`. It gets `Done` after their commit, or `Crashed`. 0.6.0 refuses it. */
+  /** The elements of a Stream that follow the first `after`. It gets `Done` after their commit, or `Crashed`. */
   TaggedStruct("Elements", { attempt: Text, after: Num, elements: List(Value) })
 )
 
@@ -207,7 +206,7 @@ const plainOutcome = layoutsOf<Outcome>(
   (one) => one._tag === "Transacted" ? 4 : isLaterOutcome(one) ? 2 : 1
 )
 
-/** Layout 3 comes before another layout, and says that the call has left its automatic key unused. 0.4.0 cannot read it. */
+/** Layout 3 comes before another layout, and says that the call has left its automatic key unused. */
 export const withUnusedKey = (bytes: Uint8Array): Uint8Array => {
   const whole = new Uint8Array(1 + bytes.length)
   whole[0] = 3
@@ -385,13 +384,13 @@ const OrderNote = Struct({
   isRetried: Flag,
   /** True if that retry was forced, and so may pass earlier dead letters. */
   isForced: Flag,
-  /** The name of the tripwire when the record began. A host of 0.4.0 breaks it, and lets messages pass without a record. */
+  /** The name of the tripwire when the record began: see `format4Tripwires.ts`. */
   tripwire: UndefinedOr(Text)
 })
 export type OrderNote = typeof OrderNote.Type
 export const orderRow = layoutOf(OrderNote, 2)
 
-/** A row of `keys` as 0.3.0 writes it. Its row of `expiry` begins with a time of day, and has the key of this row. */
+/** A row of `keys` as Synod 0.3.0 wrote it. Its row of `expiry` begins with a time of day, and has the key of this row. */
 export const namedKeyRow = layoutOf(Struct({ layout: Text, tag: Text, digest: Text, outcome: Bytes }))
 export const expiryRow = layoutOf(Text)
 
@@ -466,7 +465,7 @@ export const keyRow = layoutsOf({ 2: () => keyCodec }, () => 2)
 
 /**
  * The row `~clock` of `counters`. `age` is the time for which hosts have served the partition, and `time` is the latest
- * time of day of its owners. A host of 0.3.0 cannot load a partition that has this row.
+ * time of day of its owners.
  */
 export const clockRow = layoutOf(Struct({ age: Num, time: Num }), 2)
 
@@ -495,9 +494,10 @@ const TroublesNote = Struct({
 export type TroublesNote = typeof TroublesNote.Type
 export const troublesRow = layoutOf(TroublesNote, 2)
 
-/** A row `~failures/key` of `counters`: the failed attempts of a job, the ages of the partition at the first and the last, and its delay. */
+/** The failed attempts of a job, the ages of the partition at the first and the last, and its delay. */
 const Failures = Struct({ count: Num, firstAt: Num, lastAt: Num, delay: Num })
 export type Failures = typeof Failures.Type
+/** A row `~failures/key` of `counters`: see `jobs/format4Failures.ts`. */
 export const failuresRow = layoutOf(Failures, 2)
 
 /** A row `~position/key` of `counters`: how many elements of a job's Stream have been handled, if it runs at a former owner. */
@@ -601,8 +601,8 @@ export const servedRow = layoutOf(Served, 2)
 export const releaseJobsRow = layoutOf(List(Schema.Tuple(Text, List(Text))), 2)
 
 /**
- * A row of `schemas`, under `served-jobs/type/name`: the tags of the jobs at the start with this `number`. Synod 0.4.0 replaces
- * only the row `served/type/name`, and the numbers then differ.
+ * A row of `schemas`, under `served-jobs/type/name`: the tags of the jobs at the start with this `number`. It counts only
+ * if the row `served/type/name` has the same number.
  */
 export const servedJobsRow = layoutOf(Struct({ number: Num, jobs: List(Text) }), 2)
 
@@ -618,7 +618,7 @@ export const markRow = layoutOf(Struct({}), 2)
 /** The row `~floor` of `counters`: the highest number of an event of the executions that have gone. */
 export const floorRow = layoutOf(Num, 2)
 
-/** The row `~swept` of `counters`: the last key of `actors` that a sweep has done. It counts while the `tripwire` is intact. */
+/** The row `~swept` of `counters`: the last key of `actors` that a sweep has done. See `events/Sweep.ts`. */
 export const sweepRow = layoutOf(Struct({ tripwire: Text, position: Text }), 2)
 
 /** A row `~migration/type` of `counters`: the conversion for a `request` continues in a `table`, `after` a key. */

@@ -9,11 +9,10 @@
  * #caughtUp             when the time of day catches up with the stamps of calls, after a clock was ahead
  * #cluster/name/hash    on PostgreSQL, the name of the cluster
  * #events               what new events add to their numbers after a restore
- * #format               hosts may write layout 2
+ * #format               whether the store began without rows to migrate: see `hosts/Membership.ts`
  * #host/tag/...         what a host publishes: see `hosts/notes.ts`
- * #host/since/name      a host of 0.4.0 deletes it, which tells later hosts that one has run. Backups carry it, and a
- *                       restore by 0.4.0 leaves it out
- * #host/since-7/name    the same for a host of 0.6.0 or earlier
+ * #host/since/name      a tripwire, which is only read: see `format4Tripwires.ts`. Backups carry it
+ * #host/since-7/name    a tripwire, which is only read: see `events/Sweep.ts`
  * #lost                 a host was lost recently. New owners mark each inherited message before they run it, to find one
  *                       that kills its process
  * #migrate/type/format  requests the conversion of a type
@@ -24,15 +23,14 @@
  *
  * ```
  * ~backlog/hash            how many items of a queue are ready, and the time of the oldest
- * ~clock                   the partition's age. It precedes the first write of layout 2, so that a host that knows only
- *                          layout 1 cannot load the partition
+ * ~clock                   the partition's age
  * ~derived/type            which indexes and JSON of a type are wanted, and how far they are built
  * ~discard/session/number  a send is discarded when its turn comes
- * ~failures/key            the failed attempts of a job
+ * ~failures/key            the failed attempts of a job, until `jobs/format4Failures.ts` has moved them
  * ~fence/hash              the lowest call number that an actor still accepts from one outside client
  * ~floor                   the highest number of an event of the executions that have gone
  * ~garbage/generation      the rows of this generation of a collection are to be deleted
- * ~job/key                 the fields of a job that 0.4.0 does not know
+ * ~job/key                 the failures, the calls and the lease of a job
  * ~migration/type          how far the conversion of a type has come
  * ~order/hash              the place of a dead letter among the messages of its sender
  * ~paused                  all jobs and reminders are paused
@@ -41,7 +39,7 @@
  * ~purged                  a new actor must look for the event numbers of a deleted one
  * ~retry/hash              a dead letter is being retried
  * ~suspect/name            a stored message has begun after an unclean takeover
- * ~swept                   how far the rows that actors have left before 0.7.0 have been cleaned up
+ * ~swept                   how far `events/Sweep.ts` has come
  * ~troubles                the stuck actors and waiting sends, for the next owner
  * !...                     the records, locks and outcomes of transactions, and the sends and jobs of a committed part
  *                          until its owner has applied them: see `transactions.ts`
@@ -110,12 +108,12 @@ export const timeOf = (key: string): number =>
 /** The keys that begin with a time lie below this one. */
 export const endOfTimes = ":"
 
-/** Returns what precedes the time in the keys of the reminders of a type. Those of 0.3.0 begin with their time. */
+/** Returns what precedes the time in the keys of the reminders of a type. A stored key may lack it, and begin with its time. */
 export const reminderPrefix = (type: string): string => `~${part(type)}/`
 
 export const prefixOfReminder = (key: string): string => key.startsWith("~") ? key.slice(0, key.indexOf("/") + 1) : ""
 
-/** Returns the part of the key of a reminder between its type and its hashes. It is the whole key of 0.3.0. */
+/** Returns the part of the key of a reminder between its type and its hashes. A stored key may have only this part. */
 export const middleOfReminder = (key: string): string => key.slice(prefixOfReminder(key).length).split("=")[0]!
 
 /** Returns the name of one firing. If that has got another time, its first name follows an `@`. */
@@ -149,8 +147,8 @@ export const purgedKey = (actorKey: string): string => `%p/${hashed(actorKey)}`
 /** The row of `counters` that holds all jobs and reminders of its partition. A restore can write it. */
 export const pauseKey = "~paused"
 
-/** Begins the keys of the rows of `members` that show whether a host of Synod 0.4.0 has served: see `hosts/Tripwire.ts`. */
+/** Begins the keys of the rows of `members` that `format4Tripwires.ts` reads. */
 export const tripwirePrefix = "#host/since/"
 
-/** The same for a host of 0.6.0 or earlier. */
+/** The same for `events/Sweep.ts`. */
 export const sweepTripwirePrefix = "#host/since-7/"

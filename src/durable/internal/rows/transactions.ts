@@ -1,7 +1,6 @@
 /**
  * The messages and the rows of transactions. Their notes are rows of `counters`, which each new owner loads, and which a full store
- * accepts. The keys begin with `!` and not with `~`, so a host of Synod 0.4.0 cannot load such a partition. It would otherwise serve
- * a locked actor.
+ * accepts. Their keys begin with `!`.
  */
 import * as Schema from "effect/Schema"
 import { actor, Key, layoutOf, Trace, Value, withJson } from "./layouts.js"

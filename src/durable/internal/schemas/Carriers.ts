@@ -109,7 +109,7 @@ export class Carriers {
       const manifest = manifestOf(type, written.manifest, partOf(kind, tag), carrier)
       const format = nameOf(manifest)
       if (format !== value.format && !this.has(type, { format, tag })) {
-        // a host of 0.3.0 drops the fields of a format that ranks before its own, so this one takes the side of the stored one
+        // it ranks beside the own format, on the side of the stored one
         const own = (yield* formats.ranks(type.name)).get(type.format)!
         const rank = rowOfRank(type.name, format, own + (written.isEarlier ? -0.5 : 0.5))
         yield* store.coordinate([rowOfFormat(manifest), rank], [])

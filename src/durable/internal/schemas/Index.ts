@@ -9,7 +9,7 @@ export class Index {
   readonly prefix: string
   /** It changes when the entries may. Another build of the same function usually has the same one. */
   readonly fingerprint: string
-  /** That one, and the one of the exact source if that differs. Synod 0.4.0 knows only the latter, so both are stored. */
+  /** That one, and the one of the exact source if that differs. Both are stored, and a stored build may have only the latter. */
   readonly fingerprints: ReadonlyArray<string>
   private readonly compute: (state: unknown) => unknown
 

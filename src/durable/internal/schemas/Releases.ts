@@ -38,16 +38,16 @@ export class Releases {
   changes = 0
   /** Called when the last host of another release has gone. */
   onAlone = (): void => {}
-  /** The other releases that run, and whether all their hosts are leaving. That of a host of 0.3.0 has no name. */
+  /** The other releases that run, and whether all their hosts are leaving. */
   private running = new Map<string, boolean>()
   private readonly lost = new Map<string, number>()
   /** The releases whose row was missing when this node looked for it. */
-  private readonly missing = new Set([""])
+  private readonly missing = new Set<string>()
 
   constructor(
     private readonly env: Dependencies,
     /** A release is undefined while it is read. */
-    private readonly known = new Map<string, Release | undefined>([["", undefined]])
+    private readonly known = new Map<string, Release | undefined>()
   ) {
     const types = [...env.types.values()].map(({ type }) => [type.name, type.chain.map(nameOf)] as const)
     types.sort(([a], [b]) => a < b ? -1 : 1)
@@ -66,9 +66,9 @@ export class Releases {
     return new Releases({ ...this.env, formats }, this.known)
   }
 
-  /** Reads the releases of hosts. It leaves out those of 0.3.0, and one whose row the store has lost. */
+  /** Reads the releases of hosts. It leaves out one whose row the store lacks. */
   read(hosts: ReadonlyArray<Pick<Host, "id">>): Effect.Effect<ReadonlyArray<Release>, ActorStoreError> {
-    const names = new Set(hosts.map(({ id }) => releaseOf(id)).filter((name) => name !== ""))
+    const names = new Set(hosts.map(({ id }) => releaseOf(id)))
     return Effect.map(
       Effect.forEach(names, (name) => this.fetch(name)),
       (all) => all.filter((one) => one !== undefined)

@@ -9,7 +9,7 @@ import { partOf, sideOf } from "./manifests.js"
 export interface Variant {
   /** Its format, and then those from which it migrates. */
   readonly formats: ReadonlyArray<string>
-  /** The tags of its jobs. Synod 0.4.0 has not recorded them. */
+  /** The tags of its jobs, if the store has them. */
   readonly jobs: ReadonlyArray<string> | undefined
 }
 

@@ -244,7 +244,7 @@ export class Attempts {
     if (this.draft?.origin !== undefined) {
       const { input, origin } = this.draft
       origin.isEnded = true
-      if (origin.hasUsedKeys) input.usedKeys = { minLifetime: origin.hasOwnKeys ? 0 : origin.minKeyLifetime ?? 0 }
+      if (origin.hasUsedKeys) input.usedKeys = { minLifetime: origin.hasOwnKeys ? 0 : origin.minKeyLifetime }
     }
     this.draft = undefined
   }

@@ -53,7 +53,7 @@ export const jobKeyLifetimeMillis = 86_400_000
 /** A key keeps at most a year of its lifetime when `keyLifetime` is lowered, which may have been infinite. */
 export const maxKeptLifetime = 365 * 86_400_000
 
-/** The name of a message or a job. 0.3.0 knows only `name`, which depends on the bytes of a message with a key. */
+/** The name of a message or a job. `stable` replaces a `name` that depends on the bytes of a message with a key. */
 export interface Identity {
   readonly name: string
   readonly stable?: string
@@ -180,10 +180,10 @@ export class Origin {
   }
 
   /** The attempts of a job may outlast `keyLifetime`, and the host of the called actor may have a shorter one. */
-  get minKeyLifetime(): number | undefined {
-    const { epoch: { env: { settings }, isUpgraded }, step } = this
+  get minKeyLifetime(): number {
+    const { epoch: { env: { settings } }, step } = this
     const needed = step === undefined ? jobKeyLifetimeMillis : step.minKeyLifetime ?? 0
-    return isUpgraded ? Math.max(needed, Math.min(settings.keyLifetime, maxKeptLifetime)) : undefined
+    return Math.max(needed, Math.min(settings.keyLifetime, maxKeptLifetime))
   }
 
   get isOfStep(): boolean {
@@ -204,12 +204,10 @@ export class Origin {
     return this.usedKeys > 0
   }
 
-  /** The field by which a call names its actor. An owner of 0.3.0 would derive the keys of further calls from it. */
-  get ofCalls(): string | undefined {
+  /** The field by which a call names its actor. */
+  get ofCalls(): string {
     const { actorKey, epoch, job, step } = this
-    return epoch.isUpgraded
-      ? this.origin ??= originOfCall(actorKey, (job ?? step?.input)?.work?.(epoch.partition))
-      : undefined
+    return this.origin ??= originOfCall(actorKey, (job ?? step?.input)?.work?.(epoch.partition))
   }
 
   /** Notes the fiber of the handler itself. */
@@ -285,8 +283,7 @@ export class Origin {
     const { name, stable } = this.identity()
     const number = this.numberIn(series, content)
     const place = `/${message.tag}/${isByContent ? `${series.round}.${number}=${content}` : number}`
-    const isStable = stable !== undefined && this.epoch.isUpgraded
-    const texts = { text: name + place, stable: isStable ? stable + place : undefined }
+    const texts = { text: name + place, stable: stable === undefined ? undefined : stable + place }
     const key = { callee, ...texts, message, isByContent, series, content, number, skipped: 0, validUpTo: 0 }
     if (this.keys.length < 10_000) this.keys.push(key)
     return key

@@ -128,14 +128,6 @@ export class State {
     return { own, value: carried?.addTo(own) ?? own, carried }
   }
 
-  /** Returns the value that a change puts into the row, or undefined if the stored one stays. */
-  valueToStore({ stored }: Change): Value | undefined {
-    // a row of 0.3.0 cannot say that a copy was kept, so each later loss would keep another. It therefore carries no more
-    const dropsCarried = stored?.carried !== undefined && !this.subject.epoch.isUpgraded &&
-      stored.carried.lost.length > 0
-    return dropsCarried ? stored.own : stored?.value
-  }
-
   /** Continues with the change of a step that has been submitted. */
   accept(step: { readonly change: Change; readonly isDeleted: boolean; readonly row: Circumstances["before"] }): void {
     const { change: { next, stored }, isDeleted, row: { state } } = step

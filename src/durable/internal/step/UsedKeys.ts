@@ -1,11 +1,10 @@
 /**
  * Until when the keys can be trusted that the handlers of failed messages have used for calls with effects. A later retry of
- * the dead letter would repeat the effects. Hosts of 0.4.0 must read the row of a dead letter, so the time is in its key.
+ * the dead letter would repeat the effects. The time is in the key of the dead letter.
  *
  * It is a time of day. Keys expire by the time for which their partitions have been served, which never runs faster.
  */
 import type { Environment } from "../partition/Environment.js"
-import type { Epoch } from "../partition/Epoch.js"
 import { PerEpoch } from "../partition/PerEpoch.js"
 import type { Input } from "./Input.js"
 import { maxKeptLifetime } from "./Origin.js"
@@ -47,9 +46,9 @@ export const hasExpiredKeys = ({ time }: Environment, letterKey: string): boolea
   time.now() > (timeIn(letterKey) ?? Infinity)
 
 /** Returns the origin that the dead letter of a message gets. */
-export const originOfLetter = ({ isUpgraded }: Epoch, input: Input): string => {
+export const originOfLetter = (input: Input): string => {
   const { name, stable } = input.identity()
-  return isUpgraded ? stable ?? name : name
+  return stable ?? name
 }
 
 class UsedKeys {

@@ -89,7 +89,7 @@ const write = ({ epoch, key, memory, type }: Stepper, draft: Draft, outcome: Uin
     const refusal = part?.write?.(outcome)
     if (refusal !== undefined) return refusal
   }
-  const state = draft.isDeleted ? undefined : memory.state.valueToStore(draft.change) ?? draft.before.state
+  const state = draft.isDeleted ? undefined : draft.change.stored?.value ?? draft.before.state
   if (state !== draft.row.state) {
     // a copy that another release has kept no longer has all that the row carries
     draft.row = records.withState(draft.row, state, draft.row.keptBy === type.format ? type.format : undefined)

@@ -39,6 +39,6 @@ export const migrated = ({ epoch: { env: { formats, releases } }, type }: Subjec
   return readable(() => type.convert(message, formats.of(type, message)))[0] ?? message
 }
 
-/** Returns the field of a row that continues the trace of a step. The rows of Synod 0.3.0 have no such field. */
-export const storedTrace = ({ actor, trace }: Draft): { readonly trace?: records.Trace } =>
-  trace !== undefined && actor.epoch.isUpgraded ? { trace } : {}
+/** Returns the field of a row that continues the trace of a step. */
+export const storedTrace = ({ trace }: Draft): { readonly trace?: records.Trace } =>
+  trace === undefined ? {} : { trace }

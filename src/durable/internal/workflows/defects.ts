@@ -1,4 +1,4 @@
-/** Defects as the history stores them. Synod 0.5.0 reads the name and the message of an error, and ignores the other parts. */
+/** Defects as the history stores them. */
 import { shortened } from "../errorReasons.js"
 import { textOf } from "../errors.js"
 

@@ -77,12 +77,6 @@ class RequestItem extends Item {
   }
 }
 
-/** The next owner may be a host of 0.5.0, which refuses fields that it does not know. The key only helps operators. */
-const portable = <Q extends Tagged>(request: Q): Q => {
-  const fields = Object.entries(request).filter(([name, value]) => name !== "key" && value !== undefined)
-  return Reflect.construct(request.constructor, [Object.fromEntries(fields)])
-}
-
 interface JobLine extends Line {
   /** Returns the beginning of this job's run, if it needs no `Begin`. */
   readonly firstRun: (job: number) => Begun | undefined
@@ -95,7 +89,7 @@ export const lineOf = (client: Client, epoch: Epoch, patience: Patience): JobLin
   const { env } = epoch
   const isLocal = () => env.tasks.mode.shortcut(epoch)?.status === "serving"
   const localState = () => isLocal() && !epoch.pauses.has(key) ? stateHere(client.target) : undefined
-  const call = <Q extends Tagged & AnyRequest>(request: Q) => client.ask(portable(request), patience)
+  const call = <Q extends Tagged & AnyRequest>(request: Q) => client.ask(request, patience)
   const offer = <Q extends Tagged & AnyRequest, A>(request: Q, otherwise: () => Effect.Effect<A>) =>
     Effect.async<Success<Q> | A>((resume) => {
       const span = env.settings.tracing ? Spans.realSpan(Fibers.spanOf(Fibers.current()!)) : undefined // a fiber runs this

@@ -5,7 +5,6 @@ import { floorKey } from "../../../durable/internal/events/Remains.js"
 import { sweepKey } from "../../../durable/internal/events/Sweep.js"
 import { fencePrefix } from "../../../durable/internal/fences/Fences.js"
 import { purgesKey } from "../../../durable/internal/partition/Pauses.js"
-import { sweepTripwirePrefix } from "../../../durable/internal/rows/rowKeys.js"
 import { ownedTables } from "../../../protocols/durable-actors/Rows.js"
 import type { Cells } from "../Cells.js"
 import { boardRows } from "../gateway/Site.js"
@@ -61,8 +60,8 @@ export const excess = (
     events: events.reduce((sum, count) => sum + count, 0),
     expiry: keys,
     keys,
-    // each host has a row, a rank and a version, and may have written a tripwire; the request of a migration stays
-    members: 4 * hosts.length + 2 + Number(store.keysOf("members").some((key) => key.startsWith("#migrate/Shelf/"))),
+    // each host has a row and a rank; the request of a migration stays
+    members: 2 * hosts.length + 2 + Number(store.keysOf("members").some((key) => key.startsWith("#migrate/Shelf/"))),
     reminders: cells.reduce((sum, [actor, chain]) => {
       const wasDeleted = chain.some(({ plan }) => plan.deletes)
       return sum + (sentinels.includes(actor) ? 1 : wasDeleted && !isPurged ? 2 : 0)
@@ -82,7 +81,6 @@ export const excess = (
     const rows = keysOf(table).filter((key) => !(stage.allows("collections") && shelfRows.test(key)))
       .filter((key) => !key.startsWith("%p/") && key !== purgesKey) // `Guests` counts what purges leave
       .filter((key) => key !== floorKey && key !== sweepKey) // a partition has at most one of each
-      .filter((key) => !key.startsWith(sweepTripwirePrefix))
       .filter((key) => !fences.includes(key))
       .filter((key) => key !== "#backup") // the time of the last backup
       .filter((key) => key !== "#lost") // this one row stays for ten minutes after the loss of a host

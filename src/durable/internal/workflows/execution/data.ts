@@ -110,7 +110,7 @@ export const FailureKind = Schema.Literal("error", "defect")
  * | `ending` | | 1 if it was interrupted | the exit for which compensations run |
  * | `result` | | | an exit |
  *
- * A `cut` without a name does nothing in a replay, also at a host of 0.5.0. Repairs use it with `aside` or `repair`.
+ * A `cut` without a name does nothing in a replay. Repairs use it with `aside` or `repair`.
  */
 export const Entry = Schema.Struct({
   kind: Kind,
@@ -205,7 +205,7 @@ export const compensations = "(compensations)"
 
 export const Trace = Schema.Struct({ traceId: Text, spanId: Text })
 
-/** The optional fields are missing in what a host of 0.5.0 has written. */
+/** The optional fields are missing in what Synod 0.5.0 has stored. */
 export const State = Schema.Struct({
   workflow: Text,
   version: Int,
@@ -284,7 +284,7 @@ export const causeIn = (state: State): string | undefined => {
   return `${trouble.isInCompensation ? "in a compensation, " : ""}${trouble.text}`
 }
 
-/** Returns since when it waits for a signal. A host of 0.5.0 has stored only the start. */
+/** Returns since when it waits for a signal. Synod 0.5.0 has stored only the start. */
 export const awaitedSince = ({ awaited, startedAt, status, waits }: State): number | undefined =>
   status === "waiting" && waits.some(isSignal) ? awaited?.since ?? startedAt : undefined
 

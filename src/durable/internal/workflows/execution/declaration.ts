@@ -1,8 +1,4 @@
-/**
- * The type of actors that has one actor for each execution. Each of its messages can be repeated, so none needs a key.
- *
- * An earlier host refuses a message with a field that it does not know. So only the messages of a run, which stay at one host, gain fields.
- */
+/** The type of actors that has one actor for each execution. Each of its messages can be repeated, so none needs a key. */
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import { Message, Request } from "../../../../declare/Actor.js"
@@ -158,7 +154,7 @@ export class End extends Request("End", {
     exit: Text,
     needsAttention: Schema.optional(Flag),
     compensations: Schema.optional(Schema.Array(Compensation)),
-    /** The last entries of the run. A call never has them, because an earlier host would not store them. */
+    /** The last entries of the run. Only a run at the owner of its execution adds them. */
     entries: Schema.optional(Schema.Array(Entry)),
     key
   },

@@ -15,7 +15,7 @@ import { causeIn, executionIdIn, hasEnded, type State, troubleOf, typeName } fro
 import { Execution } from "../execution/declaration.js"
 import type { Step } from "../execution/Step.js"
 
-/** Returns undefined for an execution that has neither failed nor a trouble. A host of 0.6.0 has stored only its start and its end. */
+/** Returns undefined for an execution that has neither failed nor a trouble. A stored state may lack its `onset`. */
 export const failureIn = (state: State): Failure | undefined => {
   const { endedAt, startedAt, status, workflow } = state
   const trouble = troubleOf(state)

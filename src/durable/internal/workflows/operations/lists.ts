@@ -171,7 +171,7 @@ const search = (node: Node, query: ExecutionQuery, limit: number) => {
   if (trouble !== undefined || timedCursor.test(cursor ?? "")) return byStart(node, query, limit)
   const isByStart = order === "newest" || (order === undefined && isFiltered(query))
   if (!isByStart || version !== undefined || cursor !== undefined) return byStatus(node, query, limit)
-  // a host of 0.5.0 does not keep the index of the starts
+  // the index of the starts may still be building
   return Effect.catchTag(byStart(node, query, limit), "QueryRefused", () => byStatus(node, query, limit))
 }
 

@@ -11,7 +11,7 @@ import { failureIn } from "./failures.js"
 import { findStored, missing, nameIn, type PresentState, revisionOf, storedOf, valuesOf } from "./stored.js"
 import { timelineOf, waitOf } from "./timeline.js"
 
-/** A host of 0.5.0 has stored it only in the result. */
+/** A stored state may lack it, and then only the result has it. */
 const failureKindOf = Effect.fnUntraced(function*(node: Node, actorId: string, state: PresentState) {
   const { failureKind, length, status } = state
   if (status !== "failed") return status === "suspended" ? failureKind : undefined

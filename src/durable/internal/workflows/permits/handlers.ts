@@ -58,7 +58,7 @@ export const release = (step: Step, message: Release): Effect.Effect<void> => {
 
 /**
  * Applies a limit that a release has raised or removed. It also repeats some grants, which brings back the permit of an execution
- * that was purged, or that has ended at a host of 0.5.0.
+ * that has gone without returning it, as a purged one has.
  */
 export const review = Effect.fnUntraced(function*(step: Step, { after }: Review) {
   const { self } = step

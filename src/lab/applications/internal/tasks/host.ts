@@ -9,7 +9,6 @@ import { Hosting } from "../../../../durable/internal/activation/Hosting.js"
 import type { OutgoingCall } from "../../../../durable/internal/calls/Caller.js"
 import { Refused } from "../../../../durable/internal/errors.js"
 import { type Features, featuresOf } from "../../../../durable/internal/features.js"
-import { Tripwire } from "../../../../durable/internal/hosts/Tripwire.js"
 import type { JournalService } from "../../../../durable/internal/journal/Journal.js"
 import type { Node } from "../../../../durable/internal/node.js"
 import type { Environment } from "../../../../durable/internal/partition/Environment.js"
@@ -130,13 +129,7 @@ export const environmentOf = (sandbox: Sandbox, { journal, now, rows, tasks, typ
     }),
     releases: part<Environment["releases"]>({ forAll: (_, value) => value, hasEarlier: constFalse }),
     unknown: part<Environment["unknown"]>({ typeOf: (name) => types.get(name)!.type }),
-    membership: part<Environment["membership"]>({
-      isUpgraded: true,
-      others: [],
-      upgrade: constTrue,
-      notes: new Map(),
-      tripwire: new Tripwire()
-    }),
+    membership: part<Environment["membership"]>({ others: [], upgrade: constTrue, notes: new Map() }),
     driver: part<Environment["driver"]>({ link: part<Environment["driver"]["link"]>({ commitMillis: 0 }) }),
     counters: part<Environment["counters"]>({ steps: 0, crashes: 0, deadLetters: 0 }),
     // the key of a reminder then shows when its step has set it
