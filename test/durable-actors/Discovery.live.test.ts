@@ -57,8 +57,7 @@ it("hosts and callers find each other through deploys with new names, which leav
   await web.dispose()
   await soon(() => knownTo(last, ["web", ...names])).toEqual(names.slice(-1))
   await last.dispose()
-  const left = await Effect.runPromise(keysOf(store, "members"))
-  expect(left.filter((key) => !key.startsWith("#host/since/"))).toEqual(["#format"])
+  expect(await Effect.runPromise(keysOf(store, "members"))).toEqual(["#format"])
 })
 
 it("a peer of another channel is not forgotten", async () => {

@@ -97,11 +97,7 @@ describe("hosts that cannot reach each other", () => {
     const b = yield* host("b", [Cell])
     expect(yield* Effect.delay(readiness([b]), 3_000)).toEqual([true])
     yield* Effect.delay(b.stop, 600_000) // the note of the loss stays for so long
-    expect(yield* keys("members")).toEqual([
-      "#format",
-      expect.stringMatching(/^#host\/since-7\//),
-      expect.stringMatching(/^#host\/since\//)
-    ])
+    expect(yield* keys("members")).toEqual(["#format"])
   })
 
   story("a caller needs only one host, and evicts none", function*({ caller, cluster, host, store }) {

@@ -1,9 +1,6 @@
 import { Data, Effect, Schedule, Schema } from "effect"
 import { Actor, DurableActor, DurableActors } from "synod"
 import { textOf } from "synod/durable/internal/errors"
-import { counter } from "synod/durable/internal/hosts/notes"
-import * as records from "synod/durable/internal/rows/records"
-import { allRows } from "synod/durable/internal/runtime/Reads"
 import { describe, expect, it } from "vitest"
 import { operatorAt } from "../operations/operator.js"
 import { tell } from "./bank.js"
@@ -140,45 +137,6 @@ describe("a job is reported as stuck while", () => {
     yield* Effect.zipRight(b.run(tell(Later, "x", new Start())), Effect.delay(b.stop, 50))
     const c = yield* host("c", [Earlier])
     expect(JSON.stringify(yield* Effect.delay(stuck(c), 7_000))).toContain("the job Render waits: it cannot be read")
-  })
-})
-
-describe("beside Synod 0.4.0", () => {
-  /** Does what a host of that version does in its first rounds. */
-  const trip = ({ keys, store }) =>
-    Effect.flatMap(keys("members"), (all) => {
-      const tripwires = all.filter((key) => key.startsWith("#host/since/"))
-      expect(tripwires).toHaveLength(1)
-      return store.coordinate([{ ...counter(tripwires[0], 0), value: undefined }], [])
-    })
-
-  story("a job that it may have run calls by position, and is given up at its first conflict", function*(stage) {
-    const { attempts, Shop } = planned(["", "AB", "AC", "AB"])
-    const a = yield* stage.host("a", [Shop, Bank])
-    yield* Effect.zipRight(a.run(call(Shop, "x", "run")), trip(stage))
-    const letters = yield* Effect.delay(a.run(deadLetters), 5_000)
-    expect(letters).toMatchObject([{ cause: expect.stringMatching(/another Tell.*Run it again as a new job/) }])
-    expect([attempts.length, yield* a.run(notes(Bank, "x"))]).toEqual([3, ["A", "B"]])
-  })
-
-  story("a job that has called by content is delayed for such a host, and keeps its keys", function*(stage) {
-    const { Shop } = planned(["AB", "B"])
-    const a = yield* stage.host("a", [Shop, Bank])
-    yield* Effect.all([a.run(call(Shop, "x", "run")), Effect.delay(a.stop, 100), trip(stage)])
-    const rows = (yield* Effect.forEach(range(4), (partition) => allRows(stage.store, "counters", partition))).flat()
-    const [, value] = rows.find(([key]) => key.startsWith("~failures/"))
-    expect(records.failuresRow.decode(value)).toMatchObject({ count: 1, delay: 86_400_000 })
-    yield* Effect.zipRight(a.restart(), Effect.sleep(2_000))
-    expect(yield* a.run(Effect.all([notes(Shop, "x"), notes(Bank, "x")]))).toEqual([["done"], ["A", "B"]])
-  })
-
-  story("a resent job keeps its keys by content", function*(stage) {
-    const { Shop } = planned(["AB", "B"], Schedule.recurs(0))
-    const a = yield* stage.host("a", [Shop, Bank])
-    yield* Effect.all([a.run(call(Shop, "x", "run")), Effect.delay(a.stop, 100), trip(stage), a.restart()])
-    yield* a.run(Effect.flatMap(deadLetters, ([{ key }]) => DurableActors.resend(key)))
-    yield* Effect.sleep(500)
-    expect(yield* a.run(Effect.all([notes(Shop, "x"), notes(Bank, "x")]))).toEqual([["done"], ["A", "B"]])
   })
 })
 

@@ -80,7 +80,7 @@ describe("a class of jobs", () => {
     yield* a.run(call(Shop, "x", "run fail order"))
     expect(yield* Effect.delay(a.run(notes(Shop, "x")), 3_000)).toEqual(["order: no luck"])
     expect([yield* keys("jobs"), yield* keys("dead_letters")]).toEqual([[], []])
-    expect((yield* keys("counters")).filter((key) => key.startsWith("~failures"))).toEqual([])
+    expect((yield* keys("counters")).filter((key) => key.startsWith("~job/"))).toEqual([])
   })
 
   story("whose Schedule throws logs that, and gives the job up", function*({ host, logged }) {

@@ -1,4 +1,4 @@
-/** Orders that publish an event and delete themselves, for any version of Synod. */
+/** Orders that publish an event and delete themselves. */
 import { Effect, Schema } from "effect"
 import { allRows } from "synod/durable/internal/runtime/Reads"
 import { ownedTables } from "synod/protocols/durable-actors/Rows"

@@ -1,146 +1,146 @@
-/** A host of 0.4.0 takes over the retries and the dead letters that the present code has stored, and hands them back. */
-import { Effect, Schema } from "effect"
-import { mkdirSync } from "node:fs"
-import { fileURLToPath } from "node:url"
-import * as present from "synod/durable"
-import { expect } from "vitest"
+/** The jobs, retries and dead letters that hosts of 0.4.0 and 0.8.0 have left. Some stores have gone from 0.8.0 back to 0.4.0. */
+import { Effect } from "effect"
+import { describe, expect } from "vitest"
 import { story } from "../durable-actors/stage.js"
-import { all } from "../durable-actors/worker.js"
-import { unpackDurable } from "./support.js"
+import { seats } from "./frozenPrograms.js"
+import { thaw } from "./frozenStores.js"
 
-const folder = fileURLToPath(new URL("../../build/released", import.meta.url))
-mkdirSync(folder, { recursive: true })
-const released = await import(/* @vite-ignore */ unpackDurable("385f6c4", folder))
+const jobNotes = ({ keys }) =>
+  Effect.map(keys("counters"), (all) => all.filter((key) => /^~(job|failures)\//.test(key)))
 
-/** `Need` first tells the actor "log", and then crashes while the service is down. */
-const programOf = ({ Actor, DurableActor, DurableActors }, service, options = {}) => {
-  class Start extends Actor.Message("Start", { way: Schema.String }) {}
-  class Need extends Actor.Message("Need", { text: Schema.String }) {}
-  class Note extends Actor.Message("Note", { text: Schema.String }) {}
-  class Work extends Actor.Message("Work") {}
-  class Fail extends Actor.Message("Fail") {}
-  class Read extends Actor.Request("Read", { success: Schema.Array(Schema.String) }) {}
-  const tell = (id, message) => Effect.flatMap(DurableActor.ref(Seat, id), DurableActor.tell(message))
-  const Seat = DurableActor.make("Seat", {
-    messages: [Start, Need, Note, Read],
-    jobs: [Work, Fail],
-    state: Schema.Array(Schema.String),
-    initial: () => [],
-    ...options
-  }).on((self) => ({
-    Start: (notes, { way }) => {
-      if (way === "reminder") self.remind("r", { after: 100 }, new Need({ text: way }))
-      if (way === "result") self.run(new Work())
-      if (way === "job") self.run(new Fail(), { name: "j" })
-      if (way === "cancel") self.cancelJob("j")
-      if (way === "send") self.send(Seat, "x", new Need({ text: way }))
-      if (way === "later") self.send(Seat, "x", new Note({ text: way }))
-      return notes
-    },
-    Need: (notes, { text }) =>
-      Effect.flatMap(
-        Effect.orDie(tell("log", new Note({ text }))),
-        () => service.isDown ? Effect.die("down") : Effect.succeed([...notes, text])
-      ),
-    Note: (notes, { text }) => [...notes, text],
-    Read: (notes) => Actor.reply(notes.toSorted(), notes)
-  }), {
-    Work: () => Effect.succeed(new Need({ text: "result" })),
-    Fail: () => service.isDown ? Effect.fail("down") : Effect.succeed(new Note({ text: "job" }))
-  })
-  return {
-    layer: DurableActors.layer([Seat], { maxJobAttempts: 1 }),
-    caller: DurableActors.layerCaller([Seat]),
-    start: (id, way) => tell(id, new Start({ way })),
-    read: (id) => Effect.flatMap(DurableActor.ref(Seat, id), DurableActor.ask(new Read())),
-    letters: all(DurableActors.deadLetters),
-    discard: DurableActors.discard,
-    resend: DurableActors.resend
-  }
+/** Each attempt of the job tells "log" the letters of one plan, and fails unless that plan is the last. */
+const billing = (plans, settings = {}) => {
+  const attempts = []
+  const bill = (log) =>
+    Effect.gen(function*() {
+      const plan = plans[attempts.length]
+      attempts.push(plan)
+      for (const text of plan) yield* log(text)
+      if (attempts.length < plans.length) yield* Effect.fail("down")
+    })
+  return { ...seats({ bill }, {}, settings), attempts }
 }
 
-story(
-  "0.4.0 fires retries and retries a dead letter with their keys, and a note that it leaves holds nothing",
-  function*(stage) {
-    const service = { isDown: true }
-    const [now, old] = [programOf(present, service), programOf(released, service)]
-    const a = yield* stage.start("a", now.layer)
-    yield* a.run(Effect.all([now.start("x", "reminder"), now.start("x", "result"), now.start("y", "send")]))
-    yield* Effect.all([Effect.sleep(5_000), a.stop])
-    service.isDown = false
-    const b = yield* stage.start("b", old.layer)
-    const [{ key }] = yield* b.run(old.letters)
-    yield* Effect.all([b.run(old.resend(key)), Effect.sleep(5_000)])
-    const texts = ["reminder", "result", "send"]
-    expect(yield* b.run(Effect.all([old.read("x"), old.read("log")]))).toEqual([texts, texts])
-    yield* b.stop
-    const strict = programOf(present, service, { order: "strict" })
-    const c = yield* stage.start("c", strict.layer)
-    yield* Effect.all([c.run(strict.start("y", "later")), Effect.sleep(3_000)])
-    expect(yield* c.run(strict.read("x"))).toEqual(["later", ...texts])
-  },
-  { crashes: true }
-)
+/** Opens a store, and waits until its dead host is gone and its job has ended. */
+function* finishJob(stage, name, program, prepare = Effect.void) {
+  yield* Effect.zipRight(thaw(stage, name), prepare)
+  const host = yield* stage.start("new", program.layer)
+  yield* Effect.sleep(60_000)
+  const [log, result, letters] = yield* host.run(Effect.all([program.read("log"), program.read("y"), program.letters]))
+  return { log, result, causes: letters.map(({ cause }) => cause) }
+}
 
-story(
-  "a dead letter that 0.4.0 has made of a later sender's message needs force, which either owner accepts",
-  function*(stage) {
-    const service = { isDown: true }
-    const [now, old] = [programOf(present, service), programOf(released, service)]
-    const a = yield* stage.start("a", now.layer)
-    yield* Effect.all([a.run(Effect.all([now.start("y", "send"), now.start("z", "send")])), a.stop])
-    const b = yield* stage.start("b", old.layer)
-    const caller = yield* stage.start("caller", now.caller)
-    const [first, second] = yield* Effect.delay(caller.run(now.letters), 5_000)
-    expect([first, second]).toMatchObject([{ needsForce: true }, { needsForce: true }])
-    service.isDown = false
-    expect(yield* caller.run(now.resend(first.key, { force: true }))).toBe(true)
-    yield* b.stop
-    const c = yield* stage.start("c", now.layer)
-    expect((yield* Effect.flip(c.run(now.resend(second.key)))).detail).toMatch(/may have overtaken/)
-    yield* c.run(now.resend(second.key, { force: true }))
-    expect(yield* Effect.delay(c.run(now.read("x")), 3_000)).toEqual(["send", "send"])
-  },
-  { crashes: true }
-)
+describe("a job that has told A by position", () => {
+  for (const [creator, name] of [["0.4.0", "385f6c4/begun-job"], ["0.8.0", "385f6c4/inherited-job"]]) {
+    story(`takes effect once, if ${creator} has created it`, function*(stage) {
+      const found = yield* finishJob(stage, name, billing(["AB", "AB"]))
+      expect(found).toEqual({ log: ["A", "B"], result: ["billed"], causes: [] })
+      expect(yield* jobNotes(stage)).toEqual([])
+    })
+
+    story(`is given up at its first conflict, if ${creator} has created it`, function*(stage) {
+      const program = billing(["AB", "AC", "AB"])
+      const { causes, log } = yield* finishJob(stage, name, program)
+      expect(causes).toEqual([expect.stringMatching(/another Note.*Run it again as a new job/)])
+      expect([program.attempts.length, log]).toEqual([2, ["A", "B"]])
+    })
+  }
+
+  story("keeps the two failures that 0.4.0 has counted, also at the next owner", function*(stage) {
+    yield* thaw(stage, "385f6c4/begun-job")
+    const first = yield* stage.start("first", seats({ bill: () => Effect.never }, {}, {}).layer)
+    expect(yield* Effect.delay(jobNotes(stage), 20_000)).toEqual([expect.stringMatching(/^~job\//)])
+    yield* first.kill
+
+    const program = billing(["A", "A", "A", "A"], { maxJobAttempts: 4 })
+    const second = yield* stage.start("second", program.layer)
+    expect(yield* Effect.delay(second.run(program.letters), 60_000)).toHaveLength(1)
+    expect(program.attempts).toHaveLength(2)
+  })
+})
+
+describe("a job of 0.8.0 calls by content", () => {
+  for (const name of ["begun-job", "waiting-job"]) {
+    for (const isRestored of [false, true]) {
+      story(`${name}${isRestored ? ", after a restore" : ""}`, function*(stage) {
+        const prepare = isRestored ? stage.restoreBackup : Effect.void
+        const found = yield* finishJob(stage, `5a818f3/${name}`, billing(["BA", "CAB"]), prepare)
+        expect(found).toEqual({ log: ["A", "B", "C"], result: ["billed"], causes: [] })
+        if (!isRestored) expect(yield* jobNotes(stage)).toEqual([])
+      })
+    }
+  }
+
+  story("if it has done so before, also without its tripwire", function*(stage) {
+    const trip = Effect.flatMap(stage.keys("members"), (keys) => {
+      const tripwires = keys.filter((key) => key.startsWith("#host/since/"))
+      expect(tripwires).toHaveLength(1)
+      return stage.store.coordinate([{ table: "members", key: tripwires[0], value: undefined }], [])
+    })
+    const found = yield* finishJob(stage, "5a818f3/begun-job", billing(["BA"]), trip)
+    expect(found).toEqual({ log: ["A", "B"], result: ["billed"], causes: [] })
+  })
+})
+
+story("the dead letters of 0.8.0 need no force", function*(stage) {
+  const program = seats({ isDown: false })
+  yield* thaw(stage, "5a818f3/letters")
+  const host = yield* stage.start("new", program.layer)
+  const letters = yield* host.run(program.letters)
+  expect(letters).toMatchObject([{ needsForce: false }, { needsForce: false }])
+  for (const { key } of letters) expect(yield* host.run(program.resend(key))).toBe(true)
+  const reads = Effect.forEach(["x", "y", "log"], program.read)
+  expect(yield* Effect.delay(host.run(reads), 3_000)).toEqual([["send"], ["job"], ["send"]])
+})
+
+story("the note of a dead letter that 0.4.0 has retried holds nothing back", function*(stage) {
+  const strict = seats({ isDown: false }, { order: "strict" })
+  yield* thaw(stage, "385f6c4/resent-letter")
+  const host = yield* stage.start("new", strict.layer)
+  yield* Effect.all([host.run(strict.start("y", "later")), Effect.sleep(3_000)])
+  const texts = ["reminder", "result", "send"]
+  expect(yield* host.run(Effect.all([strict.read("x"), strict.read("log")]))).toEqual([["later", ...texts], texts])
+})
+
+story("a dead letter that 0.4.0 has made of a later sender's message needs force", function*(stage) {
+  const program = seats({ isDown: false })
+  yield* thaw(stage, "385f6c4/letters-without-notes")
+  const host = yield* stage.start("new", program.layer)
+  const letters = yield* host.run(program.letters)
+  expect(letters).toMatchObject([{ needsForce: true }, { needsForce: true }])
+  for (const { key } of letters) {
+    expect((yield* Effect.flip(host.run(program.resend(key)))).detail).toMatch(/may have overtaken/)
+    expect(yield* host.run(program.resend(key, { force: true }))).toBe(true)
+  }
+  expect(yield* Effect.delay(host.run(program.read("x")), 3_000)).toEqual(["send", "send"])
+})
 
 story("a dead letter needs force after a rollback, in which 0.4.0 may have let messages pass it", function*(stage) {
-  const service = { isDown: true }
-  const [now, old] = [programOf(present, service), programOf(released, service)]
-  const a = yield* stage.start("a", now.layer)
-  yield* a.run(now.start("y", "send"))
-  const caller = yield* Effect.delay(stage.start("caller", now.caller), 3_000)
-  expect(yield* caller.run(now.letters)).toMatchObject([{ needsForce: false }])
-  yield* a.stop
-  const b = yield* stage.start("b", old.layer)
-  yield* Effect.all([b.run(old.start("y", "later")), Effect.sleep(3_000), b.stop])
-  const c = yield* stage.start("c", now.layer)
+  const program = seats({ isDown: true })
+  yield* thaw(stage, "385f6c4/passed-letter")
+  const host = yield* stage.start("new", program.layer)
   // the record stays in doubt when the message fails again
   for (const _ of [1, 2]) {
-    const [{ key, needsForce }] = yield* Effect.delay(c.run(now.letters), 3_000)
+    const [{ key, needsForce }] = yield* Effect.delay(host.run(program.letters), 3_000)
     expect(needsForce).toBe(true)
-    expect((yield* Effect.flip(c.run(now.resend(key)))).detail).toMatch(/may have overtaken.*Synod 0\.4\.0/)
-    expect(yield* c.run(now.resend(key, { force: true }))).toBe(true)
+    expect((yield* Effect.flip(host.run(program.resend(key)))).detail).toMatch(/may have overtaken.*Synod 0\.4\.0/)
+    expect(yield* host.run(program.resend(key, { force: true }))).toBe(true)
   }
 }, { crashes: true })
 
 for (const how of ["cancelled", "discarded"]) {
   story(`the dead letter of a job that 0.4.0 has ${how} is not trusted, and leaves no note`, function*(stage) {
-    const service = { isDown: true }
-    const [now, old] = [programOf(present, service), programOf(released, service)]
-    const a = yield* stage.start("a", now.layer)
-    yield* Effect.zipRight(a.run(now.start("y", "job")), Effect.delay(a.stop, 500))
-    const b = yield* stage.start("b", old.layer)
-    const [{ key }] = yield* b.run(old.letters)
-    yield* Effect.zipRight(b.run(how === "cancelled" ? old.start("y", "cancel") : old.discard(key)), b.stop)
-    service.isDown = false
-    const c = yield* stage.start("c", now.layer)
+    const program = seats({ isDown: false })
+    yield* thaw(stage, `385f6c4/${how}-job`)
+    const host = yield* stage.start("new", program.layer)
     if (how === "cancelled") {
-      expect(yield* c.run(now.letters)).toMatchObject([{ needsForce: true }])
-      expect((yield* Effect.flip(c.run(now.resend(key)))).detail).toMatch(/may have cancelled.*force/)
-      expect(yield* c.run(now.resend(key, { force: true }))).toBe(true)
+      const letters = yield* host.run(program.letters)
+      expect(letters).toMatchObject([{ needsForce: true }])
+      const [{ key }] = letters
+      expect((yield* Effect.flip(host.run(program.resend(key)))).detail).toMatch(/may have cancelled.*force/)
+      expect(yield* host.run(program.resend(key, { force: true }))).toBe(true)
     }
-    expect(yield* Effect.delay(c.run(now.read("y")), 1_000)).toEqual(how === "cancelled" ? ["job"] : [])
-    expect((yield* stage.keys("counters")).filter((name) => name.startsWith("~job/"))).toEqual([])
+    expect(yield* Effect.delay(host.run(program.read("y")), 1_000)).toEqual(how === "cancelled" ? ["job"] : [])
+    expect(yield* jobNotes(stage)).toEqual([])
   })
 }
