@@ -59,11 +59,15 @@ describe.each([["0.5.0", "6224560"], ...withQueues])("the executions of %s", (ve
 
 describe.each(withQueues)("a queue of %s", (_, commit) => {
   const queue = PersistedQueue.make({ name: "items", schema: Schema.Number })
-  const take = (f) => Effect.flatMap(queue, (items) => items.take(f))
+  const take = (f) => Effect.flatMap(queue, (items) => Effect.timeout(items.take(f), "5 minutes"))
   const giveUp = (n) =>
     Effect.flatMap(
       queue,
-      (items) => Effect.zipRight(items.offer(n), Effect.flip(items.take(() => Effect.fail("down"), { maxAttempts: 1 })))
+      (items) =>
+        Effect.zipRight(
+          items.offer(n, { id: "new" }),
+          Effect.flip(items.take(() => Effect.fail("down"), { maxAttempts: 1 }))
+        )
     )
   const open = (office, name) =>
     Effect.zipRight(thaw(office, `${commit}/${name}`), office.start("new", DurableActors.layer([ActorQueues.store()])))
@@ -72,7 +76,7 @@ describe.each(withQueues)("a queue of %s", (_, commit) => {
   story("gives each item once, also the two that its killed host had taken", function*(office) {
     const host = yield* open(office, "busy-queue")
     expect(sorted(yield* host.run(Effect.forEach(range(16), () => take(Effect.succeed))))).toEqual(range(16))
-    expect(yield* host.run(Effect.isFailure(Effect.timeout(take(Effect.succeed), "5 minutes")))).toBe(true)
+    expect(yield* host.run(Effect.isFailure(take(Effect.succeed)))).toBe(true)
   })
 
   // in the second store, 0.8.0 has made 21 dead letters before the older host gave up one more item
