@@ -59,16 +59,9 @@ describe.each([["0.5.0", "6224560"], ...withQueues])("the executions of %s", (ve
 
 describe.each(withQueues)("a queue of %s", (_, commit) => {
   const queue = PersistedQueue.make({ name: "items", schema: Schema.Number })
-  const take = (f) => Effect.flatMap(queue, (items) => Effect.timeout(items.take(f), "5 minutes"))
-  const giveUp = (n) =>
-    Effect.flatMap(
-      queue,
-      (items) =>
-        Effect.zipRight(
-          items.offer(n, { id: "new" }),
-          Effect.flip(items.take(() => Effect.fail("down"), { maxAttempts: 1 }))
-        )
-    )
+  const take = (f, options?) => Effect.flatMap(queue, (items) => Effect.timeout(items.take(f, options), "5 minutes"))
+  const offer = (n) => Effect.flatMap(queue, (items) => items.offer(n, { id: "new" }))
+  const giveUp = (n) => Effect.zipRight(offer(n), Effect.flip(take(() => Effect.fail("down"), { maxAttempts: 1 })))
   const open = (office, name) =>
     Effect.zipRight(thaw(office, `${commit}/${name}`), office.start("new", DurableActors.layer([ActorQueues.store()])))
   const sorted = (numbers) => numbers.toSorted((a, b) => a - b)
