@@ -15,7 +15,6 @@ const threads = [
   "check/checkWorker",
   "graph/graphThread",
   "simulate/seedWorker",
-  "simulate/systemWorker",
   "demo/bankNode",
   "sort/sortThread"
 ]

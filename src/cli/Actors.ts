@@ -1,7 +1,6 @@
 /** `synod actors ACTION` operates the durable actors of an application. It needs none of the application's code. */
 import * as Backups from "./internal/actors/backup.js"
 import * as Changes from "./internal/actors/changes.js"
-import * as Members from "./internal/actors/members.js"
 import { purge } from "./internal/actors/purge.js"
 import * as Reads from "./internal/actors/reads.js"
 import * as Restores from "./internal/actors/restore.js"
@@ -10,7 +9,6 @@ import { workflows } from "./internal/actors/workflows.js"
 import { withActions } from "./internal/arguments/actions.js"
 
 const actions = {
-  status: Reads.status,
   list: Reads.list,
   find: Reads.find,
   describe: Reads.describe,
@@ -27,14 +25,7 @@ const actions = {
   discard: Changes.discard,
   "set-state": Changes.setState,
   purge,
-  members: Members.list,
-  "add-member": Members.add,
-  "remove-member": Members.remove,
-  "replace-member": Members.replace,
-  backup: Backups.backup,
-  verify: Restores.verify,
   states: Restores.states,
-  restore: Restores.restore,
   recover: Restores.recover,
   unseal: Backups.unseal,
   "resume-store": Changes.resumeStore
@@ -47,6 +38,6 @@ const actions = {
  */
 export const { chooserOf, commandOf: actorsOf } = withActions(
   "actors",
-  "Operate the nodes and the durable actors of an application",
+  "Operate the durable actors of an application",
   actions
 )

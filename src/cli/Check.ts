@@ -94,9 +94,6 @@ const options = {
       "continue from this file if it exists, and keep the state of the search in it: every 10 minutes, and at a limit"
     )
   ),
-  reduction: Options.boolean("reduction").pipe(
-    Options.withDescription("accepted for older scripts, without an effect")
-  ),
   mutant: Options.text("mutant").pipe(
     Options.optional,
     Options.withDescription(
@@ -160,7 +157,6 @@ export const checkOf = (models: Models) =>
     parameters: parameters(models)
   }, (given) =>
     Effect.gen(function*() {
-      if (given.reduction) printNote("synod: --reduction has no effect: the check visits every state")
       const entry = yield* entryOf(models, given.model)
       if (given.listMutants) return listMutants(entry, given.json)
       const mutant = yield* refusing(() =>

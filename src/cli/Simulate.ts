@@ -85,7 +85,7 @@ export const simulateOf = ({ entries, own }: Scenarios) =>
         const calm = yield* virtualTime("calm", given.calm)
         const entry = Object.hasOwn(entries, given.protocol) ? entries[given.protocol] : undefined
         if (entry === undefined) {
-          const known = own === undefined ? [...Object.keys(entries), "system", "durable"] : Object.keys(entries)
+          const known = Object.keys(entries)
           return yield* new BadInput({
             message: `no protocol ${JSON.stringify(given.protocol)}${
               suggestion(given.protocol, known)

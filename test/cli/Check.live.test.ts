@@ -31,13 +31,6 @@ describe.sequential("synod check", () => {
     assert.deepInclude(reportOf(stdout), { distinctStates: 314, complete: true })
   })
 
-  it("accepts --reduction, and says that it has no effect", async () => {
-    const { status, stderr, stdout } = await synod(["check", "peterson", "--reduction", "--json"])
-    assert.strictEqual(status, 0)
-    assert.include(stderr, "--reduction has no effect")
-    assert.isTrue(reportOf(stdout).complete)
-  })
-
   it("reports unknown if a limit prevented a decision", async () => {
     const { status, stderr, stdout } = await call(["check", "two-phase-commit", "--max-states", "20", "--json"])
     assert.strictEqual(status, 1)

@@ -36,12 +36,6 @@ describe.sequential("synod: invalid usage gives one line and status 2", () => {
     assert.match(refusal(await call(args)), new RegExp(`^synod: .*(${expected})`))
   })
 
-  it("shell completions contain the options of the models", async () => {
-    const { status, stdout } = await synod(["check", "--completions", "bash"])
-    assert.strictEqual(status, 0)
-    assert.match(stdout, /--resource-managers[^]*complete -F/)
-  })
-
   it("an option's value cannot fake a second line or colour the terminal", async () => {
     const line = refusal(await call(["simulate", "raft", "--faults", "a\nsynod: fine\u001b[31m"]))
     assert.notInclude(line, "\u001b")

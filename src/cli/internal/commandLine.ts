@@ -46,12 +46,6 @@ const orThrow = async <A, E>(effect: Effect.Effect<A, E>): Promise<A> => {
   return result.right
 }
 
-/** Returns the profile of the swarm that is the argument of `simulate`, and not the name of a folder for tapes. */
-const profileIn = (words: ReadonlyArray<string>) =>
-  (["system", "durable"] as const).find((name) =>
-    words.some((word, at) => word === name && words[at - 1] !== "--tapes")
-  )
-
 /** Each command is loaded on request, because loading all of them takes longer than many commands run. */
 const commands = {
   demo: async (words: ReadonlyArray<string>): Promise<Loaded> => {
@@ -71,8 +65,6 @@ const commands = {
       chooser: chooserOf(words)
     })),
   simulate: async (words: ReadonlyArray<string>): Promise<Loaded> => {
-    const profile = profileIn(words)
-    if (profile !== undefined) return { command: (await import("../SimulateSystem.js")).simulateSystem(profile) }
     const [{ simulateOf }, { chooser, scenariosFor }] = await Promise.all([
       import("../Simulate.js"),
       import("./models/scenarioOptions.js")
@@ -121,8 +113,8 @@ const tasks: Record<string, { readonly [name in Name | "demo bank" | "demo shop"
     "check-history": "judge recorded histories, such as those of Jepsen or Porcupine",
     bench: "measure your actors, services or protocol, also under faults"
   },
-  "Develop protocols, or Synod itself": {
-    simulate: "run a protocol or all of Synod in virtual time under faults",
+  "Develop protocols": {
+    simulate: "run a protocol in virtual time under faults",
     replay: "repeat a failure of `simulate`, or write it as a test or a page",
     shrink: "find a smaller form of a failure of `simulate`",
     explore: "show the state space of a model in a browser",
@@ -191,12 +183,6 @@ const program = ([, , ...words]: ReadonlyArray<string>): Effect.Effect<void, unk
     const at = words.findIndex((word, at) => !word.startsWith("-") && words[at - 1] !== "--log-level")
     const first = words[at]
     if (first === undefined && asks(words, "--version")) return printLine(version)
-    if (asks(words, "--completions", "--wizard")) {
-      const { run } = yield* Effect.promise(() => import("./arguments/wizard.js"))
-      const chosen = first !== undefined && isName(first) ? [first] : names
-      const all = yield* Effect.forEach(chosen, (name) => load(name, words.toSpliced(at, 1)))
-      return yield* run(all.map(({ command }) => command), words, (words) => program(["", "", ...words]))
-    }
     if (first !== undefined && isName(first)) {
       const others = words.toSpliced(at, 1)
       return yield* runNamed(first, others, yield* load(first, others))

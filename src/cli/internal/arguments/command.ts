@@ -39,12 +39,7 @@ export const common: ReadonlyArray<Described> = all({
   logLevel: text("log-level").pipe(
     withValue("LEVEL"),
     withDescription("all, trace, debug, info, warning, error, fatal or none")
-  ),
-  completions: text("completions").pipe(
-    withValue("SHELL"),
-    withDescription("print completions for sh, bash, fish or zsh")
-  ),
-  wizard: boolean("wizard").pipe(withDescription("ask for each option"))
+  )
 }).described
 
 const switches: { readonly [word: string]: boolean | undefined } = {

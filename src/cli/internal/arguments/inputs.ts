@@ -2,7 +2,7 @@
  * What a command takes from its words: options, such as `--seeds 1..9`, and arguments, which have no name.
  *
  * An input is data for the help and a function that reads it. Loading a library for this took most of the time of a
- * short command. `wizard.ts` describes the same inputs to @effect/cli, for completions and questions.
+ * short command.
  */
 import * as Either from "effect/Either"
 import * as Option from "effect/Option"

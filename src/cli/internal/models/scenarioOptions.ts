@@ -121,7 +121,6 @@ const ofModel = (entry: Models.Entry): Entry => ({
 export const chooser = ({ entries }: Scenarios): Chooser => ({
   choices: ["Protocols", [
     ...Object.entries(entries).map(([name, { summary }]): Item => [name, summary]),
-    ["system", "the production layers, with all features in combination"],
     ["./FILE.ts", "a scenario or a model of your own"]
   ]],
   own: [],

@@ -4,11 +4,6 @@ import { BadInput } from "../../Errors.js"
 import * as Options from "../arguments/inputs.js"
 import { choice, integer } from "../arguments/options.js"
 
-export const seedsOption = Options.text("seeds").pipe(
-  Options.withDefault("1..100"),
-  Options.withDescription("range of seeds; defaults to 1..100")
-)
-
 export const workersOption = integer("workers", { min: 1, max: 64 }).pipe(
   Options.withDefault(1),
   Options.withDescription("number of threads, 1 to 64; it does not change the result; defaults to 1")
@@ -16,7 +11,7 @@ export const workersOption = integer("workers", { min: 1, max: 64 }).pipe(
 
 export const strategyOption = choice("strategy", ["mixed", "random"]).pipe(
   Options.withDefault("mixed" as const),
-  Options.withDescription("how a seed chooses its faults; defaults to mixed; random is the strategy of 0.7.0")
+  Options.withDescription("how a seed chooses its faults; defaults to mixed, which has random as one of its strategies")
 )
 
 export const coverageOption = Options.boolean("coverage").pipe(

@@ -4,7 +4,7 @@
  * the range. A stopped run ends with the chunks that were started.
  */
 import * as Effect from "effect/Effect"
-import { Worker } from "node:worker_threads"
+import type { Worker } from "node:worker_threads"
 import { turn } from "../../../time/EventLoop.js"
 import { CheckFailed } from "../../Errors.js"
 
@@ -28,10 +28,6 @@ export interface Job<R> {
   readonly onResult: (result: R) => void
   readonly isStopped: () => boolean
 }
-
-/** Starts a thread from a file of this folder. */
-export const startWorker = (file: "seedWorker.js" | "systemWorker.js", workerData: unknown): Worker =>
-  new Worker(new URL(file, import.meta.url), { workerData })
 
 const chunkSize = 16
 /** Maximum number of results that wait for an earlier seed. Beyond it, no thread gets another chunk. */

@@ -1,6 +1,7 @@
 /** Runs a range of seeds of a scenario, and combines their results. */
 import * as Effect from "effect/Effect"
 import { setFlagsFromString } from "node:v8"
+import { Worker } from "node:worker_threads"
 import type { Opened } from "../../../catalogue/scenarios/Catalog.js"
 import { Digest } from "../../../core/Canonical.js"
 import type { FaultKind, Strategy } from "../../../lab/simulation/Faults.js"
@@ -9,7 +10,7 @@ import type { Parameters } from "../../../lab/simulation/Scenario.js"
 import type { Report, Summary } from "../../../lab/simulation/Simulation.js"
 import * as Simulation from "../../../lab/simulation/Simulation.js"
 import type { CheckFailed } from "../../Errors.js"
-import { type Chunk, runInOrder, startWorker } from "./pool.js"
+import { type Chunk, runInOrder } from "./pool.js"
 
 /** What to simulate, as plain data for worker threads. */
 export interface Work {
@@ -136,7 +137,7 @@ export const runSeeds = (
     const run = runner(work, scenario)
     const running = runInOrder<SeedResult>(work, {
       workers,
-      startWorker: () => startWorker("seedWorker.js", work),
+      startWorker: () => new Worker(new URL("seedWorker.js", import.meta.url), { workerData: work }),
       run: (chunk) => Effect.sync(() => run(chunk)),
       onResult: (result) => {
         tally.add(result)
