@@ -28,7 +28,7 @@ import * as CheckWalks from "./internal/check/walks.js"
 import type { Models } from "./internal/models/modelOptions.js"
 import { entryOf, model, parameters } from "./internal/models/modelOptions.js"
 import { checkOutput, writeText } from "./internal/output/outputs.js"
-import { printJson, printLine, printNote } from "./Output.js"
+import { printJson, printLine } from "./Output.js"
 
 const options = {
   model: model.pipe(

@@ -78,9 +78,6 @@ export class MemberStatus extends Schema.Class<MemberStatus>("MemberStatus")({
   problem: Schema.NullOr(Schema.String).annotations({
     description: "why the member cannot serve, for people to read; null while it knows a leader"
   }),
-  rollbackObstacles: Schema.optional(Schema.Array(Schema.String)).annotations({
-    description: "why Synod 0.1.0 could not open the data of this member; empty if a rollback is possible"
-  }),
   sizes: Schema.optional(Schema.Struct({ state: Size, command: Size })).annotations({
     description: "size of the store in a snapshot, and of the largest command that was proposed at this member; " +
       "in bytes, with their limits"
@@ -108,8 +105,7 @@ export class MemberStatus extends Schema.Class<MemberStatus>("MemberStatus")({
     node: Schema.String,
     role: Schema.Literal("voter", "learner", "leaving"),
     protocol: Schema.optional(Schema.Number).annotations({
-      description:
-        "the version of the network protocol that the member speaks; 3 is Synod 0.1.0, 4 is 0.2.0, 5 is 0.3.0, 6 is 0.4.0 and 7 is 0.5.0 or later"
+      description: "the version of the network protocol that the member speaks"
     }),
     isForeign: Schema.optional(Schema.Boolean).annotations({
       description: "set if its data belong to another cluster of the same name"

@@ -4,7 +4,6 @@ import { existsSync } from "node:fs"
 import { join } from "node:path"
 import type { StoredIdentity } from "../services/internal/key-value/identityFile.js"
 import { journal, readIdentity, writeIdentity } from "../services/internal/key-value/identityFile.js"
-import { readReleases, writeReleases } from "../services/internal/key-value/releasesFile.js"
 import type { StorageCorrupt, StorageFailed } from "../storage/StorageError.js"
 
 export interface DataFolder {
@@ -13,15 +12,11 @@ export interface DataFolder {
   /** `undefined` if the folder has no journal. */
   readonly readIdentity: Effect.Effect<StoredIdentity | undefined, StorageCorrupt | StorageFailed>
   readonly writeIdentity: (identity: StoredIdentity) => Effect.Effect<void, StorageFailed>
-  readonly readReleases: () => Promise<string | undefined>
-  readonly writeReleases: (text: string) => Promise<void>
 }
 
 export const dataFolder = (path: string): DataFolder => ({
   path,
   hasJournal: Effect.sync(() => existsSync(join(path, journal))),
   readIdentity: readIdentity(path),
-  writeIdentity: (identity) => writeIdentity(path, identity),
-  readReleases: () => readReleases(path),
-  writeReleases: (text) => writeReleases(path, text)
+  writeIdentity: (identity) => writeIdentity(path, identity)
 })

@@ -5,7 +5,6 @@
  * Each member declares its identity on a channel without messages. It joins that channel first, so the declaration
  * arrives before any message. Members that differ exchange no messages, and one that differs from a majority ends.
  * A member without data takes the backup of the member that admits it. If it begins a cluster instead, it has none.
- * Members of 0.2.0 declare nothing. They count as not restored, and as equal otherwise.
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"

@@ -24,13 +24,12 @@ import * as Storage from "../storage/Storage.js"
 import type { NodeConfig } from "./config.js"
 import { dataFolder } from "./dataFolder.js"
 import * as Identity from "./identity.js"
-import * as Releases from "./releases.js"
 import * as WatchedStorage from "./watchedStorage.js"
 import { Failure } from "./watchedStorage.js"
 
 /** A running member. */
 export interface Member {
-  readonly store: KeyValueService & Releases.Releases
+  readonly store: KeyValueService
   readonly network: NetworkService
   /** Whether it was removed. `undefined` if the members never change. */
   readonly removal: Removal.Removal | undefined
@@ -97,7 +96,6 @@ export const assemble = <E>(
 ): Effect.Effect<Member, E | StartError, Scope.Scope> =>
   Effect.gen(function*() {
     const failure = new Failure()
-    const hadData = yield* config.folder.hasJournal
     const identity = yield* Identity.make(config, whole)
     const network = identity.filter(whole)
     let removal: Removal.Removal | undefined
@@ -122,8 +120,6 @@ export const assemble = <E>(
     return {
       store: {
         ...service,
-        // an earlier release cannot run a cluster whose restore has left an identity
-        earlierMembers: yield* Releases.follow({ ...config, isNew: !hadData || identity.backup !== undefined }, status),
         replica: { ...service.replica, status: Effect.map(status, (one) => identity.explain(one)) }
       },
       network,

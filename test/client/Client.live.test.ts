@@ -12,22 +12,8 @@ const connect = Effect.gen(function*() {
   return { ...served, client }
 })
 
-/** As with a member that does not know the short outcomes of a batch. */
-const connectToEarlier = Effect.gen(function*() {
-  const served = yield* serveStore()
-  const http = Effect.map(HttpClient.HttpClient, HttpClient.mapRequest(HttpClientRequest.accept("application/json")))
-  const client = yield* Client.make({ endpoints: [served.origin] }).pipe(
-    Effect.provideServiceEffect(HttpClient.HttpClient, http),
-    Effect.provide(FetchHttpClient.layer)
-  )
-  return { ...served, client }
-})
-
 describe("a client over HTTP", () => {
-  it.scopedLive.each([
-    { member: "a member", connect },
-    { member: "a member of an earlier release", connect: connectToEarlier }
-  ])("behaves like the store of $member", ({ connect }) =>
+  it.scopedLive("behaves like the store of a member", () =>
     quiet(Effect.gen(function*() {
       const { client } = yield* connect
       assert.deepEqual(yield* client.get("a"), Option.none())

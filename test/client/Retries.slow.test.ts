@@ -155,23 +155,14 @@ describe("a request that needs only values", () => {
 })
 
 describe("short gets", () => {
-  it.scoped("are sent to a member that knows them, until an earlier release runs at its address", () =>
+  it.scoped("are sent from the first request on", () =>
     Effect.gen(function*() {
-      let isModern = true
-      const { asked, client, members } = yield* connect((asked) => {
-        if (!isModern) {
-          const refusal = { _tag: "BadRequest", executed: false, message: "operations.0 is not an operation" }
-          return asked.isShort ? json(refusal, 400) : done(asked)
-        }
+      const { asked, client } = yield* connect((asked) => {
         const type = { "content-type": "application/vnd.synod.short+json" }
         return new Response(JSON.stringify({ outcomes: asked.operations.map(() => "1") }), { headers: type })
       })
-      const get = Effect.map(client.get("k"), Option.getOrThrow)
-      assert.deepEqual([yield* get, yield* get], ["1", "1"])
-      isModern = false
-      assert.deepEqual([yield* get, yield* get], ["1", "1"])
-      assert.deepEqual(asked.map(({ isShort }) => isShort), [false, true, true, false, false])
-      assert.strictEqual(members(), "aaaaa")
+      assert.deepEqual(yield* client.get("k"), Option.some("1"))
+      assert.deepEqual(asked.map(({ isShort }) => isShort), [true])
     }))
 })
 

@@ -212,32 +212,3 @@ describe("a node with durable actors and other services", () => {
     expect(await a.run(ActorArchive.unseal)).toBe(true)
   })
 })
-
-it("synod actors works with a node of 0.4.0, which knows neither services nor actorsOnly", async () => {
-  const node = await served()
-  await node.run(deposit)
-  const old = createServer(async (request, answer) => {
-    const body = request.method === "POST" ? Buffer.concat(await request.toArray()).toString() : undefined
-    if (body?.includes("actorsOnly")) return void answer.writeHead(400).end()
-    const response = await fetch(node.url + request.url, {
-      method: request.method,
-      body,
-      headers: { authorization: request.headers.authorization! }
-    })
-    answer.writeHead(response.status).end(
-      request.url === "/api/overview"
-        ? JSON.stringify({ ...await response.json(), services: undefined })
-        : Buffer.from(await response.arrayBuffer())
-    )
-  }).listen(0, "127.0.0.1")
-  await once(old, "listening")
-  onTestFinished(() => old.close().closeAllConnections())
-  const endpoint = `http://127.0.0.1:${old.address().port}/#token=${secretOf("admin")}`
-  const synod = (...words) => call(["actors", ...words, "--endpoint", endpoint])
-  expect(await synod("status")).toMatchObject({
-    status: 0,
-    stdout: expect.stringMatching(/sees 1 host.*\nLast complete backup: none.\n\nHosts\n/)
-  })
-  expect(JSON.parse((await synod("status", "--json")).stdout).deadLetters).toEqual({ count: 0, isComplete: true })
-  expect(JSON.parse((await synod("backup", join(folder(), "file"), "--seal", "--json")).stdout).omitted).toEqual([])
-})

@@ -416,19 +416,6 @@ describe("a send", () => {
   })
 })
 
-story("the report of a host of 0.4.0 is read and judged without the new fields", function*({ host }) {
-  const Shop = shop()
-  const a = yield* host("a", [Shop])
-  yield* Effect.zipRight(a.run(call(Shop, "y", "send hang")), Effect.sleep(4_000))
-  const json = JSON.stringify(
-    yield* operatorAt(a).overview(),
-    (key, value) => ["slow", "waitingSends", "incomplete", "stuckActors"].includes(key) ? undefined : value
-  )
-  const overview = Schema.decodeUnknownSync(Overview)(JSON.parse(json))
-  expect(problemsOf(overview)).toEqual(["1 actor is stuck"])
-  expect(overviewLines(overview, [])).toContain("Hosts of Synod 0.4.0 list no waiting sends: a.")
-})
-
 describe("a job", () => {
   story("that takes long is a problem only if it has no timeout", function*({ host }) {
     const Shop = shop({ mail: (self) => self.run(mail("hang")) }, { jobOptions: { Work: { timeout: "1 hour" } } })

@@ -12,8 +12,7 @@ import * as Schema from "effect/Schema"
 import type { Operation } from "../../contract/batch.js"
 import { Outcome, shortType } from "../../contract/batch.js"
 import type { HttpError } from "../../edition/HttpErrors.js"
-import type { Forbidden, TooLarge, Unauthorized, Unavailable } from "../ClientError.js"
-import { BadRequest } from "../ClientError.js"
+import type { BadRequest, Forbidden, TooLarge, Unauthorized, Unavailable } from "../ClientError.js"
 import { accepted, unknown } from "./failures.js"
 import type { Member } from "./members.js"
 
@@ -23,11 +22,11 @@ export type BatchError = BadRequest | Forbidden | HttpError | TooLarge | Unautho
 export type Asked = typeof Operation.Type
 type Answer = typeof Outcome.Type
 export type Refusal = Extract<Answer, Error>
-/** A result. Members that know `shortType` send only the value, if the client needs no more. */
+/** A result. Members send only the value, if the client needs no more. */
 export type Done = Exclude<Answer, Error> | Short
 type Short = string | boolean | null
 
-/** A member that does not know the short form sends the other one. */
+/** The second type tells a member that this client repeats an operation whose value has no room in the answer. */
 const eitherForm = `${shortType}, application/json`
 
 const decode = Schema.decodeUnknownEither(Outcome)
@@ -57,43 +56,21 @@ interface Waiting {
   readonly needsEntry: boolean
 }
 
-/** Members that have sent short outcomes. They know short gets too. */
-const modern = new WeakSet<Member>()
-
 const inShort = ({ operation }: Waiting): Asked | string =>
   operation._tag === "Get" && operation.level === undefined ? operation.key : operation
-
-const send = (
-  member: Member,
-  batch: ReadonlyArray<Waiting>,
-  isShort: boolean
-): Effect.Effect<ReadonlyArray<unknown>, BatchError> => {
-  const operations = batch.map(isShort ? inShort : ({ operation }) => operation)
-  const accept = batch.some(({ needsEntry }) => needsEntry) ? "application/json" : eitherForm
-  const body = HttpBody.text(JSON.stringify({ operations }), "application/json")
-  return member.http.post("/batch", { body, accept }).pipe(
-    Effect.flatMap(accepted),
-    // A response remembers its body until the next major collection. Each minor one would copy a text, but no bytes.
-    Effect.flatMap((response) =>
-      Effect.map(response.arrayBuffer, (bytes) => {
-        if (!isShort && response.headers["content-type"]?.startsWith(shortType) === true) modern.add(member)
-        return outcomesIn(bytes)
-      })
-    )
-  )
-}
 
 /** Executes operations at a member. Returns the outcomes in the same order. */
 export const execute = (
   member: Member,
   batch: ReadonlyArray<Waiting>
 ): Effect.Effect<ReadonlyArray<unknown>, BatchError> => {
-  if (!modern.has(member)) return send(member, batch, false)
-  // Synod 0.2.0 may run at this address by now, which refuses the whole batch
-  return Effect.catchIf(send(member, batch, true), (error) => error instanceof BadRequest, () => {
-    modern.delete(member)
-    return send(member, batch, false)
-  })
+  const accept = batch.some(({ needsEntry }) => needsEntry) ? "application/json" : eitherForm
+  const body = HttpBody.text(JSON.stringify({ operations: batch.map(inShort) }), "application/json")
+  return member.http.post("/batch", { body, accept }).pipe(
+    Effect.flatMap(accepted),
+    // A response remembers its body until the next major collection. Each minor one would copy a text, but no bytes.
+    Effect.flatMap((response) => Effect.map(response.arrayBuffer, outcomesIn))
+  )
 }
 
 const decoder = new TextDecoder()

@@ -55,8 +55,8 @@ const readLeading = Schema.decode(Schema.parseJson(Leading))
 /** The pause of a candidate that the cluster could not serve. */
 const pauseMillis = 500
 
-/** A full store may drain. A member that has not connected since a start counts as one of 0.1.0, which has no leases. */
-const passing: ReadonlySet<unknown> = new Set(["Full", "Unsupported"])
+/** A full store may drain. */
+const passing: ReadonlySet<unknown> = new Set(["Full"])
 
 /** Acquires the lock of an election. Only its timeout and a refusal that lasts end the candidacy. */
 const campaign = ({ acquire }: Locks, key: string, value: string, options: CampaignOptions = {}) =>

@@ -21,7 +21,7 @@ const silenceMillis = 25_000
 export interface ServerEvent {
   readonly name: string
   readonly data: string
-  /** The cluster of the member. Members up to 0.3.0 do not name it. */
+  /** The cluster of the member, from a header of its response. */
   readonly cluster?: string | undefined
 }
 

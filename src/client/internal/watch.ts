@@ -70,13 +70,11 @@ export const watch = (
             if (revision < known) {
               return replaced(`the cluster went back from revision ${known} to ${revision}`, revision)
             }
-            if (event.cluster !== undefined) {
-              cluster ??= event.cluster
-              if (event.cluster !== cluster) {
-                return replaced(`the watch of cluster ${cluster} has reached cluster ${event.cluster}`, revision)
-              }
-              known = revision // a member of 0.2.0 also reports the revision before a `from` in the future
+            cluster ??= event.cluster
+            if (event.cluster !== cluster) {
+              return replaced(`the watch of cluster ${cluster} has reached cluster ${event.cluster}`, revision)
             }
+            known = revision
             advance(revision)
             return Effect.succeedNone
           })

@@ -94,41 +94,35 @@ export const HostReport = Struct({
   busiest: List(Struct({ ...actor, ...ofTask, stepsPerSecond: Num })),
   stuck: List(Troubled),
   paused: List(Struct(actor)),
-  // a host of 0.4.0 sends none of the following
   /** The actors whose jobs take long, but are within their timeouts. */
-  slow: Schema.optional(List(Troubled)),
+  slow: List(Troubled),
   /** The sends of its own actors. */
-  waitingSends: Schema.optional(List(WaitingSend)),
+  waitingSends: List(WaitingSend),
   /** The oldest come first. */
-  transactions: Schema.optional(List(OpenTransaction)),
-  /** The work that waits for a slot or a worker, by its class. The oldest come first. A host of 0.6.0 sends none. */
-  backlogs: Schema.optional(
-    List(Struct({
-      kind: Literal("job", "workflow", "queue"),
-      name: Text,
-      ...ofTask,
-      waiting: Num,
-      oldestSeconds: Num,
-      /** The number of the tasks that await a retry, if those fill their shards and hold the others back. */
-      failing: Schema.optional(Num)
-    }))
-  ),
+  transactions: List(OpenTransaction),
+  /** The work that waits for a slot or a worker, by its class. The oldest come first. */
+  backlogs: List(Struct({
+    kind: Literal("job", "workflow", "queue"),
+    name: Text,
+    ...ofTask,
+    waiting: Num,
+    oldestSeconds: Num,
+    /** The number of the tasks that await a retry, if those fill their shards and hold the others back. */
+    failing: Schema.optional(Num)
+  })),
   /** The names of the lists above that are cut. */
-  incomplete: Schema.optional(List(Text)),
-  // a host of 0.6.0 sends none of the following
+  incomplete: List(Text),
   /** The label that the application has given to its release. */
   label: Schema.optional(Text),
   /** The failures in its partitions. Only those in `partitions` are counted whole. */
-  causes: Schema.optional(
-    Struct({
-      groups: List(CauseGroup),
-      partitions: List(Num),
-      isCounting: Flag,
-      hasAllDeclared: Flag,
-      problem: NullOr(Text)
-    })
-  ),
-  /** Its cron tasks and other singletons that do not run, because their owner lacks them. Hosts before 0.8.0 send none. */
+  causes: Struct({
+    groups: List(CauseGroup),
+    partitions: List(Num),
+    isCounting: Flag,
+    hasAllDeclared: Flag,
+    problem: NullOr(Text)
+  }),
+  /** Its cron tasks and other singletons that do not run, because their owner lacks them. */
   unserved: Schema.optional(List(Text))
 })
 export type HostReport = typeof HostReport.Type
@@ -172,9 +166,9 @@ export const Overview = Struct({
     collections: List(Text),
     indexes: List(Text)
   })),
-  /** A node of 0.4.0 does not send it. Without durable actors, `partitions`, `hosts` and `types` are empty. */
+  /** Without durable actors, `partitions`, `hosts` and `types` are empty. */
   services: Schema.optional(List(ServiceReport)),
-  /** When the last complete backup ended, or null. A node without data, or of 0.6.0, does not send it. */
+  /** When the last complete backup ended, or null. A node without data does not send it. */
   lastBackupAt: Schema.optional(NullOr(Num)),
   /** Only a node that has the engine of workflows sends it. */
   hasWorkflows: Schema.optional(Flag)
@@ -204,8 +198,8 @@ export const Activity = Struct({
   step: NullOr(Struct({ id: Text, description: Text, seconds: Num })),
   mailbox: Struct({ length: Num, first: List(Struct({ source: Source, tag: Text })) }),
   jobs: List(Struct({ key: Text, tag: Text, status: Text, failures: Num, lastError: NullOr(Text) })),
-  /** Its lock, and the transactions that it has started. A host of 0.4.0 does not send it. */
-  transactions: Schema.optional(List(OpenTransaction)),
+  /** Its lock, and the transactions that it has started. */
+  transactions: List(OpenTransaction),
   /** The latest comes first. The owner has them in memory only. */
   recentSteps: List(Step)
 })
@@ -221,14 +215,14 @@ const DeadLetter = Struct({
   time: Num,
   cause: Text,
   count: Num,
-  /** The actor that has sent it, if that is known. A node of 0.4.0 gives none of these three fields. */
-  sender: Schema.optional(NullOr(Struct(actor))),
+  /** The actor that has sent it, if that is known. */
+  sender: NullOr(Struct(actor)),
   /** The classes of the first ten later messages of its sender that have passed it. */
-  passedBy: Schema.optional(List(Text)),
+  passedBy: List(Text),
   /** True if later messages have passed it or may have, or if a retry could repeat the effects of its calls. */
-  needsForce: Schema.optional(Flag),
-  /** The id of its group. A node of 0.6.0 does not send it. */
-  causeId: Schema.optional(Text)
+  needsForce: Flag,
+  /** The id of its group. */
+  causeId: Text
 })
 export const DeadLetterPage = pageOf(DeadLetter)
 export type DeadLetterPage = typeof DeadLetterPage.Type
@@ -275,10 +269,7 @@ const QueueItem = Struct({
 })
 export type QueueItem = typeof QueueItem.Type
 
-/**
- * The jobs come first, and the items of queues last. Only a reminder has a time at which it was `due`. A node of 0.6.0 sends
- * neither `execution` nor `queueItems`.
- */
+/** The jobs come first, and the items of queues last. Only a reminder has a time at which it was `due`. */
 export const DuePage = Struct({
   ...pageOf(
     Struct({

@@ -33,7 +33,6 @@ export type ExecutionName = typeof ExecutionName.Type
 const Wait = Struct({ kind: Literal("signal", "sleep", "child", "activity", "any"), name: Text })
 export type Wait = typeof Wait.Type
 
-/** A node of 0.5.0 does not send the optional fields. */
 const summary = {
   ...execution,
   /** Null, like `startedAt`, while it has only signals. */
@@ -51,18 +50,18 @@ const summary = {
   entries: Num,
   bytes: Num,
   /** Null if the engine does not know it. */
-  idempotencyKey: optional(NullOr(Text)),
-  traceId: optional(NullOr(Text)),
+  idempotencyKey: NullOr(Text),
+  traceId: NullOr(Text),
   /** Whether a failed or suspended one has an error that it declares, or a defect. */
-  failureKind: optional(NullOr(Literal("error", "defect"))),
+  failureKind: NullOr(Literal("error", "defect")),
   /** True from the failure of a compensation until a retry or a dismissal. */
-  needsAttention: optional(Flag),
+  needsAttention: Flag,
   /** A repair that names it is made only if the history is still the same. */
-  revision: optional(Text),
-  /** The id of the group of its failure or trouble, the time of that, and the label of the release. 0.6.0 sends none of them. */
-  causeId: optional(NullOr(Text)),
-  failedAt: optional(NullOr(Num)),
-  failedIn: optional(NullOr(Text))
+  revision: Text,
+  /** The id of the group of its failure or trouble, the time of that, and the label of the release. */
+  causeId: NullOr(Text),
+  failedAt: NullOr(Num),
+  failedIn: NullOr(Text)
 }
 
 const ExecutionSummary = Struct(summary)
@@ -155,8 +154,8 @@ export const RestartPreview = Struct({
     /** With `repeat` and `redo` it runs again. Only with `redo` do its calls of actors take effect again. */
     action: Literal("keep", "repeat", "redo")
   })),
-  /** In the order in which they have run. A node of 0.6.0 does not send them. */
-  compensations: optional(List(CompensationRun)),
+  /** In the order in which they have run. */
+  compensations: List(CompensationRun),
   /** The parents that have failed with it. They need a repair of their own afterwards. */
   parents: List(ExecutionName)
 })

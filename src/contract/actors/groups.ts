@@ -37,9 +37,8 @@ export const firstGroups = (groups: ReadonlyArray<CauseGroup>, limit: number): R
 
 // ---- Tasks, whose shards are joined in the same way
 
-/** A backlog of tasks is sent as one of jobs, because released clients refuse a report with another `kind`. */
-export const kindOf = ({ kind, task }: NonNullable<HostReport["backlogs"]>[number]): string =>
-  task === undefined ? kind : "task"
+/** A backlog of tasks has the `kind` of jobs, and the field `task`. */
+export const kindOf = ({ kind, task }: HostReport["backlogs"][number]): string => task === undefined ? kind : "task"
 
 /** Says why the tasks of a backlog with `failing` wait, and what helps. */
 export const heldBackBy = (failing: number): string =>

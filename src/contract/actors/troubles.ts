@@ -1,4 +1,4 @@
-/** Joins the reports of all hosts, so that `synod actors status` and the inspector judge them alike. */
+/** Joins the reports of all hosts, so that `synod admin status` and the inspector judge them alike. */
 import type { CauseGroup, HostReport, OpenTransaction, Overview } from "./data.js"
 import { firstGroups, joinGroups, kindOf } from "./groups.js"
 
@@ -9,7 +9,7 @@ export const isTransaction = ({ type }: { readonly type: string }): boolean => t
 const lasts = ({ seconds }: OpenTransaction): boolean => seconds >= 1
 
 /** A host also counts a locked actor as slow. That is no long job, and the list of transactions has it. */
-const longJobsOf = ({ slow = [] }: HostReport) =>
+const longJobsOf = ({ slow }: HostReport) =>
   slow.filter(({ reason }) => !/^the transaction \S+ has locked it /.test(reason))
 
 /** Joins the shards of each task into one row, with the oldest as its example. The oldest must come first. */
@@ -26,7 +26,7 @@ export const joinTroubled = (actors: HostReport["stuck"]): HostReport["stuck"] =
 
 /** Adds up the backlogs that several hosts have of one class. The oldest come first. */
 const backlogsOf = (reports: ReadonlyArray<HostReport>) => {
-  const all = reports.flatMap(({ backlogs = [] }) => backlogs).sort((a, b) => b.oldestSeconds - a.oldestSeconds)
+  const all = reports.flatMap(({ backlogs }) => backlogs).sort((a, b) => b.oldestSeconds - a.oldestSeconds)
   const sums = new Map<string, typeof all[number]>()
   for (const one of all) {
     const key = `${kindOf(one)} ${one.name}`
@@ -43,11 +43,11 @@ const backlogsOf = (reports: ReadonlyArray<HostReport>) => {
 export const troublesOf = (reports: ReadonlyArray<HostReport>) => {
   const joined = <A>(name: keyof HostReport, items: ReadonlyArray<A>) => ({
     items,
-    isComplete: !reports.some(({ incomplete }) => incomplete?.includes(name))
+    isComplete: !reports.some(({ incomplete }) => incomplete.includes(name))
   })
   const oldestFirst = (a: { readonly seconds: number }, b: { readonly seconds: number }) => b.seconds - a.seconds
   const total = (partOf: (report: HostReport) => number) => reports.reduce((sum, one) => sum + partOf(one), 0)
-  const sends = reports.flatMap(({ waitingSends = [] }) => waitingSends)
+  const sends = reports.flatMap(({ waitingSends }) => waitingSends)
   return {
     stuck: joined("stuck", reports.flatMap(({ stuck }) => stuck).sort(oldestFirst)),
     slow: joined("slow", reports.flatMap(longJobsOf).sort(oldestFirst)),
@@ -55,14 +55,14 @@ export const troublesOf = (reports: ReadonlyArray<HostReport>) => {
     paused: joined("paused", reports.flatMap(({ paused }) => paused)),
     sends: joined("waitingSends", sends.sort((a, b) => Number(a.isPaused) - Number(b.isPaused) || oldestFirst(a, b))),
     transactions: {
-      items: reports.flatMap(({ transactions = [] }) => transactions).filter(lasts).sort(oldestFirst),
+      items: reports.flatMap(({ transactions }) => transactions).filter(lasts).sort(oldestFirst),
       // a host lists its oldest ones, so its list lacks no lasting one if it ends with a young one
-      isComplete: !reports.some(({ incomplete, transactions = [] }) =>
-        incomplete?.includes("transactions") && transactions.every(lasts)
+      isComplete: !reports.some(({ incomplete, transactions }) =>
+        incomplete.includes("transactions") && transactions.every(lasts)
       )
     },
-    /** These also count what the lists leave out. A host of 0.4.0 has only its list of stuck actors. */
-    stuckCount: total(({ figures, stuck }) => figures["stuckActors"] ?? stuck.length),
+    /** These also count what the lists leave out. */
+    stuckCount: total(({ figures }) => figures["stuckActors"] ?? 0),
     sendCount: total(({ figures }) => figures["waitingSends"] ?? 0),
     transactionCount: total(({ figures }) => figures["transactions"] ?? 0),
     lockCount: total(({ figures }) => figures["lockedActors"] ?? 0),
@@ -73,11 +73,10 @@ export const troublesOf = (reports: ReadonlyArray<HostReport>) => {
 const maxGroups = 50
 
 const gapOf = ({ hosts, partitions }: Overview): string | null => {
-  const counted = hosts.flatMap(({ report }) => report?.causes?.partitions ?? [])
+  const counted = hosts.flatMap(({ report }) => report?.causes.partitions ?? [])
   if (counted.length === partitions.length && new Set(counted).size === counted.length) return null
   const reasons = hosts.filter(({ partitions }) => partitions > 0).flatMap(({ node, report }) => {
     if (report === null) return `${node} has sent no report`
-    if (report.causes === undefined) return `${node} runs Synod 0.6.0 or earlier`
     if (report.causes.problem !== null) return `${node} cannot count: ${report.causes.problem}`
     return report.causes.isCounting ? `${node} is still counting` : []
   })

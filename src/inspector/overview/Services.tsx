@@ -1,4 +1,4 @@
-/** The services of the node that has answered. A node of 0.4.0 reports none, and has no card. */
+/** The services of the node that has answered. */
 import type { Overview, ServiceReport } from "../../contract/actors/data.js"
 import { number, visible } from "../data/text.js"
 import { Badge, Card, Empty } from "../parts/layout.js"
@@ -34,8 +34,7 @@ const Data = ({ data }: ServiceReport) => (
   </>
 )
 
-export const Services = ({ node, services }: Overview) => {
-  if (services === undefined) return null
+export const Services = ({ node, services = [] }: Overview) => {
   const unready = services.filter(({ isReady }) => !isReady).length
   return (
     <Card title="Services" aside={unready > 0 ? <Badge tone="bad">{unready} not ready</Badge> : `on node ${node}`}>

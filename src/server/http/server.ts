@@ -24,7 +24,6 @@ import * as DocsPage from "../monitoring/docsPage.js"
 import { EventLog } from "../monitoring/eventLog.js"
 import { nodeFamilies } from "../monitoring/metrics.js"
 import * as StatusPage from "../monitoring/statusPage.js"
-import type { Releases } from "../releases.js"
 import { batchRoutes, executing } from "../routes/batch.js"
 import { guardClaims } from "../routes/claimGuard.js"
 import * as Direct from "../routes/direct.js"
@@ -46,7 +45,7 @@ export interface Options {
   /** The name of the cluster. Defaults to `synod`. */
   readonly cluster?: string | undefined
   readonly algorithm: string
-  readonly store: KeyValueService & Partial<Releases>
+  readonly store: KeyValueService
   readonly network: NetworkService
   readonly maxValueBytes: number
   /** Without tokens everybody may do everything. */
@@ -104,7 +103,7 @@ export const makeUnbound = (options: Omit<Options, "listen">): Effect.Effect<Unb
     )
     const may = mayOf(options.tokens, foreignClaims(options.store))
     const store = guardResults(guardClaims(options.store))
-    const leases = leaseAccessOf(store, options.tokens, options.store.earlierMembers)
+    const leases = leaseAccessOf(store, options.tokens)
     const freshness = yield* Freshness.make(store.replica, gate.removed)
     const source = { cluster: options.cluster, replica: store.replica, gate, freshness }
     const executeBatch = executing(store, options.maxValueBytes, may)
@@ -264,7 +263,7 @@ const health = (
     if (role === "restarting" || role === "stopped") return yield* new Api.Unhealthy({ status: role, node, problem })
     if (repair?.isComplete === false) return yield* new Api.Unhealthy({ status: "restarting", node, problem })
     if (leader === undefined) return yield* new Api.Unhealthy({ status: "no leader", node, problem })
-    // it is still receiving the state; released clients know no other status for that
+    // it is still receiving the state
     if (problem !== undefined) return yield* new Api.Unhealthy({ status: "restarting", node, problem })
     return new Api.Healthy({ status: "serving", node, leader })
   })

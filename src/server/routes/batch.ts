@@ -55,7 +55,7 @@ export const executing =
     }
     const isShort = headers["accept"]?.includes(Api.shortType) === true
     const contentType = isShort ? Api.shortType : "application/json"
-    // `synod/client` names this type. It repeats an operation that was unavailable, in 0.2.0 too.
+    // `synod/client` names this type. It repeats an operation that was unavailable.
     const isRepeating = headers["accept"]?.includes("application/json") === true
     const room = new Room(isRepeating ? askAgain : tooLargeOutcome)
     executeAll(store, read.right, { isShort, refusal, room, timeoutMillis }, (outcomes) =>

@@ -12,7 +12,7 @@ import { permits } from "../../http/tokens.js"
 import { entryOf, EntryStore } from "../../protocols/key-value/Entries.js"
 import type { Store } from "../../protocols/key-value/KeyValue.js"
 import { isClaim } from "../../services/internal/key-value/claimMarks.js"
-import { grantTo, isEarlier } from "../../services/internal/key-value/leases.js"
+import { grantTo } from "../../services/internal/key-value/leases.js"
 import type { KeyValueService, Leased } from "../../services/KeyValue.js"
 import { LeaseNotFound } from "../../services/KeyValue.js"
 import type { ProposeOptions } from "../../services/ReplicatedStateMachine.js"
@@ -38,27 +38,8 @@ export interface LeaseAccess {
   ) => Effect.Effect<void, Refusal | Api.NotExecuted>
 }
 
-/**
- * Without tokens leases have no owners, and everybody may use them. New leases have none either while there are
- * `earlierMembers`. These default to the members that have declared an earlier release since the start.
- */
-export const leaseAccessOf = (
-  store: KeyValueService,
-  tokens: Tokens | undefined,
-  earlierMembers: Effect.Effect<ReadonlyArray<string>> = Effect.map(
-    store.replica.status,
-    ({ members }) => members.filter(isEarlier).map(({ node }) => node)
-  )
-): LeaseAccess => {
-  let reported = ""
-  const ownerOf = ({ name }: Token): Effect.Effect<string | undefined> =>
-    Effect.flatMap(earlierMembers, (earlier) => {
-      const isNews = reported !== earlier.join(", ")
-      reported = earlier.join(", ")
-      if (earlier.length === 0) return Effect.succeed(name)
-      const warning = `new leases have no owners until ${reported} run 0.3.0 or later, or are removed`
-      return Effect.as(isNews ? Effect.logWarning(warning) : Effect.void, undefined)
-    })
+/** Without tokens leases have no owners, and everybody may use them. */
+export const leaseAccessOf = (store: KeyValueService, tokens: Tokens | undefined): LeaseAccess => {
   const writerOf = (headers: Headers): Effect.Effect<Token, Api.Forbidden> => {
     const token = tokens?.find(headers["authorization"])
     return token !== undefined && permits(token.grants, "write") ? Effect.succeed(token) : Effect.fail(noWriter)
@@ -68,8 +49,8 @@ export const leaseAccessOf = (
       tokens === undefined
         ? Effect.mapError(store.leases.grant(ttl * 1_000, options), failure)
         : Effect.flatMap(
-          Effect.flatMap(writerOf(headers), ownerOf),
-          (owner) => Effect.mapError(grantTo(store.replica, owner, ttl, options), failure)
+          writerOf(headers),
+          ({ name }) => Effect.mapError(grantTo(store.replica, name, ttl, options), failure)
         ),
     check: (headers, named, { timeout }) => {
       const leases = [...new Set(named)].filter((lease) => lease !== undefined)

@@ -1,4 +1,4 @@
-/** The actions of `synod actors` that take a backup, and cancel a move. */
+/** The actions that take a backup, and cancel a move. */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { existsSync } from "node:fs"
@@ -42,8 +42,7 @@ export const backup = remote("write one moment of all services into a file, whil
         "w",
         (step) =>
           Effect.scoped(Effect.gen(function*() {
-            // a node of 0.4.0 refuses a field that it does not know
-            const pieces = yield* api.download("backup", { seal, stale, ...actorsOnly ? { actorsOnly } : {} })
+            const pieces = yield* api.download("backup", { seal, stale, actorsOnly })
             const found = yield* summaryOf(Stream.tap(pieces, (piece) => step((handle) => handle.writeFile(piece))))
             yield* step((handle) => handle.sync())
             return yield* Effect.as(expectFree, found)
@@ -67,11 +66,10 @@ export const backup = remote("write one moment of all services into a file, whil
     ])
   }))
 
-/** The file is good even if this fails. A node of 0.6.0 lacks the route, and keeps no such time. */
+/** The file is good even if this fails. */
 const confirm = (api: Api) =>
   Effect.catchAll(api.call("confirmBackup", {}), ({ message }) =>
     Effect.sync(() => {
-      if (message.includes("no such route")) return
       printNote(safe(`The backup is complete, but \`status\` and the metrics may not show it: ${message}`))
     }))
 

@@ -152,7 +152,6 @@ export const retry = remote(
     "filters" in target ? repairLetters(api, given, { ...target.filters, action: "retry" }) : forKeys(
       { ...given, keys: target.name },
       ["retry", "retried"],
-      // a node of 0.4.0 does not know the field, so it is sent only if it is set
-      (key) => api.call("retry", given.force ? { key, force: true } : { key })
+      (key) => api.call("retry", { key, force: given.force })
     )
 )

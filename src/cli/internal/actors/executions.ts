@@ -1,6 +1,5 @@
 /** How the command names an execution, and counts those that have a trouble. */
 import * as Effect from "effect/Effect"
-import type { Input } from "../../../contract/actors/api.js"
 import type { ExecutionName, ExecutionTrouble } from "../../../contract/actors/executions.js"
 import { type Causes, countOf } from "../../../contract/actors/troubles.js"
 import { BadInput } from "../../Errors.js"
@@ -17,13 +16,6 @@ export const execution = Options.all({
 })
 
 export const nameOf = ({ executionId, workflow }: ExecutionName): string => `${word(workflow)} ${word(executionId)}`
-
-/** A node of 0.5.0 refuses the order, and has only that of the statuses. */
-export const listNewest = (api: Api, query: Input<"executions">) =>
-  Effect.catchAll(
-    api.call("executions", { ...query, order: "newest" }),
-    (error) => error.message.includes("order: is unexpected") ? api.call("executions", query) : Effect.fail(error)
-  )
 
 /** Logs and reports have both names in one word. That of a workflow may have slashes, so those of an id are escaped there. */
 export const resolve = (
@@ -59,7 +51,6 @@ const countOne = (api: Api, whole: Causes | undefined, trouble: ExecutionTrouble
       ({ cursor, items }) => ({ count: items.length, isComplete: cursor === null })
     )
 
-/** Returns undefined during an upgrade from 0.5.0, whose hosts lack the index. */
 export const countTroubles = (api: Api, whole: Causes | undefined) =>
   Effect.forEach(
     titles,
@@ -72,13 +63,12 @@ export const countTroubles = (api: Api, whole: Causes | undefined) =>
           }. \`synod actors workflows list --trouble ${trouble}\` lists them.`
         ]
       }))
-  ).pipe(Effect.orElseSucceed(() => undefined))
+  )
 
-/** Returns undefined during an upgrade from 0.5.0 too. */
 export const findOldestWaits = (api: Api) =>
   Effect.map(api.call("oldestWaits", {}), ({ items }) => ({
     json: items,
     lines: items.map(({ executionId, idempotencyKey, seconds, workflow }) =>
       `Oldest wait for a signal in ${word(workflow)}: ${duration(seconds)}, by ${word(idempotencyKey ?? executionId)}.`
     )
-  })).pipe(Effect.orElseSucceed(() => undefined))
+  }))

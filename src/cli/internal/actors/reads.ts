@@ -1,4 +1,4 @@
-/** The actions of `synod actors` that only look. */
+/** The actions that only look. */
 import * as Effect from "effect/Effect"
 import { maxPageSize } from "../../../contract/actors/api.js"
 import { hasDurableActors } from "../../../contract/actors/services.js"
@@ -39,7 +39,7 @@ export const status = remote(
       const problems = [...new Set([...ofHealth, ...problemsOf(overview), ...ofMembers, ...strict ? unserved : []])]
       const causes = hasDurableActors(overview) ? causesOf(overview) : undefined
       for (const one of strict && causes !== undefined ? strictProblems(causes) : []) problems.push(one)
-      // while the hosts have no whole count, as during an upgrade, the lists give one up to 100
+      // while the hosts have no whole count, the lists give one up to 100
       const whole = causes?.gap === null ? causes : undefined
       const deadLetters = overview.problem !== null || !hasDurableActors(overview) ?
         null :
@@ -53,16 +53,21 @@ export const status = remote(
           onSuccess: ({ cursor, items }) => ({ count: items.length, isComplete: cursor === null })
         })
       // a suspended execution has no job, so no host reports it as stuck
+      const unreadable = ({ message }: Problem): undefined => {
+        problems.push(`the executions cannot be read: ${message}`)
+      }
       const suspendedExecutions = overview.problem !== null || overview.hasWorkflows !== true ?
         undefined :
         whole !== undefined ?
         { count: countOf(whole, "suspended"), isComplete: true } :
         yield* Effect.match(api.call("executions", { status: "suspended", limit: 100 }), {
-          onFailure: ({ message }) => void problems.push(`the executions cannot be read: ${message}`),
+          onFailure: unreadable,
           onSuccess: ({ cursor, items }) => ({ count: items.length, isComplete: cursor === null })
         })
-      const troubles = suspendedExecutions && (yield* countTroubles(api, whole))
-      const waits = troubles && (yield* findOldestWaits(api))
+      const orNoted = <A>(read: Effect.Effect<A, Problem>) =>
+        Effect.match(read, { onFailure: unreadable, onSuccess: (found) => found })
+      const troubles = suspendedExecutions && (yield* orNoted(countTroubles(api, whole)))
+      const waits = troubles && (yield* orNoted(findOldestWaits(api)))
       report(
         json,
         {

@@ -231,8 +231,7 @@ export const restart = remote(
         return yield* repairExecutions(api, given, { ...target.filters, from, undone, action: "restart" })
       }
       const one = yield* resolve(api, target.name)
-      // a node of 0.6.0 does not know `force`, so it is sent only if it is set
-      const input = { ...one, from, undone, force: given.force || undefined }
+      const input = { ...one, from, undone, force: given.force }
       if (revision !== undefined) {
         return yield* api.call("restartExecution", { ...input, revision }).pipe(
           saying(json, `${nameOf(one)} is restarted.`, `${nameOf(one)} was restarted before.`)

@@ -129,7 +129,6 @@ const troubleLines = ({ hosts }: Overview): Lines => {
       ["ACTOR", "FOR", "MAILBOX", "REASON"],
       (one) => [nameOf(one), duration(one.seconds), one.mailbox, one.reason]
     )
-  const earlier = hosts.filter(({ report }) => report !== null && report.waitingSends === undefined)
   return [
     ...actors("Stuck actors", stuck),
     ...section(
@@ -138,9 +137,6 @@ const troubleLines = ({ hosts }: Overview): Lines => {
       ["KEY", "FROM", "TO", "MESSAGE", "FOR", "REASON"],
       (one) => [one.key, nameOf(one.from), nameOf(one.to), one.tag, duration(one.seconds), one.reason]
     ),
-    ...earlier.length === 0
-      ? []
-      : ["", `Hosts of Synod 0.4.0 list no waiting sends: ${earlier.map(({ node }) => word(node)).join(", ")}.`],
     ...actors("Long jobs", slow),
     ...section(
       "Waiting for a slot or a worker",

@@ -5,7 +5,7 @@ import { barsOf, failureOf, reasonOf } from "../../../contract/actors/executionT
 import * as Output from "../../Output.js"
 import * as Options from "../arguments/inputs.js"
 import { remote } from "./action.js"
-import { execution, listNewest, nameOf, resolve } from "./executions.js"
+import { execution, nameOf, resolve } from "./executions.js"
 import { executionFilters } from "./filters.js"
 import { paging, printPages } from "./reads.js"
 import { dismiss, interrupt, restart, resume, retry, signal, terminate } from "./repairs.js"
@@ -25,7 +25,7 @@ const list = remote(
   (api, given) =>
     printPages(
       given,
-      (page) => listNewest(api, { ...given, ...page }),
+      (page) => api.call("executions", { ...given, ...page, order: "newest" }),
       ["WORKFLOW", "ID", "VERSION", "STATUS", "STARTED", "KEY", "REASON"],
       (
         one

@@ -16,9 +16,6 @@ import { askAny, reasonOf } from "./connection.js"
 /** The mode of the file, because it holds all data. */
 const ownerOnly = 0o600
 
-const withoutLog = "a stale backup of Synod 0.2.0 may lack writes that the member has in its log; start the member " +
-  "with this version, or omit --stale"
-
 interface Options {
   readonly json: boolean
   readonly overwrite: boolean
@@ -66,7 +63,6 @@ export const backup = (
           Effect.gen(function*() {
             yield* Stream.runForEach(received, (piece) => step((handle) => handle.writeFile(piece)))
             if (reader.finish() !== undefined) yield* lost("the answer ended too soon")
-            if (stale && reader.head?.log === undefined) yield* lost(withoutLog)
             yield* step((handle) => handle.sync())
             yield* isTaken
           }),

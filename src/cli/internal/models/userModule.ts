@@ -198,7 +198,7 @@ const packages = (joinsSynod: boolean): Plugin => ({
   }
 })
 
-/** Returns the file that bundlers take instead of one that Node.js takes. Synod 0.1.0 has only one of each. */
+/** Returns the file that bundlers take instead of one that Node.js takes. */
 const singleModule = (path: string): string => {
   const single = path.replace(/^.*[\\/]dist([\\/])/, "$&modules$1")
   return existsSync(single) ? single : path

@@ -98,14 +98,12 @@ class Site implements Way {
   }
 
   folderOf(node: string): DataFolder {
-    const files: { identity?: StoredIdentity; releases?: string } = {}
+    const files: { identity?: StoredIdentity } = {}
     const folder = this.folders.get(node) ?? {
       path: node,
       hasJournal: Effect.sync(() => files.identity !== undefined),
       readIdentity: Effect.sync(() => files.identity),
-      writeIdentity: (identity) => Effect.delay(Effect.sync(() => void (files.identity = identity)), 1),
-      readReleases: async () => files.releases,
-      writeReleases: async (text) => void (files.releases = text)
+      writeIdentity: (identity) => Effect.delay(Effect.sync(() => void (files.identity = identity)), 1)
     }
     this.folders.set(node, folder)
     return folder
