@@ -2,26 +2,25 @@
  * `synod demo` shows the main job in seconds: three nodes over TCP with files, clients at work, a crash, a partition,
  * and a verdict on what the clients saw.
  */
-import * as NodeContext from "@effect/platform-node/NodeContext"
-import * as FileSystem from "@effect/platform/FileSystem"
-import * as Path from "@effect/platform/Path"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import * as LogLevel from "effect/LogLevel"
 import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
-import { defaultMaxValueBytes } from "../contract/api.js"
+import { join } from "node:path"
+import { defaultMaxValueBytes } from "../contract/terms.js"
 import * as NodeId from "../core/NodeId.js"
 import { shellWord } from "../input/shellWord.js"
 import { checkFile } from "../lab/consistency/CheckFile.js"
 import { ImportError, toSynod } from "../lab/consistency/Import.js"
 import { makeFaulty } from "../server/member.js"
 import * as Durations from "../time/Durations.js"
-import { BadInput, CheckFailed } from "./Errors.js"
+import { CheckFailed } from "./Errors.js"
 import * as Command from "./internal/arguments/command.js"
 import * as Options from "./internal/arguments/inputs.js"
 import { integer } from "./internal/arguments/options.js"
+import { lastingFolder, scopedFolder } from "./internal/demo/folders.js"
 import type { Member } from "./internal/demo/story.js"
 import { complaint, play } from "./internal/demo/story.js"
 import { percentile } from "./internal/demo/workload.js"
@@ -56,7 +55,7 @@ export const demo = Command.make(
   "Run three nodes through a crash and a partition while clients use them, and check the history",
   options,
   (given) =>
-    Effect.provide(NodeContext.layer)(Effect.raceFirst(
+    Effect.raceFirst(
       // the output already says what the log would warn about
       Effect.scoped(run(given.seed, Option.getOrUndefined(given.history), given.json)).pipe(
         Logger.withMinimumLogLevel(LogLevel.Error)
@@ -65,23 +64,19 @@ export const demo = Command.make(
         stopSignal,
         (signal) => new CheckFailed({ message: `${signal}: the demo was interrupted` })
       )
-    ))
+    )
 )
 
 const run = (seed: number, wanted: string | undefined, json: boolean) =>
   Effect.gen(function*() {
-    const files = yield* FileSystem.FileSystem
     const elapsed = yield* Durations.makeStopwatch
     const seconds = () => (elapsed() / 1000).toFixed(2).padStart(6)
     const bar = status()
     const tell = (line: string) => json ? bar.show(`${seconds()} s  ${line}`) : printLine(`${seconds()} s  ${line}`)
     yield* Effect.addFinalizer(() => Effect.sync(bar.done))
 
-    const folder = yield* Effect.mapError(
-      files.makeTempDirectoryScoped({ prefix: "synod-demo-" }),
-      (error) => new BadInput({ message: `a temporary folder: ${error.message}` })
-    )
-    const history = wanted ?? (yield* historyFile)
+    const folder = yield* scopedFolder("demo")
+    const history = wanted ?? join(yield* lastingFolder("history"), "history.jsonl")
     const output = { option: "--history", file: history }
     yield* checkOutput(output)
     const seen = yield* Effect.scoped(Effect.gen(function*() {
@@ -117,19 +112,12 @@ const run = (seed: number, wanted: string | undefined, json: boolean) =>
     if (missing !== undefined) return yield* new CheckFailed({ message: missing })
   })
 
-const historyFile = Effect.gen(function*() {
-  const files = yield* FileSystem.FileSystem
-  const path = yield* Path.Path
-  return path.join(yield* files.makeTempDirectory({ prefix: "synod-history-" }), "history.jsonl")
-}).pipe(Effect.mapError((error) => new BadInput({ message: `a temporary folder: ${error.message}` })))
-
 /** Starts three members on free ports. If another process takes a port first, other ports are tried. */
 const cluster = (
   folder: string,
   tell: (line: string) => void
-): Effect.Effect<ReadonlyArray<Member>, CheckFailed, Scope.Scope | Path.Path> =>
+): Effect.Effect<ReadonlyArray<Member>, CheckFailed, Scope.Scope> =>
   Effect.gen(function*() {
-    const path = yield* Path.Path
     const ports = yield* freePorts(ids.length)
     const peers = Object.fromEntries(ids.map((id, i) => [id, { host: "127.0.0.1", port: ports[i]! }]))
     const members = yield* Effect.forEach(ids, (id) =>
@@ -139,7 +127,7 @@ const cluster = (
           id: NodeId.make(id),
           listen: peers[id]!,
           peers,
-          data: path.join(folder, id),
+          data: join(folder, id),
           join: false,
           algorithm: "raft",
           secret: "demo",

@@ -1,8 +1,8 @@
 /** The output of the command line: reports go to standard output, and progress to standard error. */
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
-import * as Logger from "effect/Logger"
 import process from "node:process"
+import { asLogfmt } from "../edition/Loggers.js"
 
 /**
  * Prints one JSON object as a line of standard output.
@@ -133,10 +133,7 @@ export const quoted = (text: string): string =>
  *
  * @category output
  */
-export const loggerLayer: Layer.Layer<never> = Logger.replace(
-  Logger.defaultLogger,
-  Logger.map(Logger.logfmtLogger, (line) => process.stderr.write(`${line}\n`))
-)
+export const loggerLayer: Layer.Layer<never> = asLogfmt((line) => process.stderr.write(`${line}\n`))
 
 /**
  * Sends what the user's code logs to standard error, so that standard output has only the report.

@@ -5,27 +5,22 @@
  * 4xx mean `fail`: nothing was executed, and nothing will be. 500, 504, a lost connection and the client's own deadline
  * mean `info`: the request may have been executed, or may still be. A failed read never has an effect.
  */
-import * as HttpApi from "@effect/platform/HttpApi"
-import * as HttpApiEndpoint from "@effect/platform/HttpApiEndpoint"
-import * as HttpApiGroup from "@effect/platform/HttpApiGroup"
-import * as HttpApiSchema from "@effect/platform/HttpApiSchema"
-import * as OpenApi from "@effect/platform/OpenApi"
 import * as Schema from "effect/Schema"
-import { version } from "../core/internal/version.js"
+import { describe, status, withMessage, withOnlyMessage } from "../edition/Annotations.js"
 import { batches, elections, keys, locks } from "./groups.js"
 import { backups, members } from "./operations.js"
+import type { Group } from "./terms.js"
 import {
   BadRequest,
   Deadline,
   entryFields,
-  Forbidden,
   Key,
   KeyNotFound,
   MaybeExecuted,
   NotExecuted,
   Reading,
-  TooLarge,
-  Unauthorized
+  segments,
+  TooLarge
 } from "./terms.js"
 
 export * from "./batch.js"
@@ -55,10 +50,8 @@ const quoted = "must be a string; send a number in quotes"
 
 /** What a comparison expects (null means an absent key), and what it then writes. */
 export class Comparison extends Schema.Class<Comparison>("Comparison")({
-  expected: Schema.NullOr(Schema.String).annotations({
-    message: () => ({ message: `${quoted}, and null stands for an absent key`, override: true })
-  }),
-  value: Schema.String.annotations({ message: () => quoted })
+  expected: withOnlyMessage(Schema.NullOr(Schema.String), `${quoted}, and null stands for an absent key`),
+  value: withMessage(Schema.String, quoted)
 }) {}
 
 const Size = Schema.Struct({ bytes: Schema.Number, limit: Schema.Number })
@@ -75,42 +68,48 @@ export class MemberStatus extends Schema.Class<MemberStatus>("MemberStatus")({
   lag: Schema.Number,
   incarnation: Schema.Number,
   restarts: Schema.Number,
-  problem: Schema.NullOr(Schema.String).annotations({
+  problem: describe(Schema.NullOr(Schema.String), {
     description: "why the member cannot serve, for people to read; null while it knows a leader"
   }),
-  sizes: Schema.optional(Schema.Struct({ state: Size, command: Size })).annotations({
+  sizes: describe(Schema.optional(Schema.Struct({ state: Size, command: Size })), {
     description: "size of the store in a snapshot, and of the largest command that was proposed at this member; " +
       "in bytes, with their limits"
   }),
-  events: Schema.optional(Schema.Array(Schema.Struct({ time: Schema.String, message: Schema.String }))).annotations({
+  events: describe(Schema.optional(Schema.Array(Schema.Struct({ time: Schema.String, message: Schema.String }))), {
     description: "the last changes of the leader and of the members, the oldest first"
   }),
-  catchUp: Schema.optional(Schema.Struct({
-    from: Schema.String,
-    bytes: Schema.Number,
-    pages: Schema.Number,
-    totalBytes: Schema.Number,
-    problem: Schema.optional(Schema.String).annotations({ description: "why the transfer makes no progress" })
-  })).annotations({
-    description: "progress while the member receives a large store from another member; absent otherwise"
-  }),
-  repair: Schema.optional(Schema.Struct({
-    damage: Schema.String,
-    setAside: Schema.Array(Schema.String),
-    isComplete: Schema.Boolean
-  })).annotations({
-    description: "the present or last repair of damaged data, with the files that were set aside; absent without one"
-  }),
+  catchUp: describe(
+    Schema.optional(Schema.Struct({
+      from: Schema.String,
+      bytes: Schema.Number,
+      pages: Schema.Number,
+      totalBytes: Schema.Number,
+      problem: describe(Schema.optional(Schema.String), { description: "why the transfer makes no progress" })
+    })),
+    {
+      description: "progress while the member receives a large store from another member; absent otherwise"
+    }
+  ),
+  repair: describe(
+    Schema.optional(Schema.Struct({
+      damage: Schema.String,
+      setAside: Schema.Array(Schema.String),
+      isComplete: Schema.Boolean
+    })),
+    {
+      description: "the present or last repair of damaged data, with the files that were set aside; absent without one"
+    }
+  ),
   members: Schema.Array(Schema.Struct({
     node: Schema.String,
     role: Schema.Literal("voter", "learner", "leaving"),
-    protocol: Schema.optional(Schema.Number).annotations({
+    protocol: describe(Schema.optional(Schema.Number), {
       description: "the version of the network protocol that the member speaks"
     }),
-    isForeign: Schema.optional(Schema.Boolean).annotations({
+    isForeign: describe(Schema.optional(Schema.Boolean), {
       description: "set if its data belong to another cluster of the same name"
     }),
-    hasSameSchemas: Schema.optional(Schema.Boolean).annotations({
+    hasSameSchemas: describe(Schema.optional(Schema.Boolean), {
       description: "whether its Schemas are those of the member that answers"
     }),
     match: Schema.optional(Schema.Number),
@@ -135,73 +134,92 @@ export class Unhealthy extends Schema.TaggedError<Unhealthy>()(
   {
     status: Schema.Literal("no leader", "restarting", "stopped", "draining"),
     node: Schema.String,
-    problem: Schema.optional(Schema.String).annotations({ description: "the reason, as text for people" })
+    problem: describe(Schema.optional(Schema.String), { description: "the reason, as text for people" })
   },
-  HttpApiSchema.annotations({ status: 503, description: "the member cannot serve now" })
+  status(503, "the member cannot serve now")
 ) {}
 
-const path = Schema.Struct({ key: Key }).annotations({ title: "path" })
+const path = segments({ key: Key })
 
 /** The routes for clients of the store. */
-export const store = HttpApiGroup.make("store")
-  .annotate(OpenApi.Description, "The replicated store: strings to strings. Keys are percent-encoded in the path.")
-  .add(
-    HttpApiEndpoint.get("get", "/kv/:key").setPath(path).setUrlParams(Reading)
-      .addSuccess(Found).addError(KeyNotFound).addError(NotExecuted)
-  )
-  .add(
-    HttpApiEndpoint.put("put", "/kv/:key").setPath(path).setUrlParams(Deadline).setPayload(HttpApiSchema.Text())
-      .annotate(OpenApi.Description, "The body is the value, as UTF-8, whatever its content type.")
-      .addSuccess(Written).addError(BadRequest).addError(TooLarge).addError(NotExecuted).addError(MaybeExecuted)
-  )
-  .add(
-    HttpApiEndpoint.del("delete", "/kv/:key").setPath(path).setUrlParams(Deadline)
-      .addSuccess(Deleted).addError(NotExecuted).addError(MaybeExecuted)
-  )
-  .add(
-    HttpApiEndpoint.post("cas", "/kv/:key/cas").setPath(path).setUrlParams(Deadline).setPayload(Comparison)
-      .annotate(OpenApi.Description, "Writes `value` if the present value is `expected`. null expects an absent key.")
-      .addSuccess(Compared).addError(BadRequest).addError(TooLarge).addError(NotExecuted).addError(MaybeExecuted)
-  )
+export const store = {
+  description: "The replicated store: strings to strings. Keys are percent-encoded in the path.",
+  routes: {
+    get: {
+      method: "GET",
+      url: "/kv/:key",
+      path,
+      urlParams: Reading,
+      successes: [Found],
+      errors: [KeyNotFound, NotExecuted]
+    },
+    put: {
+      method: "PUT",
+      url: "/kv/:key",
+      path,
+      urlParams: Deadline,
+      takes: "text/plain",
+      description: "The body is the value, as UTF-8, whatever its content type.",
+      successes: [Written],
+      errors: [BadRequest, TooLarge, NotExecuted, MaybeExecuted]
+    },
+    delete: {
+      method: "DELETE",
+      url: "/kv/:key",
+      path,
+      urlParams: Deadline,
+      successes: [Deleted],
+      errors: [NotExecuted, MaybeExecuted]
+    },
+    cas: {
+      method: "POST",
+      url: "/kv/:key/cas",
+      path,
+      urlParams: Deadline,
+      payload: Comparison,
+      description: "Writes `value` if the present value is `expected`. null expects an absent key.",
+      successes: [Compared],
+      errors: [BadRequest, TooLarge, NotExecuted, MaybeExecuted]
+    }
+  }
+} as const satisfies Group
 
-const probes = HttpApiGroup.make("probes")
-  .annotate(OpenApi.Description, "The member itself.")
-  .add(HttpApiEndpoint.get("status", "/status").addSuccess(MemberStatus))
-  .add(
-    HttpApiEndpoint.get("metrics", "/metrics")
-      .addSuccess(HttpApiSchema.Text({ contentType: "text/plain; version=0.0.4; charset=utf-8" }))
-  )
-  .add(
-    HttpApiEndpoint.get("health", "/health").addSuccess(Healthy).addError(Unhealthy)
-      .annotate(
-        OpenApi.Description,
-        "Whether the member can serve. As a liveness probe it would restart healthy members that have no majority: use /health/live."
-      )
-  )
-  .add(
-    HttpApiEndpoint.get("ready", "/health/ready").addSuccess(Healthy).addError(Unhealthy)
-      .annotate(OpenApi.Description, "The readiness probe: the same answer as /health.")
-  )
-  .add(
-    HttpApiEndpoint.get("live", "/health/live").addSuccess(Alive)
-      .annotate(
-        OpenApi.Description,
-        "The liveness probe: 200 as long as the process answers, with or without a majority."
-      )
-  )
+/** The routes for monitoring. */
+export const probes = {
+  description: "The member itself.",
+  routes: {
+    status: { method: "GET", url: "/status", successes: [MemberStatus], errors: [] },
+    metrics: {
+      method: "GET",
+      url: "/metrics",
+      gives: "text/plain; version=0.0.4; charset=utf-8",
+      successes: [],
+      errors: []
+    },
+    health: {
+      method: "GET",
+      url: "/health",
+      description:
+        "Whether the member can serve. As a liveness probe it would restart healthy members that have no majority: use /health/live.",
+      successes: [Healthy],
+      errors: [Unhealthy]
+    },
+    ready: {
+      method: "GET",
+      url: "/health/ready",
+      description: "The readiness probe: the same answer as /health.",
+      successes: [Healthy],
+      errors: [Unhealthy]
+    },
+    live: {
+      method: "GET",
+      url: "/health/live",
+      description: "The liveness probe: 200 as long as the process answers, with or without a majority.",
+      successes: [Alive],
+      errors: []
+    }
+  }
+} as const satisfies Group
 
 /** The API. */
-export const api = HttpApi.make("synod")
-  .annotate(OpenApi.Title, "Synod node")
-  .annotate(OpenApi.Version, version)
-  .annotate(OpenApi.Description, "One member of a replicated, linearizable key-value store.")
-  .addError(Unauthorized)
-  .addError(Forbidden)
-  .add(store)
-  .add(keys)
-  .add(batches)
-  .add(locks)
-  .add(elections)
-  .add(members)
-  .add(backups)
-  .add(probes)
+export const groups = { store, keys, batches, locks, elections, members, backups, probes }

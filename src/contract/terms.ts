@@ -28,7 +28,7 @@ export const Key = text(
 )
 
 /**
- * A name as a segment of a path. The router has decoded it, and a derived client would insert it as it is.
+ * A name as a segment of a path. The server has decoded it, and a client would insert it as it is.
  *
  * @internal
  */
@@ -141,16 +141,29 @@ export class MaybeExecuted extends Schema.TaggedError<MaybeExecuted>()(
   status(504, "it may have been executed, or may still be executed")
 ) {}
 
-/** A route that applications call. The endpoint of the server and the request of the client are derived from it. */
+/** A route of the API. The server, the requests of the clients and the OpenAPI document are derived from it. */
 export interface Route {
-  readonly method: "DELETE" | "GET" | "POST"
+  readonly method: "DELETE" | "GET" | "POST" | "PUT"
   readonly url: `/${string}`
+  readonly description?: string
   readonly path?: Schema.Schema.AnyNoContext
-  readonly urlParams: Schema.Schema.AnyNoContext
+  readonly urlParams?: Schema.Schema.AnyNoContext & { readonly fields: object }
+  /** The Schema of a body in JSON. */
   readonly payload?: Schema.Schema.AnyNoContext
+  /** The content type of any other body. */
+  readonly takes?: string
+  /** The Schemas of the results in JSON. */
   readonly successes: ReadonlyArray<Schema.Schema.AnyNoContext>
-  /** Every route may also fail with `Unauthorized` and `Forbidden`. */
+  /** The content type of any other result. */
+  readonly gives?: string
+  /** Every route may also fail with `BadRequest`, `Unauthorized` and `Forbidden`. */
   readonly errors: ReadonlyArray<Schema.Schema.AnyNoContext>
+}
+
+/** Routes that belong together, by their names. */
+export interface Group {
+  readonly description: string
+  readonly routes: { readonly [name: string]: Route }
 }
 
 /** The type of a part of a route. It is `never` if the route lacks that part. */

@@ -12,6 +12,8 @@ export const withMessage = <S extends Schema.Top>(self: S, message: string): S =
 /** A message of Effect 4 cannot show the input. */
 export const says = withMessage
 
+export const withOnlyMessage = withMessage
+
 export const text = (
   is: (text: string) => boolean,
   message: (text: string) => string,

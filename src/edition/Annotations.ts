@@ -24,6 +24,10 @@ export const says = <S extends Schema.Schema.AnyNoContext>(self: S, expected: st
 export const withMessage = <S extends Schema.Schema.AnyNoContext>(self: S, message: string): S =>
   self.annotations({ message: () => message }) as S
 
+/** Replaces the error messages of a union and of all its members. */
+export const withOnlyMessage = <S extends Schema.Schema.AnyNoContext>(self: S, message: string): S =>
+  self.annotations({ message: () => ({ message, override: true }) }) as S
+
 /** The strings that `is` accepts. `maxLength` is only for the OpenAPI page. */
 export const text = (
   is: (text: string) => boolean,

@@ -14,8 +14,8 @@ export interface Endpoint {
   readonly params?: Any | undefined
   readonly query?: Any | undefined
   readonly payload?: Any | undefined
-  /** The Schema of JSON, or the content type of other bytes. */
-  readonly success: Any | string
+  /** The Schema of JSON, one for each status, or the content type of other bytes. */
+  readonly success: Any | ReadonlyArray<Any> | string
   readonly errors: ReadonlyArray<readonly [status: number, schema: Any]>
   /** Further fields of its operation in the OpenAPI document. */
   readonly openApi: Record<string, unknown>

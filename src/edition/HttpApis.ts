@@ -20,7 +20,8 @@ const erased = (endpoint: unknown) => endpoint as Erased
 
 const endpointOf = (name: string, { errors, method, openApi, params, path, payload, query, success }: Endpoint) => {
   const answer = typeof success === "string" ? HttpApiSchema.Uint8Array({ contentType: success }) : success
-  let self = erased(HttpApiEndpoint.make(method)(name, path).addSuccess<Schema.Schema.AnyNoContext>(answer))
+  let self = erased(HttpApiEndpoint.make(method)(name, path))
+  for (const one of [answer].flat()) self = erased(self.addSuccess<Schema.Schema.AnyNoContext>(one))
   if (params !== undefined) self = erased(self.setPath(params as never))
   if (query !== undefined) self = erased(self.setUrlParams(query as never))
   if (payload !== undefined) self = erased(self.setPayload(payload as never))

@@ -246,14 +246,15 @@ export const createServer = (
 /** Closes the server and every connection with the Scope. */
 export const listen = (
   server: Net.Server & Pick<Http.Server, "closeAllConnections">,
-  { host, port }: Address
+  { host, port }: Address,
+  option = "http"
 ): Effect.Effect<Address, BadInput, Scope.Scope> =>
   Effect.acquireRelease(
     Effect.async<Address, BadInput>((resume) => {
       server.once(
         "error",
         (error: NodeJS.ErrnoException) =>
-          resume(new BadInput({ message: cannotListen("http", { host, port }, error.code ?? error.message) }))
+          resume(new BadInput({ message: cannotListen(option, { host, port }, error.code ?? error.message) }))
       )
       server.listen({ host, port }, () => {
         const bound = server.address() as Net.AddressInfo // a listening TCP server has an address

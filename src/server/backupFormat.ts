@@ -13,6 +13,7 @@
 import * as Either from "effect/Either"
 import * as Schema from "effect/Schema"
 import { createHash } from "node:crypto"
+import * as Sides from "../edition/Sides.js"
 import type { Entry } from "../protocols/key-value/Entries.js"
 import type { KeySnapshot, LeaseEntry } from "../services/internal/key-value/snapshot.js"
 
@@ -83,7 +84,7 @@ export const foreign = "is not a backup of a Synod store"
 export const readHead = (line: string): Either.Either<Head, string> => {
   const json = parse(line)
   const head = decodeHead(json)
-  if (Either.isRight(head)) return Either.right(head.right)
+  if (Either.isRight(head)) return Either.right(Sides.right(head))
   if (!hasHead(json) || !json.synod.startsWith("backup/")) return Either.left(foreign)
   return Either.left(
     json.synod === "backup/1" ? "line 1: is damaged" : `has the format ${json.synod}, and this release reads backup/1`

@@ -9,6 +9,7 @@ import * as Schema from "effect/Schema"
 import { defaultMaxValueBytes } from "../contract/api.js"
 import type { NodeId } from "../core/NodeId.js"
 import { isNodeId } from "../core/NodeId.js"
+import * as Sides from "../edition/Sides.js"
 import { repeatsField } from "../http/json.js"
 import { formatAddress, isLoopback, parseAddress } from "../input/address.js"
 import { BadInput } from "../input/BadInput.js"
@@ -122,10 +123,10 @@ export const parseFile = (name: string, text: string): Effect.Effect<ConfigFile,
     })
     const decoded = decodeFile(json)
     if (Either.isRight(decoded)) {
-      if (!repeatsField(text, json)) return decoded.right
+      if (!repeatsField(text, json)) return Sides.right(decoded)
       return yield* new BadInput({ message: `${name}: has an object with two fields of the same name` })
     }
-    const issue = ParseResult.ArrayFormatter.formatErrorSync(decoded.left)[0]
+    const issue = ParseResult.ArrayFormatter.formatIssueSync(Sides.left(decoded).issue)[0]
     const field = issue === undefined || issue.path.length === 0 ? "" : `${issue.path.join(".")}: `
     return yield* new BadInput({ message: `${name}: ${field}${issue?.message ?? "is not a configuration"}` })
   })

@@ -52,7 +52,7 @@ it.scoped("a wrong argument fails only its own operation", () =>
 
 it.scoped("a stream whose query is refused fails at once with the cause", () =>
   Effect.gen(function*() {
-    const refusal = { _tag: "HttpApiDecodeError", issues: [], message: "too long" }
+    const refusal = { _tag: "BadRequest", executed: false, message: "too long" }
     const { client } = yield* connect(() => Response.json(refusal, { status: 400 }))
     expect(yield* Effect.flip(Stream.runHead(client.watch()))).toMatchObject({
       _tag: "BadRequest",

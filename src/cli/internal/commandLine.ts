@@ -8,6 +8,7 @@ import * as LogLevel from "effect/LogLevel"
 import * as Option from "effect/Option"
 import process from "node:process"
 import { version } from "../../core/internal/version.js"
+import * as Sides from "../../edition/Sides.js"
 import { reasonOf } from "../../input/systemErrors.js"
 import { BadInput, CheckFailed, Undecided } from "../Errors.js"
 import { loggerLayer, oneLine, printLine } from "../Output.js"
@@ -42,8 +43,8 @@ const withModels = async (
 
 const orThrow = async <A, E>(effect: Effect.Effect<A, E>): Promise<A> => {
   const result = await Effect.runPromise(Effect.either(effect))
-  if (Either.isLeft(result)) throw result.left
-  return result.right
+  if (Either.isLeft(result)) throw Sides.left(result)
+  return Sides.right(result)
 }
 
 /** Each command is loaded on request, because loading all of them takes longer than many commands run. */
@@ -146,7 +147,16 @@ const asks = (words: ReadonlyArray<string>, ...flags: ReadonlyArray<string>): bo
   return (end < 0 ? words : words.slice(0, end)).some((word) => flags.includes(word.split("=")[0]!))
 }
 
-const levels = Object.fromEntries(LogLevel.allLevels.map((level) => [level._tag.toLowerCase(), level]))
+const levels: { readonly [word: string]: LogLevel.LogLevel } = {
+  all: LogLevel.All,
+  trace: LogLevel.Trace,
+  debug: LogLevel.Debug,
+  info: LogLevel.Info,
+  warning: LogLevel.Warning,
+  error: LogLevel.Error,
+  fatal: LogLevel.Fatal,
+  none: LogLevel.None
+}
 
 /** Runs a command with the options of every command, which may come before its name. */
 const runNamed = (
@@ -162,18 +172,18 @@ const runNamed = (
     }
     const given = sorted(name, command.described, words)
     const read = Either.flatMap(given, command.read)
-    if (Either.isRight(given) && given.right.options.get("version")?.[0] === "true") return printLine(version)
+    if (Either.isRight(given) && Sides.right(given).options.get("version")?.[0] === "true") return printLine(version)
     if (Either.isLeft(read)) {
       return whole === undefined
-        ? yield* new BadInput({ message: read.left.line })
+        ? yield* new BadInput({ message: Sides.left(read).line })
         : yield* runNamed(name, words, yield* Effect.promise(whole))
     }
     const [wanted] = Either.getOrThrow(given).options.get("log-level") ?? []
-    if (wanted === undefined) return yield* read.right
+    if (wanted === undefined) return yield* Sides.right(read)
     const level = levels[wanted.toLowerCase()]
     return level === undefined
       ? yield* new BadInput({ message: `--log-level is one of ${Object.keys(levels).join(", ")}; got ${wanted}` })
-      : yield* Logger.withMinimumLogLevel(read.right, level)
+      : yield* Logger.withMinimumLogLevel(Sides.right(read), level)
   })
 
 const program = ([, , ...words]: ReadonlyArray<string>): Effect.Effect<void, unknown> =>

@@ -64,17 +64,7 @@ export const invalid = (error: { readonly message: string }): BadRequest =>
 
 const Refused = Schema.Union(BadRequest, Forbidden, TooLarge, Unauthorized, Unavailable)
 
-/** The refusal of a path or a query. */
-export const Undecoded = Schema.transform(
-  Schema.TaggedStruct("HttpApiDecodeError", { message: Schema.String }),
-  Schema.typeSchema(BadRequest),
-  {
-    decode: ({ message }) => new BadRequest({ executed: false, message }),
-    encode: ({ message }) => ({ _tag: "HttpApiDecodeError" as const, message })
-  }
-)
-
-const readRefusal = Schema.decodeUnknown(Schema.Union(Refused, Undecoded))
+const readRefusal = Schema.decodeUnknown(Refused)
 
 /** Returns a response with status 200. Any other one is a refusal. */
 export const accepted = (response: HttpClientResponse.HttpClientResponse) =>

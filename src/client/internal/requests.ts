@@ -16,7 +16,7 @@ import { statusOf } from "../../edition/Annotations.js"
 import { statusError } from "../../edition/HttpErrors.js"
 import { BadRequest, Forbidden, Unauthorized } from "../ClientError.js"
 import type { Foreign } from "./failures.js"
-import { invalid, Undecoded, Unreadable } from "./failures.js"
+import { invalid, Unreadable } from "./failures.js"
 
 type Parts = "path" | "payload" | "urlParams"
 
@@ -27,15 +27,13 @@ type Request<R extends Route> = (
   parts: { readonly [Part in Parts & keyof R]: PartOf<R, Part> }
 ) => Effect.Effect<PartOf<R, "successes">, PartOf<R, "errors"> | BadRequest | Forbidden | Foreign | Unauthorized>
 
-const Invalid = Schema.Union(BadRequest, Undecoded)
-
 /** Reads the body as the contract has it for the status. A status that the route does not have is from a proxy. */
 const read = (route: Route, response: HttpClientResponse): Effect.Effect<unknown, unknown> => {
   const hasStatus = (schema: Schema.Schema.AnyNoContext) => statusOf(schema) === response.status
   const success = route.successes.find(hasStatus)
   const schema = success ?? [Unauthorized, Forbidden, BadRequest, ...route.errors].find(hasStatus)
   if (schema === undefined) return Effect.fail(statusError(response))
-  const decode = Schema.decodeUnknown(schema === BadRequest ? Invalid : schema)
+  const decode = Schema.decodeUnknown(schema)
   const body = Effect.flatMap(
     response.text,
     (text) =>
@@ -68,7 +66,8 @@ const request = <R extends Route>(http: HttpClient.HttpClient, route: R): Reques
   return send as Request<R>
 }
 
-const requests = <Routes extends Record<string, Route>>(http: HttpClient.HttpClient, routes: Routes) =>
+/** Returns a function for each route. */
+export const requests = <Routes extends Record<string, Route>>(http: HttpClient.HttpClient, routes: Routes) =>
   Object.fromEntries(Object.entries(routes).map(([name, route]) => [name, request(http, route)])) as unknown as {
     readonly [Name in keyof Routes]: Request<Routes[Name]>
   }

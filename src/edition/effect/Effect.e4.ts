@@ -1,5 +1,6 @@
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
+import * as ConfigProvider from "effect/ConfigProvider"
 import type * as Context from "effect/Context"
 import type * as Duration from "effect/Duration"
 import * as Base from "effect/Effect"
@@ -121,6 +122,15 @@ export const serviceFunctionEffect = <Service, E0, R0, Args extends Array<unknow
   member: (service: Service) => (...args: Args) => Plain<A, E, R>
 ) =>
 (...args: Args): Plain<A, E | E0, R | R0> => Base.flatMap(service, (found) => member(found)(...args))
+
+export const withConfigProvider: {
+  (provider: ConfigProvider.ConfigProvider): <A, E, R>(self: Plain<A, E, R>) => Plain<A, E, R>
+  <A, E, R>(self: Plain<A, E, R>, provider: ConfigProvider.ConfigProvider): Plain<A, E, R>
+} = dual(
+  2,
+  (self: Any, provider: ConfigProvider.ConfigProvider) =>
+    Base.provideService(self, ConfigProvider.ConfigProvider, provider)
+)
 
 export const getFiberRefs: Plain<Context.Context<never>> = Base.context<never>()
 

@@ -2,6 +2,7 @@ export * from "effect/Result"
 export {
   fail as left,
   type Failure as Left,
+  filterOrFail as filterOrLeft,
   isFailure as isLeft,
   isResult as isEither,
   isSuccess as isRight,

@@ -1,4 +1,10 @@
 export * from "effect/LogLevel"
 
+export const All = "All"
+export const Trace = "Trace"
+export const Debug = "Debug"
+export const Info = "Info"
+export const Warning = "Warn"
 export const Error = "Error"
+export const Fatal = "Fatal"
 export const None = "None"

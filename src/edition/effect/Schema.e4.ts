@@ -87,6 +87,7 @@ const checking = <A>(check: AST.Check<A>) => <S extends Schema.Top & { readonly 
 
 export const finite = () => checking(Schema.isFinite())
 export const int = () => checking(Schema.isInt())
+export const positive = () => checking(Schema.isGreaterThan(0))
 export const between = (minimum: number, maximum: number) => checking(Schema.isBetween({ minimum, maximum }))
 export const minLength = (length: number) => checking(Schema.isMinLength(length))
 export const maxLength = (length: number) => checking(Schema.isMaxLength(length))

@@ -185,6 +185,12 @@ export const timeoutFail: {
 
 // ---- consumers
 
+export const runFold = <A, E, R, S>(
+  self: Plain<A, E, R>,
+  first: S,
+  f: (state: S, value: A) => S
+): Effect.Effect<S, E, R> => Base.runFold(self, () => first, f)
+
 export const runFoldEffect = <A, E, R, S, E2, R2>(
   self: Plain<A, E, R>,
   first: S,

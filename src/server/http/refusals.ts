@@ -1,13 +1,19 @@
 /** The refusals of the store's routes. */
+import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as ParseResult from "effect/ParseResult"
 import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
 import * as Api from "../../contract/api.js"
+import * as Sides from "../../edition/Sides.js"
 import { parseJson } from "../../http/json.js"
 import type { OutcomeUnknown, Unavailable } from "../../services/ReplicatedStateMachine.js"
 import type { Unreadable } from "./requestBody.js"
+
+/** Succeeds with a value that was read, or fails with its refusal. */
+export const fromEither = <A, E>(read: Either.Either<A, E>): Effect.Effect<A, E> =>
+  Either.isLeft(read) ? Effect.fail(Sides.left(read)) : Effect.succeed(Sides.right(read))
 
 export const badRequest = (message: string): Api.BadRequest => new Api.BadRequest({ executed: false, message })
 
@@ -56,10 +62,11 @@ export const bodyOf = <A, I>(
   const decode = Schema.decodeUnknownEither(schema, { onExcessProperty: "error" })
   return (body: string): Either.Either<A, Api.BadRequest> => {
     const json = parseJson(body)
-    if (Either.isLeft(json)) return Either.left(badRequest(`the body is not a ${what}: ${json.left}`))
-    const read = plain(json.right)
+    if (Either.isLeft(json)) return Either.left(badRequest(`the body is not a ${what}: ${Sides.left(json)}`))
+    const value = Sides.right(json)
+    const read = plain(value)
     return read === undefined
-      ? Either.mapLeft(decode(json.right), (error) => badRequest(shortened(sentence(what, error))))
+      ? Either.mapLeft(decode(value), (error) => badRequest(shortened(sentence(what, error))))
       : Either.right(read)
   }
 }
@@ -174,7 +181,7 @@ export const claimOf = (body: string): Either.Either<Api.Claim, Api.BadRequest> 
   )
 
 const sentence = (what: string, error: ParseResult.ParseError): string => {
-  const issues = ParseResult.ArrayFormatter.formatErrorSync(error)
+  const issues = ParseResult.ArrayFormatter.formatIssueSync(error.issue)
   // a union reports each of its forms, and the one with the right `target` has the mistake
   const [first] = issues
   const issue = first?.path.at(-1) === "target" ? issues.find(({ path }) => path.at(-1) !== "target") ?? first : first

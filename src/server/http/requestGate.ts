@@ -4,15 +4,13 @@
  * A request is in flight until its response was sent or its connection is lost. Health checks and metrics are served
  * even if the limit is reached, because a busy node is not a broken one.
  */
-import * as NodeHttpServerRequest from "@effect/platform-node/NodeHttpServerRequest"
-import type * as HttpApp from "@effect/platform/HttpApp"
-import * as HttpServerRequest from "@effect/platform/HttpServerRequest"
 import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
 import type * as Http from "node:http"
 import { NotExecuted } from "../../contract/api.js"
 import type { Answer } from "../../http/answer.js"
 import type { Family } from "../../http/prometheus.js"
+import type { Request, Response } from "./routing.js"
 
 /** How long streams may take for their last events. */
 const streamMillis = 1_000
@@ -59,24 +57,22 @@ export class RequestGate {
       : new NotExecuted({ executed: false, reason: "Removed", message: `${problem}; nothing was executed` })
   }
 
-  /** Middleware around the routes. */
-  readonly middleware = (app: HttpApp.Default): HttpApp.Default =>
-    Effect.flatMap(HttpServerRequest.HttpServerRequest, (request) => {
-      const isFull = this.inFlight >= this.maxInFlight
-      // every response of this server has this class
-      this.enter(request.method, NodeHttpServerRequest.toServerResponse(request) as Answer)
-      if (isForeign(request.headers)) return Effect.succeed(foreign)
-      if (isProbe(request.url)) return app
-      if (this.isDraining) return Effect.succeed(refusal("Stopped"))
-      const removed = this.removed()
-      if (removed !== undefined && !isLocal(request.url)) {
-        const { _tag, executed, message, reason } = removed
-        return Effect.succeed(HttpServerResponse.unsafeJson({ _tag, executed, reason, message }, { status: 503 }))
-      }
-      return isFull ? Effect.succeed(refusal("Overloaded")) : app
-    })
+  /** Lets a request enter. Returns its refusal, unless the routes may serve it. */
+  admit({ answer, headers, method, url }: Request): Response | undefined {
+    const isFull = this.inFlight >= this.maxInFlight
+    this.enter(method, answer)
+    if (isForeign(headers)) return foreign
+    if (isProbe(url)) return undefined
+    if (this.isDraining) return refusal("Stopped")
+    const removed = this.removed()
+    if (removed !== undefined && !isLocal(url)) {
+      const { _tag, executed, message, reason } = removed
+      return HttpServerResponse.unsafeJson({ _tag, executed, reason, message }, { status: 503 })
+    }
+    return isFull ? refusal("Overloaded") : undefined
+  }
 
-  /** Whether the middleware would accept a request to the store. */
+  /** Whether `admit` would accept a request to the store. */
   isOpenTo({ headers }: Http.IncomingMessage): boolean {
     return !this.isDraining && this.inFlight < this.maxInFlight && !isForeign(headers) && this.removal() === undefined
   }
@@ -193,7 +189,7 @@ const bodyOf = (reason: "Stopped" | "Overloaded"): typeof NotExecuted.Encoded =>
   return { _tag: "Unavailable", executed: false, reason, message }
 }
 
-const refusal = (reason: "Stopped" | "Overloaded"): HttpServerResponse.HttpServerResponse =>
+const refusal = (reason: "Stopped" | "Overloaded"): Response =>
   HttpServerResponse.unsafeJson(bodyOf(reason), {
     status: 503,
     headers: reason === "Stopped" ? { connection: "close" } : { "retry-after": "1" }

@@ -1,91 +1,75 @@
 /**
- * The route and the exact key in the target of a request.
+ * Finds the route and the exact key in the target of a request.
  *
- * The router normalises paths: it cuts them at `;`, merges slashes and converts letters to lower case. A key is data,
- * so it is read here as the client sent it, and passed to the router in an encoding that the router does not change.
+ * A usual router normalises paths: it cuts them at `;`, merges slashes and converts letters to lower case. A key is
+ * data, so it is read here as the client sent it.
  */
-import * as NodeHttpServerRequest from "@effect/platform-node/NodeHttpServerRequest"
-import type * as HttpApp from "@effect/platform/HttpApp"
-import * as HttpServerRequest from "@effect/platform/HttpServerRequest"
 import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
-import * as AST from "effect/SchemaAST"
-import { api } from "../../contract/api.js"
+import { type Group, groups, type Route } from "../../contract/api.js"
 import type { Objection } from "./requestTerms.js"
 import { hasBody, isBlank, isWrite, needlessBody, objectionTo, queryOf } from "./requestTerms.js"
 import { text } from "./requestText.js"
+import type { App, Response, Serving, Texts } from "./routing.js"
 
-/** The target for the router, or a response if the target is invalid. */
-export type Target = string | HttpServerResponse.HttpServerResponse
+/** The routes for people and their tools, which the API does not describe. */
+export const pages = {
+  status: { method: "GET", url: "/", successes: [], errors: [] },
+  docs: { method: "GET", url: "/docs", successes: [], errors: [] },
+  openApi: { method: "GET", url: "/openapi.json", successes: [], errors: [] }
+} as const satisfies Group["routes"]
 
 interface Pattern {
-  readonly method: string
-  /** `undefined` stands for a parameter. */
-  readonly segments: ReadonlyArray<string | undefined>
+  readonly route: Route
+  /** A parameter begins with a colon. */
+  readonly segments: ReadonlyArray<string>
   /** The names in its query. */
   readonly parameters: ReadonlyArray<string>
-  readonly takesBody: boolean
 }
 
-const pattern = (method: string, path: string, parameters: ReadonlyArray<string> = [], takesBody = false): Pattern => ({
-  method,
-  segments: path.slice(1).split("/").map((segment) => segment.startsWith(":") ? undefined : segment),
-  parameters,
-  takesBody
-})
+const patterns = [...Object.values<Group>(groups).map(({ routes }) => routes), pages]
+  .flatMap((routes) => Object.values<Route>(routes))
+  .map((route): Pattern => ({
+    route,
+    segments: route.url.split("/").filter((segment) => segment !== ""),
+    parameters: Object.keys(route.urlParams?.fields ?? {})
+  }))
 
-const namesIn = ({ ast }: { readonly ast: AST.AST }): ReadonlyArray<string> =>
-  AST.getPropertySignatures(AST.encodedAST(ast)).map(({ name }) => String(name))
-
-const patterns: ReadonlyArray<Pattern> = [
-  ...Object.values(api.groups).flatMap((group) =>
-    Object.values(group.endpoints).map(({ method, path, payloadSchema, urlParamsSchema }) =>
-      pattern(
-        method,
-        path,
-        Option.toArray<{ readonly ast: AST.AST }>(urlParamsSchema).flatMap(namesIn),
-        Option.isSome<unknown>(payloadSchema)
-      )
-    )
-  ),
-  { ...pattern("GET", "/"), segments: [] }, // the page for people
-  pattern("GET", "/docs"),
-  pattern("GET", "/openapi.json")
-]
+const isParameter = (segment: string): boolean => segment.startsWith(":")
 
 /** The first segments of routes with a parameter. Everything after them is data. */
 const collections = new Set(
-  patterns.filter(({ segments }) => segments.includes(undefined)).map(({ segments }) => segments[0])
+  patterns.filter(({ segments }) => segments.some(isParameter)).map(({ segments }) => segments[0])
 )
 
-/** Gives the router the target that the client meant. Refuses a write of which the route would ignore a part. */
-export const exactly = (app: HttpApp.Default): HttpApp.Default =>
-  Effect.flatMap(HttpServerRequest.HttpServerRequest, (request) => {
-    const found = find(request.method, request.url)
-    if (HttpServerResponse.isServerResponse(found)) return Effect.succeed(found)
-    const served = Effect.provideService(app, HttpServerRequest.HttpServerRequest, request.modify({ url: found.url }))
-    if (!isWrite(request.method)) return served
-    const { headers } = NodeHttpServerRequest.toIncomingMessage(request)
-    const objection = objectionTo(headers)
-    if (objection !== undefined) return Effect.succeed(objecting(objection))
-    if (found.takesBody || !hasBody(headers)) return served
-    return Effect.flatMap(
-      Effect.match(text(request, 64, 64), { onFailure: () => false, onSuccess: isBlank }),
-      (isNone) => isNone ? served : Effect.succeed(objecting(needlessBody))
-    )
-  })
+/** Serves the route that the client meant. Refuses a write of which the route would ignore a part. */
+export const exactly = (servings: ReadonlyMap<Route, Serving>): App => (request) => {
+  const found = find(request.method, request.url)
+  if (HttpServerResponse.isServerResponse(found)) return Effect.succeed(found)
+  const { route } = found
+  const served = servings.get(route)!(request, found)
+  if (!isWrite(request.method)) return served
+  const objection = objectionTo(request.headers)
+  if (objection !== undefined) return Effect.succeed(objecting(objection))
+  if (route.payload !== undefined || route.takes !== undefined || !hasBody(request.headers)) return served
+  return Effect.flatMap(
+    Effect.match(text(request, 64, 64), { onFailure: () => false, onSuccess: isBlank }),
+    (isNone) => isNone ? served : Effect.succeed(objecting(needlessBody))
+  )
+}
 
-/** Resolves the target of a request line. */
-export const resolve = (method: string, target: string): Target => {
+/** Returns the target of a request line in its one normal form, or a response if it is invalid. */
+export const resolve = (method: string, target: string): string | Response => {
   const found = find(method, target)
   return HttpServerResponse.isServerResponse(found) ? found : found.url
 }
 
-const find = (
-  method: string,
-  target: string
-): HttpServerResponse.HttpServerResponse | { readonly url: string; readonly takesBody: boolean } => {
+interface Found extends Texts {
+  readonly route: Route
+  readonly url: string
+}
+
+const find = (method: string, target: string): Found | Response => {
   const origin = target.replace(/^https?:\/\/[^/?#]*/i, "") // a proxy includes the host here
   const query = origin.indexOf("?")
   const path = query < 0 ? origin : origin.slice(0, query)
@@ -101,24 +85,37 @@ const find = (
   const named = isData ? segments.slice(start) : segments.filter((segment) => segment !== "")
   const found = patterns.filter((pattern) => fits(pattern, named))
   if (found.length === 0) return refusal(404, isData ? slashes : "there is no such route; /docs lists them")
-  const route = found.find((pattern) => pattern.method === method) ??
-    found.find((pattern) => pattern.method === "GET" && method === "HEAD")
-  if (route === undefined) return wrongMethod(method, found)
-  const exact = route.segments.map((segment, i) => segment ?? encodeURIComponent(named[i]!))
-  const known = queryOf(method, route.parameters, query < 0 ? "" : origin.slice(query + 1))
-  return typeof known === "string"
-    ? { url: `/${exact.join("/")}${known}`, takesBody: route.takesBody }
-    : objecting(known)
+  const pattern = found.find(({ route }) => route.method === method) ??
+    found.find(({ route }) => route.method === "GET" && method === "HEAD")
+  if (pattern === undefined) return wrongMethod(method, found)
+  const known = queryOf(method, pattern.parameters, query < 0 ? "" : origin.slice(query + 1))
+  if (typeof known !== "string") return objecting(known)
+  const exact = pattern.segments.map((segment, i) => isParameter(segment) ? encodeURIComponent(named[i]!) : segment)
+  return {
+    route: pattern.route,
+    url: `/${exact.join("/")}${known}`,
+    path: Object.fromEntries(
+      pattern.segments.flatMap((segment, i) => isParameter(segment) ? [[segment.slice(1), named[i]!]] : [])
+    ),
+    query: valuesIn(new URLSearchParams(known))
+  }
 }
+
+/** A repeated name has a list, which its Schema refuses. */
+const valuesIn = (query: URLSearchParams): Texts["query"] =>
+  Object.fromEntries([...query].map(([name, value]) => {
+    const all = query.getAll(name)
+    return [name, all.length === 1 ? value : all]
+  }))
 
 const slashes = "there is no such route: a key or a name is one segment of the path, and a / in it must be sent as %2F"
 
 const fits = ({ segments }: Pattern, named: ReadonlyArray<string>): boolean =>
   segments.length === named.length &&
-  segments.every((segment, i) => segment === undefined || segment === named[i]!.toLowerCase())
+  segments.every((segment, i) => isParameter(segment) || segment === named[i]!.toLowerCase())
 
-const wrongMethod = (method: string, found: ReadonlyArray<Pattern>): HttpServerResponse.HttpServerResponse => {
-  const allowed = new Set([...found.map((pattern) => pattern.method), "OPTIONS"])
+const wrongMethod = (method: string, found: ReadonlyArray<Pattern>): Response => {
+  const allowed = new Set([...found.map(({ route }) => route.method), "OPTIONS"])
   if (allowed.has("GET")) allowed.add("HEAD")
   const allow = [...allowed].sort().join(", ")
   return method === "OPTIONS"

@@ -12,7 +12,7 @@ export interface Objection {
 
 export const isWrite = (method: string): boolean => method === "PUT" || method === "POST" || method === "DELETE"
 
-/** Returns the query for the router, with only the `known` parameters, or why it is refused. */
+/** Returns the query with only the `known` parameters, or why it is refused. */
 export const queryOf = (method: string, known: ReadonlyArray<string>, query: string): string | Objection => {
   const kept: Array<string> = []
   for (const pair of query.split("&")) {

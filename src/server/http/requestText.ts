@@ -1,20 +1,19 @@
-/** The body of a request, for the routes of the platform. */
-import * as NodeHttpServerRequest from "@effect/platform-node/NodeHttpServerRequest"
-import type * as HttpServerRequest from "@effect/platform/HttpServerRequest"
+/** The body of a request, as an Effect. */
 import * as Effect from "effect/Effect"
 import type * as Api from "../../contract/api.js"
 import { unreadable } from "./refusals.js"
 import { readBytes, readText } from "./requestBody.js"
+import type { Request } from "./routing.js"
 
 /** Returns the body as text. `limit` is the maximum size of a value, which the refusal names. */
 export const text = (
-  request: HttpServerRequest.HttpServerRequest,
+  request: Request,
   maxBytes: number,
   limit: number
 ): Effect.Effect<string, Api.BadRequest | Api.TooLarge | Api.NotExecuted> =>
   Effect.async((resume) =>
     readText(
-      NodeHttpServerRequest.toIncomingMessage(request),
+      request.answer.req,
       maxBytes,
       (text) => resume(Effect.succeed(text)),
       (why) => resume(Effect.fail(unreadable(why, limit)))
@@ -23,12 +22,12 @@ export const text = (
 
 /** Returns the body as it is. */
 export const bytes = (
-  request: HttpServerRequest.HttpServerRequest,
+  request: Request,
   limit: number
 ): Effect.Effect<Uint8Array, Api.BadRequest | Api.TooLarge | Api.NotExecuted> =>
   Effect.async((resume) =>
     readBytes(
-      NodeHttpServerRequest.toIncomingMessage(request),
+      request.answer.req,
       limit,
       (found) => resume(Effect.succeed(found)),
       (why) => resume(Effect.fail(unreadable(why, limit)))

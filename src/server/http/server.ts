@@ -1,11 +1,7 @@
 /** The HTTP server of a node: the routes of `api.ts` over the store and its replica. */
-import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
-import * as HttpApiBuilder from "@effect/platform/HttpApiBuilder"
-import * as HttpRouter from "@effect/platform/HttpRouter"
-import * as HttpServer from "@effect/platform/HttpServer"
+import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
@@ -20,7 +16,6 @@ import type { Address, NetworkService } from "../../network/Network.js"
 import type { Removal } from "../../services/internal/replica/members/removal.js"
 import type { KeyValueService } from "../../services/KeyValue.js"
 import * as Freshness from "../freshness.js"
-import * as DocsPage from "../monitoring/docsPage.js"
 import { EventLog } from "../monitoring/eventLog.js"
 import { nodeFamilies } from "../monitoring/metrics.js"
 import * as StatusPage from "../monitoring/statusPage.js"
@@ -31,13 +26,13 @@ import { keysRoutes } from "../routes/keys.js"
 import { lockRoutes } from "../routes/locks.js"
 import { backupRoutes, memberRoutes } from "../routes/operations.js"
 import { guardResults } from "../routes/resultGuard.js"
-import type { Refuse } from "../security/access.js"
 import { mayOf, refuseBy, whilePermitted } from "../security/access.js"
 import { foreignClaims, leaseAccessOf } from "../security/leaseAccess.js"
-import { comparisonOf, failure, maxComparisonBytes, notExecuted } from "./refusals.js"
+import { comparisonOf, failure, fromEither, maxComparisonBytes, notExecuted } from "./refusals.js"
 import { RequestGate, type Serve } from "./requestGate.js"
-import { exactly } from "./requestTarget.js"
+import { exactly, pages } from "./requestTarget.js"
 import { text } from "./requestText.js"
+import { type Handlers, runnerOf, type Serving, servingsOf } from "./routing.js"
 
 /** The address, the store, the secrets and the limits. */
 export interface Options {
@@ -107,35 +102,27 @@ export const makeUnbound = (options: Omit<Options, "listen">): Effect.Effect<Unb
     const freshness = yield* Freshness.make(store.replica, gate.removed)
     const source = { cluster: options.cluster, replica: store.replica, gate, freshness }
     const executeBatch = executing(store, options.maxValueBytes, may)
-    const routes = HttpApiBuilder.api(Api.api).pipe(
-      Layer.provide([
-        storeRoutes({ ...options, store }),
-        keysRoutes(store, options.maxValueBytes, source, may, leases),
-        batchRoutes(executeBatch, options.maxValueBytes),
-        ...lockRoutes({ ...options, source, leases }),
-        memberRoutes(options),
-        backupRoutes(options),
-        probeRoutes(options, gate, log)
-      ])
-    )
-    const permitted = whilePermitted(options.tokens)
-    const pages = Layer.mergeAll(HttpApiBuilder.middlewareOpenApi(), DocsPage.layer, StatusPage.layer)
-    yield* Layer.build(
-      HttpApiBuilder.serve(gate.middleware).pipe(
-        Layer.provide([pages, HttpApiBuilder.middleware((app) => permitted(exactly(app)))]),
-        Layer.provide(routes),
-        Layer.provide(exactRoutes),
-        Layer.provide([
-          behind(
-            Direct.make(store, options.maxValueBytes, gate, executeBatch),
-            server,
-            gate,
-            options.tokens && refuseBy(options.tokens, gate, may)
-          ),
-          NodeHttpServer.layerContext
-        ])
-      )
-    )
+    const servings = servingsOf({
+      store: storeRoutes({ ...options, store }),
+      keys: keysRoutes(store, options.maxValueBytes, source, may, leases),
+      batches: batchRoutes(executeBatch, options.maxValueBytes),
+      ...lockRoutes({ ...options, source, leases }),
+      members: memberRoutes(options),
+      backups: backupRoutes(options),
+      probes: probeRoutes(options, gate, log)
+    })
+    const app = whilePermitted(options.tokens, exactly(new Map([...servings, ...pageRoutes])))
+    const inFiber = yield* runnerOf((request) => {
+      const refusal = gate.admit(request)
+      return refusal === undefined ? app(request) : Effect.succeed(refusal)
+    })
+    const direct = Direct.make(store, options.maxValueBytes, gate, executeBatch)
+    const isRefused = options.tokens && refuseBy(options.tokens, gate, may)
+    const serve: Serve = (request, answer) => {
+      if (isRefused?.(request, answer) === true) return
+      if (!direct(request, answer)) inFiber(answer)
+    }
+    server.on("request", (request, answer) => answer.isInTurn ? gate.inTurn(answer, serve) : serve(request, answer))
     return {
       http: server,
       drain: gate.drain(drainMillis),
@@ -146,110 +133,82 @@ export const makeUnbound = (options: Omit<Options, "listen">): Effect.Effect<Unb
     }
   })
 
-/**
- * Refuses what the tokens do not permit. Passes requests that `direct` does not serve to the routes of Effect's
- * platform.
- */
-const behind = (
-  direct: Direct.Serve,
-  server: ReturnType<typeof createServer>,
-  gate: RequestGate,
-  isRefused: Refuse | undefined
-) =>
-  Layer.succeed(
-    HttpServer.HttpServer,
-    HttpServer.make({
-      // the server listens later, and this address is not used
-      address: { _tag: "TcpAddress", hostname: "localhost", port: 0 },
-      serve: (app, middleware) =>
-        Effect.map(NodeHttpServer.makeHandler(app, middleware!), (handle) => {
-          const serve: Serve = (request, answer) => {
-            if (isRefused?.(request, answer) === true) return
-            if (!direct(request, answer)) handle(request, answer)
-          }
-          server.on(
-            "request",
-            (request, answer) => answer.isInTurn ? gate.inTurn(answer, serve) : serve(request, answer)
-          )
-        })
+const openApi = Effect.promise(() => import("../monitoring/openApi.js"))
+
+const pageRoutes = new Map<Api.Route, Serving>([
+  [pages.status, () => Effect.succeed(StatusPage.response)],
+  [pages.docs, () => Effect.flatMap(openApi, ({ page }) => page)],
+  [pages.openApi, () => Effect.map(openApi, ({ json }) => json)]
+])
+
+const storeRoutes = (
+  { maxValueBytes, store }: Pick<Options, "maxValueBytes" | "store">
+): Handlers<typeof Api.store> => ({
+  get: ({ path: { key }, urlParams }) =>
+    store.entry(key, urlParams).pipe(
+      Effect.mapError(notExecuted),
+      Effect.flatMap(Option.match({
+        onNone: () => new Api.KeyNotFound({ key }),
+        onSome: (entry) => Effect.succeed(new Api.Found(entry))
+      }))
+    ),
+  put: ({ path: { key }, request, urlParams }) =>
+    Effect.gen(function*() {
+      const value = yield* text(request, maxValueBytes, maxValueBytes)
+      yield* Effect.mapError(store.put(key, value, urlParams), failure)
+      return new Api.Written({ key })
+    }),
+  delete: ({ path: { key }, urlParams }) =>
+    store.delete(key, urlParams).pipe(
+      Effect.mapBoth({ onFailure: failure, onSuccess: (existed) => new Api.Deleted({ key, existed }) })
+    ),
+  cas: ({ path: { key }, request, urlParams }) =>
+    Effect.gen(function*() {
+      const body = yield* text(request, maxComparisonBytes(maxValueBytes), maxValueBytes)
+      const { expected, value } = yield* fromEither(comparisonOf(body, maxValueBytes))
+      const { found, written } = yield* Effect.mapError(
+        store.compareAndSet(key, expected, value, urlParams),
+        failure
+      )
+      return new Api.Compared({ key, written, found: Option.getOrNull(found) })
     })
-  )
-
-/** Every parameter reaches its schema unchanged, and is refused there. A 404 always means an absent key. */
-const exactRoutes = HttpRouter.setRouterConfig({
-  caseSensitive: true,
-  ignoreDuplicateSlashes: false,
-  ignoreTrailingSlash: false,
-  maxParamLength: 1 << 20
 })
-
-const storeRoutes = ({ maxValueBytes, store }: Pick<Options, "maxValueBytes" | "store">) =>
-  HttpApiBuilder.group(Api.api, "store", (handlers) =>
-    handlers
-      .handle("get", ({ path: { key }, urlParams }) =>
-        store.entry(key, urlParams).pipe(
-          Effect.mapError(notExecuted),
-          Effect.flatMap(Option.match({
-            onNone: () => new Api.KeyNotFound({ key }),
-            onSome: (entry) => Effect.succeed(new Api.Found(entry))
-          }))
-        ))
-      .handleRaw("put", ({ path: { key }, request, urlParams }) =>
-        Effect.gen(function*() {
-          const value = yield* text(request, maxValueBytes, maxValueBytes)
-          yield* Effect.mapError(store.put(key, value, urlParams), failure)
-          return new Api.Written({ key })
-        }))
-      .handle("delete", ({ path: { key }, urlParams }) =>
-        store.delete(key, urlParams).pipe(
-          Effect.mapBoth({ onFailure: failure, onSuccess: (existed) => new Api.Deleted({ key, existed }) })
-        ))
-      .handleRaw("cas", ({ path: { key }, request, urlParams }) =>
-        Effect.gen(function*() {
-          const body = yield* text(request, maxComparisonBytes(maxValueBytes), maxValueBytes)
-          const { expected, value } = yield* comparisonOf(body, maxValueBytes)
-          const { found, written } = yield* Effect.mapError(
-            store.compareAndSet(key, expected, value, urlParams),
-            failure
-          )
-          return new Api.Compared({ key, written, found: Option.getOrNull(found) })
-        })))
 
 const probeRoutes = (
   { algorithm, network, removal, store: { replica } }: Omit<Options, "listen">,
   gate: RequestGate,
   log: EventLog
-) =>
-  HttpApiBuilder.group(Api.api, "probes", (handlers) =>
-    handlers
-      .handle("status", () =>
-        Effect.gen(function*() {
-          const status = yield* replica.status
-          log.see(status, yield* Clock.currentTimeMillis)
-          const { restarts } = yield* replica.stats
-          const peers = new Map(status.peers.map(({ lag, match, mode, node }) => [node, { lag, match, mode }]))
-          const removed = removal?.()
-          // a removed member of Raft does not get the entry that removes it
-          const members = status.members.filter(({ node }) => removed === undefined || node !== status.node)
-          return new Api.MemberStatus({
-            ...status,
-            algorithm,
-            leader: removed === undefined ? status.leader ?? null : null,
-            problem: removed ?? status.problem ?? null,
-            events: log.events,
-            lag: status.commitIndex - status.applied,
-            restarts,
-            members: members.map((member) => ({ ...member, ...peers.get(member.node) }))
-          })
-        }))
-      .handle("metrics", () =>
-        Effect.gen(function*() {
-          const families = nodeFamilies(yield* replica.status, yield* replica.stats, yield* network.stats)
-          return Prometheus.render([...families, ...gate.families()])
-        }))
-      .handle("health", () => health(replica, gate, removal?.()))
-      .handle("ready", () => health(replica, gate, removal?.()))
-      .handle("live", () => Effect.map(replica.status, ({ node }) => new Api.Alive({ status: "alive", node }))))
+): Handlers<typeof Api.probes> => ({
+  status: () =>
+    Effect.gen(function*() {
+      const status = yield* replica.status
+      log.see(status, yield* Clock.currentTimeMillis)
+      const { restarts } = yield* replica.stats
+      const peers = new Map(status.peers.map(({ lag, match, mode, node }) => [node, { lag, match, mode }]))
+      const removed = removal?.()
+      // a removed member of Raft does not get the entry that removes it
+      const members = status.members.filter(({ node }) => removed === undefined || node !== status.node)
+      return new Api.MemberStatus({
+        ...status,
+        algorithm,
+        leader: removed === undefined ? status.leader ?? null : null,
+        problem: removed ?? status.problem ?? null,
+        events: log.events,
+        lag: status.commitIndex - status.applied,
+        restarts,
+        members: members.map((member) => ({ ...member, ...peers.get(member.node) }))
+      })
+    }),
+  metrics: () =>
+    Effect.gen(function*() {
+      const families = nodeFamilies(yield* replica.status, yield* replica.stats, yield* network.stats)
+      const contentType = Api.probes.routes.metrics.gives
+      return HttpServerResponse.text(Prometheus.render([...families, ...gate.families()]), { contentType })
+    }),
+  health: () => health(replica, gate, removal?.()),
+  ready: () => health(replica, gate, removal?.()),
+  live: () => Effect.map(replica.status, ({ node }) => new Api.Alive({ status: "alive", node }))
+})
 
 const health = (
   replica: KeyValueService["replica"],

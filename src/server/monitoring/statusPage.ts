@@ -4,7 +4,6 @@
  * The page holds no data, so it needs no token. Its script reads `/status` and `/metrics`, asks for a token if they
  * need one, and keeps it in memory. It loads nothing from elsewhere, and shows everything as text.
  */
-import * as HttpApiBuilder from "@effect/platform/HttpApiBuilder"
 import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import { createHash } from "node:crypto"
 
@@ -102,10 +101,7 @@ const headers = {
   "x-content-type-options": "nosniff"
 }
 
-/** Adds the route to those of the API. */
-export const layer = HttpApiBuilder.Router.use((router) =>
-  router.get("/", HttpServerResponse.text(page, { contentType: "text/html; charset=utf-8", headers }))
-)
+export const response = HttpServerResponse.text(page, { contentType: "text/html; charset=utf-8", headers })
 
 /** Whether a request is for this page. */
 export const isPage = (method: string, url: string): boolean =>

@@ -2,7 +2,6 @@
  * Many small operations in one request. They are proposed in one turn of the event loop, so that the replica makes one
  * log entry of them.
  */
-import * as HttpApiBuilder from "@effect/platform/HttpApiBuilder"
 import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -13,13 +12,24 @@ import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
 import * as Api from "../../contract/api.js"
+import * as Sides from "../../edition/Sides.js"
 import { leaving, unreadRefusal } from "../../http/budget.js"
 import { entryOf } from "../../protocols/key-value/Entries.js"
 import type { Command, Result } from "../../protocols/key-value/KeyValue.js"
 import type { KeyValueService } from "../../services/KeyValue.js"
 import type { OutcomeUnknown, Unavailable } from "../../services/ReplicatedStateMachine.js"
-import { badRequest, bodyOf, failure, halfKey, maxComparisonBytes, plainList, tooLarge } from "../http/refusals.js"
+import {
+  badRequest,
+  bodyOf,
+  failure,
+  fromEither,
+  halfKey,
+  maxComparisonBytes,
+  plainList,
+  tooLarge
+} from "../http/refusals.js"
 import { text } from "../http/requestText.js"
+import type { Handlers, Headers } from "../http/routing.js"
 import type { May } from "../security/access.js"
 import { denied } from "./keys.js"
 
@@ -27,8 +37,6 @@ type Operation = typeof Api.Operation.Type
 type Write = Exclude<Operation, { readonly _tag: "Get" }>
 type Outcome = typeof Api.ShortOutcome.Encoded
 type Tell = (outcome: Outcome) => void
-
-type Headers = Parameters<May>[0]
 
 /** The outcomes of a batch, and their media type. */
 export interface Executed {
@@ -47,7 +55,8 @@ export type ExecuteBatch = (
 export const executing =
   (store: KeyValueService, maxValueBytes: number, may: May): ExecuteBatch => (body, headers, timeoutMillis, onDone) => {
     const read = Either.map(readBatch(body), ({ operations }) => operations.map(inFull))
-    if (Either.isLeft(read)) return onDone(Either.left(read.left))
+    if (Either.isLeft(read)) return onDone(Either.left(Sides.left(read)))
+    const operations = Sides.right(read)
     const refusal = (operation: Operation): Outcome | undefined => {
       const role = operation._tag === "Get" ? "read" : "write"
       const refusal = refusalOf(operation, maxValueBytes) ?? (may(headers, role, operation.key) ? undefined : denied)
@@ -58,9 +67,9 @@ export const executing =
     // `synod/client` names this type. It repeats an operation that was unavailable.
     const isRepeating = headers["accept"]?.includes("application/json") === true
     const room = new Room(isRepeating ? askAgain : tooLargeOutcome)
-    executeAll(store, read.right, { isShort, refusal, room, timeoutMillis }, (outcomes) =>
+    executeAll(store, operations, { isShort, refusal, room, timeoutMillis }, (outcomes) =>
       onDone(
-        room.refusal === tooLargeOutcome && read.right.every(({ _tag }) => _tag === "Get")
+        room.refusal === tooLargeOutcome && operations.every(({ _tag }) => _tag === "Get")
           ? Either.left(answerTooLarge)
           : Either.right({ contentType, body: { outcomes } })
       ))
@@ -99,24 +108,18 @@ const askAgain: Outcome = {
 /** The maximum size of the body of a batch. */
 export const maxBodyBytes = (maxValueBytes: number): number => Api.maxBatchBytes + maxComparisonBytes(maxValueBytes)
 
-export const batchRoutes = (executeBatch: ExecuteBatch, maxValueBytes: number) =>
-  HttpApiBuilder.group(
-    Api.api,
-    "batches",
-    (handlers) =>
-      handlers.handleRaw("execute", ({ request, urlParams: { timeout } }) =>
-        text(request, maxBodyBytes(maxValueBytes), maxValueBytes).pipe(
-          Effect.flatMap((body) =>
-            Effect.async<Executed, Api.BadRequest | Api.TooLarge>((resume) =>
-              executeBatch(body, request.headers, timeout, resume)
-            )
-          ),
-          // in the fiber: the callback of a replica must not throw
-          Effect.map(({ body, contentType }) =>
-            HttpServerResponse.unsafeJson(body, { contentType })
-          )
-        ))
-  )
+export const batchRoutes = (executeBatch: ExecuteBatch, maxValueBytes: number): Handlers<typeof Api.batches> => ({
+  execute: ({ request, urlParams: { timeout } }) =>
+    text(request, maxBodyBytes(maxValueBytes), maxValueBytes).pipe(
+      Effect.flatMap((body) =>
+        Effect.async<Executed, Api.BadRequest | Api.TooLarge>((resume) =>
+          executeBatch(body, request.headers, timeout, (answer) => resume(fromEither(answer)))
+        )
+      ),
+      // in the fiber: the callback of a replica must not throw
+      Effect.map(({ body, contentType }) => HttpServerResponse.unsafeJson(body, { contentType }))
+    )
+})
 
 /** Reads the usual operations without their Schema, which took longer than to execute them. */
 const readBatch = bodyOf("batch", Api.Batch, (json) => {

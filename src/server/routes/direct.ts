@@ -1,12 +1,11 @@
 /**
- * The routes of the store without a fiber, a router and a Schema for each request, which would cost ten times as much
+ * The routes of the store without a fiber and a Schema for each request, which would cost ten times as much
  * as the rest of a request.
  *
  * Paths, queries and statuses come from the API. Unusual requests are left to the routes of `../http/server.ts`, which give the
  * reason for a refusal. Both give the same bytes for requests that both can serve
  * (`test/server/ServerTwins.live.test.ts`).
  */
-import * as HttpApiSchema from "@effect/platform/HttpApiSchema"
 import * as Cause from "effect/Cause"
 import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
@@ -15,6 +14,8 @@ import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
 import type * as Http from "node:http"
 import * as Api from "../../contract/api.js"
+import { statusOf } from "../../edition/Annotations.js"
+import * as Sides from "../../edition/Sides.js"
 import type { Answer } from "../../http/answer.js"
 import { entryOf } from "../../protocols/key-value/Entries.js"
 import type { Command, Result } from "../../protocols/key-value/KeyValue.js"
@@ -87,8 +88,8 @@ export const make = (
       withText(asked, maxComparisonBytes(maxValueBytes), (body) => {
         const { answer, key } = asked
         const comparison = comparisonOf(body, maxValueBytes)
-        if (Either.isLeft(comparison)) return refuse(answer, comparison.left)
-        const { expected, value } = comparison.right
+        if (Either.isLeft(comparison)) return refuse(answer, Sides.left(comparison))
+        const { expected, value } = Sides.right(comparison)
         propose(
           asked,
           { _tag: "CompareAndSet", key, from: expected ?? undefined, to: value },
@@ -97,13 +98,13 @@ export const make = (
       })
   }
   const routes = new Map(
-    Object.values(Api.store.endpoints).map((endpoint) => {
-      const [before, after] = endpoint.path.split(":key")
-      const handle = handlers[endpoint.name]
+    Object.entries(Api.store.routes).map(([name, route]) => {
+      const [before, after] = route.url.split(":key")
+      const handle = handlers[name]
       if (before !== prefix || after === undefined || handle === undefined) {
-        throw new Error(`no direct route for ${endpoint.name}`)
+        throw new Error(`no direct route for ${name}`)
       }
-      return [`${endpoint.method}${after}`, { handle, queryOf: queryOf(endpoint.urlParamsSchema) }]
+      return [`${route.method}${after}`, { handle, queryOf: queryOf(route.urlParams) }]
     })
   )
 
@@ -156,8 +157,8 @@ const batching =
             request.headers as Record<string, string>,
             undefined,
             answer.guard((outcome) => {
-              if (Either.isLeft(outcome)) return refuse(answer, outcome.left)
-              const { body, contentType } = outcome.right
+              if (Either.isLeft(outcome)) return refuse(answer, Sides.left(outcome))
+              const { body, contentType } = Sides.right(outcome)
               respond(answer, executed, JSON.stringify(body), contentType)
             })
           )
@@ -182,7 +183,7 @@ const gathering = (): (ask: () => void) => void => {
 }
 
 const prefix = "/kv/"
-const batchPath = Api.batches.endpoints["execute"]!.path
+const batchPath = Api.batches.routes.execute.url
 
 const noQuery: Query = {}
 
@@ -198,8 +199,8 @@ const keyOf = (segment: string): string | undefined => {
 }
 
 /** Returns the query, or undefined if the API refuses it, or a name is unknown or repeated. */
-const queryOf = (schema: Option.Option<Schema.Schema<Query, unknown>>): (text: string) => Query | undefined => {
-  const decode = Schema.decodeUnknownOption(Option.getOrThrow(schema), { onExcessProperty: "error" })
+const queryOf = (schema: typeof Api.Reading | typeof Api.Deadline): (text: string) => Query | undefined => {
+  const decode = Schema.decodeUnknownOption(schema as typeof Api.Reading, { onExcessProperty: "error" })
   return (text) => {
     const pairs = [...new URLSearchParams(text)]
     const record = Object.fromEntries(pairs)
@@ -215,22 +216,24 @@ const respond = (answer: Answer, status: number, body: string, contentType = "ap
 }
 
 /** Sends a response of the API, given in its encoded form. */
-const as = <A, I>(schema: Schema.Schema<A, I>, status: number) => (answer: Answer, body: I): void =>
-  respond(answer, status, JSON.stringify(body))
+const as = <S extends Schema.Schema.AnyNoContext>(schema: S) => {
+  const status = statusOf(schema)
+  return (answer: Answer, body: S["Encoded"]): void => respond(answer, status, JSON.stringify(body))
+}
 
-const found = as(Api.Found, HttpApiSchema.getStatusSuccess(Api.Found))
-const written = as(Api.Written, HttpApiSchema.getStatusSuccess(Api.Written))
-const deleted = as(Api.Deleted, HttpApiSchema.getStatusSuccess(Api.Deleted))
-const compared = as(Api.Compared, HttpApiSchema.getStatusSuccess(Api.Compared))
-const executed = HttpApiSchema.getStatusSuccess(Api.Outcomes)
-const absent = as(Api.KeyNotFound, HttpApiSchema.getStatusError(Api.KeyNotFound))
+const found = as(Api.Found)
+const written = as(Api.Written)
+const deleted = as(Api.Deleted)
+const compared = as(Api.Compared)
+const executed = statusOf(Api.Outcomes)
+const absent = as(Api.KeyNotFound)
 
 const Refusal = Schema.Union(Api.BadRequest, Api.TooLarge, Api.NotExecuted, Api.MaybeExecuted)
 const encodeRefusal = Schema.encodeSync(Refusal)
 
 const refuse = (answer: Answer, refusal: typeof Refusal.Type): void => {
   const schema = Refusal.members.find((member) => refusal instanceof member)!
-  respond(answer, HttpApiSchema.getStatusError(schema), JSON.stringify(encodeRefusal(refusal)))
+  respond(answer, statusOf(schema), JSON.stringify(encodeRefusal(refusal)))
 }
 
 const fail = (answer: Answer, cause: Cause.Cause<Unavailable | OutcomeUnknown>): void => {

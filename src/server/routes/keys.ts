@@ -1,5 +1,4 @@
 /** The routes for many keys of the store. */
-import * as HttpApiBuilder from "@effect/platform/HttpApiBuilder"
 import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -11,6 +10,7 @@ import type { Transaction } from "../http/refusals.js"
 import {
   badRequest,
   failure,
+  fromEither,
   leaseOf,
   maxComparisonBytes,
   notExecuted,
@@ -18,6 +18,7 @@ import {
   transactionOf
 } from "../http/refusals.js"
 import { bytes, text } from "../http/requestText.js"
+import type { Handlers } from "../http/routing.js"
 import type { May, Need } from "../security/access.js"
 import { forbidden } from "../security/access.js"
 import type { LeaseAccess } from "../security/leaseAccess.js"
@@ -30,75 +31,74 @@ export const keysRoutes = (
   source: Source,
   may: May,
   leases: LeaseAccess
-) =>
-  HttpApiBuilder.group(Api.api, "keys", (handlers) =>
-    handlers
-      .handle("list", ({ urlParams: { prefix = "", ...options } }) =>
-        store.list(prefix, options).pipe(
-          Effect.mapBoth({
-            onFailure: (error) =>
-              error._tag === "Compacted"
-                ? compacted(error)
-                : notExecuted(error),
-            onSuccess: (page) => new Api.Listed(page)
-          })
-        ))
-      .handleRaw("watch", ({ request, urlParams }) => watch(source, request, urlParams))
-      .handleRaw("transact", ({ request, urlParams }) =>
-        Effect.gen(function*() {
-          const body = yield* text(request, maxComparisonBytes(maxValueBytes), maxValueBytes)
-          const transaction = yield* transactionOf(body, maxValueBytes)
-          const needs = needsOf(transaction)
-          // an empty transaction enters the log too, and makes the store keep revisions
-          if (needs.length === 0 && !may(request.headers, "write")) return yield* denied
-          if (!needs.every((need) => may(request.headers, ...need))) return yield* denied
-          yield* leases.check(request.headers, leasesOf(transaction), urlParams)
-          const transacted = yield* Effect.mapError(
-            store.transact(transaction, urlParams),
-            (error) => refusal(error, maxValueBytes)
-          )
-          // encoding by the Schema takes as long as the transaction
-          return HttpServerResponse.unsafeJson(transacted satisfies typeof Api.Transacted.Encoded)
-        }))
-      .handleRaw("getBytes", ({ path: { key }, urlParams }) =>
-        Effect.gen(function*() {
-          const found = yield* Effect.mapError(store.entry(key, urlParams), notExecuted)
-          if (Option.isNone(found)) return yield* new Api.KeyNotFound({ key })
-          if (!found.value.value.isWellFormed()) return yield* halfValue
-          const { bytes, contentType = "" } = contentOf(found.value)
-          return HttpServerResponse.uint8Array(bytes, {
-            contentType: isHeader(contentType) ? contentType : "application/octet-stream",
-            headers: inert
-          })
-        }))
-      .handleRaw("putBytes", ({ path: { key }, request, urlParams: { lease, ...options } }) =>
-        Effect.gen(function*() {
-          const body = yield* bytes(request, maxValueBytes)
-          yield* leases.check(request.headers, [lease], options)
-          const contentType = request.headers["content-type"]
-          return new Api.Transacted(
-            yield* Effect.mapError(
-              store.putBytes(key, { bytes: body, contentType, lease }, options),
-              (error) => refusal(error, maxValueBytes)
-            )
-          )
-        }))
-      .handleRaw("grantLease", ({ request, urlParams }) =>
-        Effect.gen(function*() {
-          if (!may(request.headers, "write")) return yield* denied
-          const { ttl } = yield* leaseOf(yield* text(request, maxValueBytes, maxValueBytes))
-          return new Api.Leased(yield* leases.grant(request.headers, ttl, urlParams))
-        }))
-      .handle("keepAlive", ({ path: { lease }, request, urlParams }) =>
-        Effect.zipRight(
-          leases.check(request.headers, [lease], urlParams),
-          leased(store.leases.keepAlive(lease, urlParams))
-        ))
-      .handle("revokeLease", ({ path: { lease }, request, urlParams }) =>
-        Effect.zipRight(
-          leases.check(request.headers, [lease], urlParams),
-          leased(store.leases.revoke(lease, urlParams))
-        )))
+): Handlers<typeof Api.keys> => ({
+  list: ({ urlParams: { prefix = "", ...options } }) =>
+    store.list(prefix, options).pipe(
+      Effect.mapBoth({
+        onFailure: (error) =>
+          error._tag === "Compacted"
+            ? compacted(error)
+            : notExecuted(error),
+        onSuccess: (page) => new Api.Listed(page)
+      })
+    ),
+  watch: ({ request, urlParams }) => watch(source, request, urlParams),
+  transact: ({ request, urlParams }) =>
+    Effect.gen(function*() {
+      const body = yield* text(request, maxComparisonBytes(maxValueBytes), maxValueBytes)
+      const transaction = yield* fromEither(transactionOf(body, maxValueBytes))
+      const needs = needsOf(transaction)
+      // an empty transaction enters the log too, and makes the store keep revisions
+      if (needs.length === 0 && !may(request.headers, "write")) return yield* denied
+      if (!needs.every((need) => may(request.headers, ...need))) return yield* denied
+      yield* leases.check(request.headers, leasesOf(transaction), urlParams)
+      const transacted = yield* Effect.mapError(
+        store.transact(transaction, urlParams),
+        (error) => refusal(error, maxValueBytes)
+      )
+      // encoding by the Schema takes as long as the transaction
+      return HttpServerResponse.unsafeJson(transacted satisfies typeof Api.Transacted.Encoded)
+    }),
+  getBytes: ({ path: { key }, urlParams }) =>
+    Effect.gen(function*() {
+      const found = yield* Effect.mapError(store.entry(key, urlParams), notExecuted)
+      if (Option.isNone(found)) return yield* new Api.KeyNotFound({ key })
+      if (!found.value.value.isWellFormed()) return yield* halfValue
+      const { bytes, contentType = "" } = contentOf(found.value)
+      return HttpServerResponse.uint8Array(bytes, {
+        contentType: isHeader(contentType) ? contentType : "application/octet-stream",
+        headers: inert
+      })
+    }),
+  putBytes: ({ path: { key }, request, urlParams: { lease, ...options } }) =>
+    Effect.gen(function*() {
+      const body = yield* bytes(request, maxValueBytes)
+      yield* leases.check(request.headers, [lease], options)
+      const contentType = request.headers["content-type"]
+      return new Api.Transacted(
+        yield* Effect.mapError(
+          store.putBytes(key, { bytes: body, contentType, lease }, options),
+          (error) => refusal(error, maxValueBytes)
+        )
+      )
+    }),
+  grantLease: ({ request, urlParams }) =>
+    Effect.gen(function*() {
+      if (!may(request.headers, "write")) return yield* denied
+      const { ttl } = yield* fromEither(leaseOf(yield* text(request, maxValueBytes, maxValueBytes)))
+      return new Api.Leased(yield* leases.grant(request.headers, ttl, urlParams))
+    }),
+  keepAlive: ({ path: { lease }, request, urlParams }) =>
+    Effect.zipRight(
+      leases.check(request.headers, [lease], urlParams),
+      leased(store.leases.keepAlive(lease, urlParams))
+    ),
+  revokeLease: ({ path: { lease }, request, urlParams }) =>
+    Effect.zipRight(
+      leases.check(request.headers, [lease], urlParams),
+      leased(store.leases.revoke(lease, urlParams))
+    )
+})
 
 export const denied = new Api.Forbidden({ executed: false, message: forbidden })
 

@@ -1,13 +1,11 @@
 /** The routes for locks and elections. */
-import type { Headers } from "@effect/platform/Headers"
-import * as HttpApiBuilder from "@effect/platform/HttpApiBuilder"
-import type * as HttpServerRequest from "@effect/platform/HttpServerRequest"
 import * as Effect from "effect/Effect"
 import * as Api from "../../contract/api.js"
 import type { KeyValueService, LeaseNotFound } from "../../services/KeyValue.js"
 import type { OutcomeUnknown, ProposeOptions, Unavailable } from "../../services/ReplicatedStateMachine.js"
-import { claimOf, failure, notExecuted } from "../http/refusals.js"
+import { claimOf, failure, fromEither, notExecuted } from "../http/refusals.js"
 import { text } from "../http/requestText.js"
+import type { Handlers, Headers, Request } from "../http/routing.js"
 import type { LeaseAccess } from "../security/leaseAccess.js"
 import { refusal } from "./keys.js"
 import type { Claim, KeyTaken } from "./lockQueue.js"
@@ -40,38 +38,32 @@ export const lockRoutes = (options: Options) => {
       Effect.catchTag("LeaseNotFound", () => Effect.succeed(false)),
       Effect.map((released) => new Api.Released({ key, released }))
     )
-  const locks = HttpApiBuilder.group(Api.api, "locks", (handlers) =>
-    handlers
-      .handleRaw("acquire", ({ path: { key }, request, urlParams }) => claim(key, request, urlParams))
-      .handle("look", ({ path: { key }, urlParams }) => look(key, urlParams))
-      .handle("renew", ({ path: { key, lease }, request, urlParams }) =>
-        Effect.gen(function*() {
-          const [holder] = yield* Effect.mapError(queue.look(key, urlParams), notExecuted)
-          if (holder?.lease !== lease) return yield* notHeld(key, lease)
-          yield* Effect.mapError(
-            leases.check(request.headers, [lease], urlParams),
-            (error) => error._tag === "LeaseNotFound" ? notHeld(key, lease) : error
-          )
-          yield* Effect.mapError(
-            store.leases.keepAlive(lease, urlParams),
-            (error) => error._tag === "LeaseNotFound" ? notHeld(key, lease) : failure(error)
-          )
-          return new Api.Held({ key, ...holder })
-        }))
-      .handle(
-        "release",
-        ({ path: { key, lease }, request, urlParams }) => leave(key, lease, request.headers, urlParams)
-      ))
-  const elections = HttpApiBuilder.group(Api.api, "elections", (handlers) =>
-    handlers
-      .handleRaw("campaign", ({ path: { key }, request, urlParams }) => claim(key, request, urlParams))
-      .handle("leader", ({ path: { key }, urlParams }) => look(key, urlParams))
-      .handleRaw("observe", ({ path: { key }, request }) => observe(source, request, queue, key))
-      .handle(
-        "resign",
-        ({ path: { key, lease }, request, urlParams }) => leave(key, lease, request.headers, urlParams)
-      ))
-  return [locks, elections] as const
+  const locks: Handlers<typeof Api.locks> = {
+    acquire: ({ path: { key }, request, urlParams }) => claim(key, request, urlParams),
+    look: ({ path: { key }, urlParams }) => look(key, urlParams),
+    renew: ({ path: { key, lease }, request, urlParams }) =>
+      Effect.gen(function*() {
+        const [holder] = yield* Effect.mapError(queue.look(key, urlParams), notExecuted)
+        if (holder?.lease !== lease) return yield* notHeld(key, lease)
+        yield* Effect.mapError(
+          leases.check(request.headers, [lease], urlParams),
+          (error) => error._tag === "LeaseNotFound" ? notHeld(key, lease) : error
+        )
+        yield* Effect.mapError(
+          store.leases.keepAlive(lease, urlParams),
+          (error) => error._tag === "LeaseNotFound" ? notHeld(key, lease) : failure(error)
+        )
+        return new Api.Held({ key, ...holder })
+      }),
+    release: ({ path: { key, lease }, request, urlParams }) => leave(key, lease, request.headers, urlParams)
+  }
+  const elections: Handlers<typeof Api.elections> = {
+    campaign: ({ path: { key }, request, urlParams }) => claim(key, request, urlParams),
+    leader: ({ path: { key }, urlParams }) => look(key, urlParams),
+    observe: ({ path: { key }, request }) => observe(source, request, queue, key),
+    resign: ({ path: { key, lease }, request, urlParams }) => leave(key, lease, request.headers, urlParams)
+  }
+  return { locks, elections }
 }
 
 type Waiting = ProposeOptions & { readonly wait?: number }
@@ -138,9 +130,9 @@ const claiming = (queue: LockQueue, { leases, maxValueBytes, source: { freshness
       )
     })
 
-  return (key: string, request: HttpServerRequest.HttpServerRequest, options: Waiting) =>
+  return (key: string, request: Request, options: Waiting) =>
     Effect.gen(function*() {
-      const asked = yield* claimOf(yield* text(request, maxValueBytes, maxValueBytes))
+      const asked = yield* fromEither(claimOf(yield* text(request, maxValueBytes, maxValueBytes)))
       return yield* attempt(key, asked, request.headers, options).pipe(
         Effect.retry({ while: ({ _tag }) => _tag === "KeyTaken" && asked.lease === undefined && !gate.isDraining }),
         Effect.catchTag("KeyTaken", (error) => Effect.fail(asked.lease === undefined ? stopping : unusable(error)))
@@ -148,7 +140,7 @@ const claiming = (queue: LockQueue, { leases, maxValueBytes, source: { freshness
     })
 }
 
-/** Every release of the client tries a new lease after this error. */
+/** The client tries a new lease after this error. */
 const unusable = ({ key }: KeyTaken) =>
   new Api.LeaseNotFound({
     executed: false,

@@ -1,6 +1,4 @@
 /** The routes of an operator. */
-import * as NodeHttpServerRequest from "@effect/platform-node/NodeHttpServerRequest"
-import * as HttpApiBuilder from "@effect/platform/HttpApiBuilder"
 import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
@@ -20,7 +18,8 @@ import { AdministrationRefused } from "../../services/ReplicatedStateMachine.js"
 import { turn } from "../../time/EventLoop.js"
 import type { Head } from "../backupFormat.js"
 import { backupOf } from "../backupFormat.js"
-import { failure, notExecuted } from "../http/refusals.js"
+import { failure, fromEither, notExecuted } from "../http/refusals.js"
+import type { Handlers } from "../http/routing.js"
 
 interface Options {
   readonly cluster?: string | undefined
@@ -29,34 +28,33 @@ interface Options {
   readonly store: Pick<KeyValueService, "replica">
 }
 
-export const memberRoutes = ({ algorithm, removal, store: { replica } }: Options) =>
-  HttpApiBuilder.group(Api.api, "members", (handlers) =>
-    handlers
-      .handle("add", ({ path: { node }, urlParams: { role, ...options } }) =>
-        Effect.gen(function*() {
-          if (algorithm === "pbft") return yield* refusal(new AdministrationRefused({ reason: "Unsupported" }))
-          const existed = yield* Effect.mapError(
-            Changes.add(replica, NodeId.make(node), role !== "learner", options),
-            refusal
-          )
-          return new Api.Added({ node, existed })
-        }))
-      .handle("remove", ({ path: { node }, urlParams }) =>
-        Effect.gen(function*() {
-          const id = NodeId.make(node)
-          const existed = yield* Effect.mapError(Changes.remove(replica, id, urlParams), refusal)
-          if (existed && removal !== undefined) yield* removal.announce(id)
-          return new Api.Removed({ node, existed })
-        }))
-      .handle("transfer", ({ urlParams: { to, ...options } }) =>
-        Effect.gen(function*() {
-          const next = to === undefined ? undefined : NodeId.make(to)
-          yield* Effect.mapError(replica.transferLeadership({ ...options, to: next }), refusal)
-          // the transfer ends when the election begins, and a read waits for its winner
-          yield* Effect.ignore(replica.read(() => undefined, options))
-          const { leader = null, term } = yield* replica.status
-          return new Api.Transferred({ leader, term })
-        })))
+export const memberRoutes = ({ algorithm, removal, store: { replica } }: Options): Handlers<typeof Api.members> => ({
+  add: ({ path: { node }, urlParams: { role, ...options } }) =>
+    Effect.gen(function*() {
+      if (algorithm === "pbft") return yield* refusal(new AdministrationRefused({ reason: "Unsupported" }))
+      const existed = yield* Effect.mapError(
+        Changes.add(replica, NodeId.make(node), role !== "learner", options),
+        refusal
+      )
+      return new Api.Added({ node, existed })
+    }),
+  remove: ({ path: { node }, urlParams }) =>
+    Effect.gen(function*() {
+      const id = NodeId.make(node)
+      const existed = yield* Effect.mapError(Changes.remove(replica, id, urlParams), refusal)
+      if (existed && removal !== undefined) yield* removal.announce(id)
+      return new Api.Removed({ node, existed })
+    }),
+  transfer: ({ urlParams: { to, ...options } }) =>
+    Effect.gen(function*() {
+      const next = to === undefined ? undefined : NodeId.make(to)
+      yield* Effect.mapError(replica.transferLeadership({ ...options, to: next }), refusal)
+      // the transfer ends when the election begins, and a read waits for its winner
+      yield* Effect.ignore(replica.read(() => undefined, options))
+      const { leader = null, term } = yield* replica.status
+      return new Api.Transferred({ leader, term })
+    })
+})
 
 const refusal = (error: AdministrationRefused | Unavailable | OutcomeUnknown) =>
   error._tag === "AdministrationRefused"
@@ -95,44 +93,39 @@ const held = (replica: KeyValueService["replica"]): Take => (store) =>
 const incomplete = (why: string) =>
   new Api.NotExecuted({ executed: false, reason: "NoLeader", message: `${why}; nothing was executed` })
 
-export const backupRoutes = ({ cluster = "synod", store: { replica } }: Options) => {
+export const backupRoutes = ({ cluster = "synod", store: { replica } }: Options): Handlers<typeof Api.backups> => {
   let backups = 0
   const admitted = Effect.acquireRelease(
     Effect.suspend(() => backups < maxBackups ? Effect.succeed(backups++) : Effect.fail(tooMany)),
     () => Effect.sync(() => backups--)
   )
-  return HttpApiBuilder.group(
-    Api.api,
-    "backups",
-    (handlers) =>
-      handlers.handleRaw("backup", ({ request, urlParams }) =>
-        Effect.gen(function*() {
-          yield* admitted
-          const { node } = yield* replica.status
-          const isLocal = urlParams.level === "stale" || urlParams.level === "sequential"
-          const take = isLocal ? held(replica) : applied
-          // the wait for the cluster can be interrupted, and the taking of the snapshot cannot
-          const refused = replica.read(
-            (): Either.Either<unknown, string> => isLocal ? tailOf(replica) : Either.void,
-            urlParams
+  return {
+    backup: ({ urlParams }) =>
+      Effect.gen(function*() {
+        yield* admitted
+        const { node } = yield* replica.status
+        const isLocal = urlParams.level === "stale" || urlParams.level === "sequential"
+        const take = isLocal ? held(replica) : applied
+        // the wait for the cluster can be interrupted, and the taking of the snapshot cannot
+        const refused = replica.read(
+          (): Either.Either<unknown, string> => isLocal ? tailOf(replica) : Either.void,
+          urlParams
+        )
+        yield* Effect.flatMap(Effect.mapError(refused, notExecuted), (tail) =>
+          fromEither(Either.mapLeft(tail, incomplete)))
+        const taken = replica.read(take, { level: "stale" }).pipe(
+          Effect.mapError(notExecuted),
+          Effect.flatMap((found) =>
+            fromEither(Either.mapLeft(found, incomplete))
           )
-          yield* Effect.flatMap(Effect.mapError(refused, notExecuted), (tail) => Either.mapLeft(tail, incomplete))
-          const taken = replica.read(take, { level: "stale" }).pipe(
-            Effect.mapError(notExecuted),
-            Effect.flatMap((found) => Either.mapLeft(found, incomplete))
-          )
-          const { log, snapshot } = yield* Effect.acquireRelease(taken, (open) => Effect.sync(open.snapshot.close))
-          let isWhole = false
-          // the server would end a failed stream like a complete one, and `curl` would report success
-          const breakOff = () => isWhole || NodeHttpServerRequest.toServerResponse(request).destroy()
-          const pieces = Stream.fromEffect(snapshot.count).pipe(
-            Stream.map((keys) => backupOf(snapshot, { cluster, node, keys, log })),
-            Stream.flatMap((backup) => Stream.fromIteratorSucceed(backup, 1)),
-            Stream.tap(() => turn),
-            Stream.onDone(() => Effect.sync(() => isWhole = true)),
-            Stream.ensuring(Effect.sync(breakOff))
-          )
-          return HttpServerResponse.stream(pieces, { contentType: "application/x-ndjson" })
-        }))
-  )
+        )
+        const { log, snapshot } = yield* Effect.acquireRelease(taken, (open) => Effect.sync(open.snapshot.close))
+        const pieces = Stream.fromEffect(snapshot.count).pipe(
+          Stream.map((keys) => backupOf(snapshot, { cluster, node, keys, log })),
+          Stream.flatMap((backup) => Stream.fromIteratorSucceed(backup, 1)),
+          Stream.tap(() => turn)
+        )
+        return HttpServerResponse.stream(pieces, { contentType: "application/x-ndjson" })
+      })
+  }
 }

@@ -2,14 +2,11 @@
  * The responses that are server-sent events: watches, and observers of elections. Each periodic event proves that the
  * member is fresh, and a stream ends when its member cannot serve.
  */
-import * as NodeHttpServerRequest from "@effect/platform-node/NodeHttpServerRequest"
-import type * as HttpServerRequest from "@effect/platform/HttpServerRequest"
 import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import type * as Api from "../../contract/api.js"
-import type { Answer } from "../../http/answer.js"
 import type { Change, WatchOptions } from "../../services/internal/key-value/watch.js"
 import { progressing } from "../../services/internal/key-value/watch.js"
 import type { KeyValueService } from "../../services/KeyValue.js"
@@ -17,6 +14,7 @@ import { Compacted } from "../../services/ReplicatedStateMachine.js"
 import type { Freshness } from "../freshness.js"
 import { notExecuted } from "../http/refusals.js"
 import type { RequestGate } from "../http/requestGate.js"
+import type { Request } from "../http/routing.js"
 import type { LockQueue } from "./lockQueue.js"
 
 /** How often a stream gives a sign of life. It also keeps proxies from closing the connection. */
@@ -30,8 +28,6 @@ export interface Source {
   readonly freshness: Freshness
 }
 
-type Request = HttpServerRequest.HttpServerRequest
-
 /** JSON has no line breaks, so the data are one line. */
 const event = (name: string, data: object, id?: number): string =>
   `event: ${name}\n${id === undefined ? "" : `id: ${id}\n`}data: ${JSON.stringify(data)}\n\n`
@@ -40,7 +36,7 @@ const unavailable = ({ _tag, executed, message, reason }: Api.NotExecuted): stri
   event("unavailable", { _tag, executed, reason, message })
 
 const respond = ({ cluster = "synod", gate }: Source, request: Request, events: Stream.Stream<string>) => {
-  gate.markStream(NodeHttpServerRequest.toServerResponse(request) as Answer) // every response has this class
+  gate.markStream(request.answer)
   return HttpServerResponse.stream(Stream.encodeText(events), {
     contentType: "text/event-stream",
     headers: { "cache-control": "no-store", "synod-cluster": encodeURIComponent(cluster) }

@@ -2,10 +2,7 @@
  * Decides which HTTP requests a token permits. The target of a request says what it needs. A route that is not named
  * here needs the role `admin`, so a new route is closed until somebody opens it.
  */
-import * as NodeHttpServerRequest from "@effect/platform-node/NodeHttpServerRequest"
-import type * as HttpApp from "@effect/platform/HttpApp"
 import * as HttpBody from "@effect/platform/HttpBody"
-import * as HttpServerRequest from "@effect/platform/HttpServerRequest"
 import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
@@ -16,13 +13,14 @@ import type { Role, Token, Tokens } from "../../http/tokens.js"
 import { permits } from "../../http/tokens.js"
 import type { RequestGate } from "../http/requestGate.js"
 import { resolve } from "../http/requestTarget.js"
+import type { App, Headers } from "../http/routing.js"
 import { isPage } from "../monitoring/statusPage.js"
 
 /** A role for a key, or for all keys with a prefix. */
 export type Need = readonly [role: Role, key: string]
 
 /** Whether the client of a request has a role for a key, or for any key. */
-export type May = (headers: { readonly [name: string]: string | undefined }, role: Role, key?: string) => boolean
+export type May = (headers: Headers, role: Role, key?: string) => boolean
 
 /** Whether a key is a claim whose lease a token may not use. To delete the key would release the lock. */
 export type IsForeignClaim = (token: Token, key: string) => boolean
@@ -86,11 +84,11 @@ export const refuseBy =
   }
 
 /**
- * Middleware that ends a stream, or the wait for a lock, as soon as its token no longer permits it. Other requests have
+ * Ends a stream, or the wait for a lock, as soon as its token no longer permits it. Other requests have
  * a deadline, and are completed.
  */
-export const whilePermitted = (tokens: Tokens | undefined) => (app: HttpApp.Default): HttpApp.Default =>
-  tokens === undefined ? app : Effect.flatMap(HttpServerRequest.HttpServerRequest, (request) => {
+export const whilePermitted = (tokens: Tokens | undefined, app: App): App =>
+  tokens === undefined ? app : (request) => {
     const { headers, method, url } = request
     const revoked = Effect.async<Refusal>((resume) => {
       const check = (): void => {
@@ -105,18 +103,17 @@ export const whilePermitted = (tokens: Tokens | undefined) => (app: HttpApp.Defa
     })
     if (isClaim(method, url)) {
       const refused = Effect.map(revoked, ({ body, ...head }) => HttpServerResponse.unsafeJson(body, head))
-      return Effect.interruptible(Effect.raceFirst(app, refused))
+      return Effect.raceFirst(app(request), refused)
     }
-    return Effect.map(app, (response) => {
+    return Effect.map(app(request), (response) => {
       const { body } = response
       if (body._tag !== "Stream") return response
       // a backup that ends in order would look complete
-      const breakOff = () =>
-        body.contentType === "text/event-stream" || NodeHttpServerRequest.toServerResponse(request).destroy()
+      const breakOff = () => body.contentType === "text/event-stream" || request.answer.destroy()
       const stream = Stream.interruptWhen(body.stream, Effect.map(revoked, breakOff))
       return HttpServerResponse.setBody(response, HttpBody.stream(stream, body.contentType, body.contentLength))
     })
-  })
+  }
 
 const isClaim = (method: string, url: string): boolean => {
   const target = resolve(method, url)

@@ -2,10 +2,13 @@
  * How `synod actors` reaches the nodes of an application. A read goes to one node after the other. A change goes to the
  * next node only if the last one cannot have received it.
  */
+import * as HttpBody from "@effect/platform/HttpBody"
 import type * as HttpClient from "@effect/platform/HttpClient"
 import * as HttpClientRequest from "@effect/platform/HttpClientRequest"
 import type { HttpClientResponse } from "@effect/platform/HttpClientResponse"
+import type * as UrlParams from "@effect/platform/UrlParams"
 import * as Effect from "effect/Effect"
+import * as ParseResult from "effect/ParseResult"
 import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import type { Scope } from "effect/Scope"
@@ -13,7 +16,7 @@ import * as Stream from "effect/Stream"
 import { type Input, type Name, type Output, type Route, routes } from "../../../contract/actors/api.js"
 import { BadInput, CheckFailed, Undecided } from "../../Errors.js"
 import { status } from "../../Output.js"
-import { type Failure, type Given, httpOf, isUnsent, reasonOf, urlsOf } from "../admin/connection.js"
+import { type Failure, foreignStatusOf, type Given, httpOf, isUnsent, reasonOf, urlsOf } from "../admin/connection.js"
 import { safe } from "./text.js"
 
 /** `Undecided` says that a change may have been made. */
@@ -125,8 +128,8 @@ const request = (
       ({ message }) => ({ _tag: "BadRequest", message })
     )
     const plain = route.method === "GET"
-      ? HttpClientRequest.get(url + route.path, { urlParams: encoded })
-      : HttpClientRequest.bodyUnsafeJson(HttpClientRequest.post(url + route.path), encoded)
+      ? HttpClientRequest.get(url + route.path, { urlParams: encoded as UrlParams.Input }) // the input of a GET is encoded as strings
+      : HttpClientRequest.post(url + route.path, { body: HttpBody.text(JSON.stringify(encoded), "application/json") })
     const response = yield* http.execute(token === null ? plain : HttpClientRequest.bearerToken(plain, token))
     const { status } = response
     if (status === 200) return response
@@ -141,7 +144,7 @@ const request = (
 const foreign = "the answer is not from the API of durable actors"
 
 const explain = (url: string, error: Failure): string => {
-  const isForeign = error._tag === "ParseError" || error._tag === "ResponseError"
+  const isForeign = ParseResult.isParseError(error) || foreignStatusOf(error) !== undefined
   return `${url}: ${safe(isForeign ? foreign : error._tag === "Forbidden" ? error.message : reasonOf(error))}`
 }
 

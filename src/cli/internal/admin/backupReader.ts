@@ -1,9 +1,11 @@
 /** Reads a backup, and checks all of it. */
 import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
 import * as Stream from "effect/Stream"
 import { createHash } from "node:crypto"
 import type { ActorArchiveError } from "../../../cluster/internal/backup/error.js"
 import type { Pieces } from "../../../cluster/internal/backup/open.js"
+import * as Sides from "../../../edition/Sides.js"
 import { asUtf8, nameOf } from "../../../input/files.js"
 import type { Head } from "../../../server/backupFormat.js"
 import { foreign, readHead, readLine } from "../../../server/backupFormat.js"
@@ -102,8 +104,8 @@ export class Reader {
     if (this.isOver) return text.trim() === "" ? undefined : `line ${this.count}: follows the end of the backup`
     if (this.head === undefined) {
       const head = readHead(text)
-      if (head._tag === "Left") return head.left
-      this.head = head.right
+      if (Either.isLeft(head)) return Sides.left(head)
+      this.head = Sides.right(head)
       this.hash.update(bytes)
       this.sink.begin({ begun: this.head.begun, revision: this.head.revision })
       return undefined

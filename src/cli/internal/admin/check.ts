@@ -5,6 +5,7 @@
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import { basename, join } from "node:path"
+import * as Sides from "../../../edition/Sides.js"
 import { reasonOf } from "../../../input/systemErrors.js"
 import { journal, readIdentity } from "../../../services/internal/key-value/identityFile.js"
 import type { Inspected, Owner } from "../../../services/internal/key-value/inspection.js"
@@ -50,15 +51,15 @@ export const check = (folder: string, json: boolean): Effect.Effect<void, BadInp
         const look = Effect.gen(function*() {
           const before = yield* step(() => fingerprint(files))
           const found = yield* Effect.either(inspect({ ...owner, isRunning: earlier !== undefined }))
-          const isSettled = Either.isRight(found) || (found.left === earlier && ++repeats >= 2) ||
+          const isSettled = Either.isRight(found) || (Sides.left(found) === earlier && ++repeats >= 2) ||
             before === (yield* step(() => fingerprint(files)))
-          if (Either.isLeft(found)) earlier = found.left
+          if (Either.isLeft(found)) earlier = Sides.left(found)
           return { found, isSettled }
         })
         const { found, isSettled } = yield* Effect.repeat(look, { until: (one) => one.isSettled, times: attempts - 1 })
         if (!isSettled) yield* refuse("a running member keeps changing it; stop the member, or check a copy")
-        if (Either.isLeft(found)) return yield* failed(found.left, owner)
-        return { owner, found: found.right }
+        if (Either.isLeft(found)) return yield* failed(Sides.left(found), owner)
+        return { owner, found: Sides.right(found) }
       })
     const names = yield* step(() => readdir(folder))
     const journals = yield* step(() => otherJournals(folder, names))

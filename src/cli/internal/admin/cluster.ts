@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import type * as Api from "../../../contract/api.js"
 import { pathProblem } from "../../../contract/terms.js"
+import * as Sides from "../../../edition/Sides.js"
 import { BadInput, CheckFailed } from "../../Errors.js"
 import { printJson, printLine } from "../../Output.js"
 import { table } from "../output/table.js"
@@ -13,7 +14,7 @@ import { askAny, changeAtAny, reasonOf } from "./connection.js"
 type Seen = { readonly endpoint: string } & (Api.MemberStatus | { readonly problem: string })
 
 const statusOf = ({ api, url }: Endpoint): Effect.Effect<Seen> =>
-  Effect.match(api.probes.status(), {
+  Effect.match(api.status, {
     onFailure: (error) => ({ endpoint: url, problem: reasonOf(error) }),
     onSuccess: (status) => ({ endpoint: url, ...status })
   })
@@ -42,12 +43,12 @@ export const status = (endpoints: ReadonlyArray<Endpoint>, json: boolean): Effec
 /** Shows the members of the cluster. Only the leader knows how far the others are, so its answer is preferred. */
 export const members = (endpoints: ReadonlyArray<Endpoint>, json: boolean) =>
   Effect.gen(function*() {
-    const seen = yield* Effect.forEach(endpoints, ({ api }) => Effect.either(api.probes.status()), {
+    const seen = yield* Effect.forEach(endpoints, ({ api }) => Effect.either(api.status), {
       concurrency: "unbounded"
     })
-    const found = seen.filter(Either.isRight).map(({ right }) => right)
+    const found = seen.filter(Either.isRight).map(Sides.right)
     const best = found.find(({ role }) => role === "leader") ?? found[0] ??
-      (yield* askAny(endpoints, ({ api }) => api.probes.status()))
+      (yield* askAny(endpoints, ({ api }) => api.status))
     if (json) return printJson({ node: best.node, leader: best.leader, term: best.term, members: best.members })
     const rows = best.members.map(({ lag, mode, node, protocol, role }) => [
       node,

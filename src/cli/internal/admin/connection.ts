@@ -1,8 +1,5 @@
 /** How `synod admin` reaches the members of a cluster: their endpoints, the token and the certificates. */
-import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
-import * as HttpApiClient from "@effect/platform/HttpApiClient"
 import * as HttpClient from "@effect/platform/HttpClient"
-import type * as HttpClientError from "@effect/platform/HttpClientError"
 import * as HttpClientRequest from "@effect/platform/HttpClientRequest"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -12,9 +9,14 @@ import * as Predicate from "effect/Predicate"
 import type * as Scope from "effect/Scope"
 import { createPrivateKey, X509Certificate } from "node:crypto"
 import process from "node:process"
+import { Unreadable } from "../../../client/internal/failures.js"
+import { requests } from "../../../client/internal/requests.js"
 import * as Api from "../../../contract/api.js"
 import { mistakeIn } from "../../../core/internal/certificates.js"
 import { entriesOf, unwrapped, variableIn } from "../../../core/internal/settingText.js"
+import { timeOfDay } from "../../../edition/Clocks.js"
+import { clientOf } from "../../../edition/HttpAgents.js"
+import { type HttpError, isHttpError, isTransport, statusOf } from "../../../edition/HttpErrors.js"
 import { readText } from "../../../input/files.js"
 import { settingOf } from "../../../input/settings.js"
 import { BadInput, CheckFailed, Undecided } from "../../Errors.js"
@@ -46,13 +48,15 @@ export interface Given {
   readonly key: Option.Option<string>
 }
 
-const clientOf = (http: HttpClient.HttpClient, baseUrl: string) =>
-  HttpApiClient.makeWith(Api.api, { baseUrl, httpClient: http })
+const apiOf = (http: HttpClient.HttpClient, url: string) => {
+  const member = HttpClient.mapRequest(http, HttpClientRequest.prependUrl(url))
+  return { members: requests(member, Api.members.routes), status: requests(member, Api.probes.routes).status({}) }
+}
 
 /** One member. */
 export interface Endpoint {
   readonly url: string
-  readonly api: Effect.Effect.Success<ReturnType<typeof clientOf>>
+  readonly api: ReturnType<typeof apiOf>
   /** For responses that are read as streams. */
   readonly http: HttpClient.HttpClient
 }
@@ -62,7 +66,7 @@ export const connect = (given: Given): Effect.Effect<ReadonlyArray<Endpoint>, Ba
   Effect.gen(function*() {
     const origins = yield* Effect.forEach(yield* urlsOf(given), originOf)
     const http = yield* httpOf(given)
-    return yield* Effect.forEach(origins, (url) => Effect.map(clientOf(http, url), (api) => ({ url, api, http })))
+    return origins.map((url) => ({ url, api: apiOf(http, url), http }))
   })
 
 /** Returns at least one endpoint, as it was written. */
@@ -91,15 +95,13 @@ export const httpOf = (given: Given): Effect.Effect<HttpClient.HttpClient, BadIn
       return yield* new BadInput({ message: "--cert and --key belong together: give both, or neither" })
     }
     const texts = { ca: Option.getOrUndefined(ca), cert: Option.getOrUndefined(cert), key: Option.getOrUndefined(key) }
-    const mistake = mistakeIn({ createPrivateKey, X509Certificate }, texts, Clock.make().unsafeCurrentTimeMillis())
+    const mistake = mistakeIn({ createPrivateKey, X509Certificate }, texts, timeOfDay(Clock.make()))
     if (mistake !== undefined) {
       const { part, problem } = mistake
       return yield* new BadInput({ message: `--${part}: ${Option.getOrElse(given[part], () => "")}: ${problem}` })
     }
-    const agent = yield* NodeHttpClient.makeAgent(texts)
-    const plain = yield* Effect.provideService(NodeHttpClient.make, NodeHttpClient.HttpAgent, agent)
     return HttpClient.mapRequest(
-      plain,
+      yield* clientOf(texts),
       (request) =>
         token === undefined || "authorization" in request.headers
           ? request
@@ -130,24 +132,32 @@ const tokenOf = (name: Option.Option<string>): Effect.Effect<string | undefined,
 
 /** Everything with which a request can fail. */
 export type Failure =
-  | HttpClientError.HttpClientError
+  | HttpError
   | ParseResult.ParseError
+  | Unreadable
   | { readonly _tag: string; readonly message: string }
 
+/** Whether a request got no response. */
+const isUnanswered = (error: Failure): error is HttpError => isHttpError(error) && isTransport(error)
+
+/** Returns the status of a response that the route does not have, or whose body cannot be read. */
+export const foreignStatusOf = (error: Failure): number | undefined => isHttpError(error) ? statusOf(error) : undefined
+
 /** Whether another member may answer. */
-const isElsewhere = (error: Failure): boolean => error._tag === "RequestError" || error._tag === "Unavailable"
+const isElsewhere = (error: Failure): boolean => error._tag === "Unavailable" || isUnanswered(error)
 
 /** Whether there was no connection. */
 export const isUnsent = (error: Failure): boolean => {
-  const cause = error._tag === "RequestError" && "cause" in error ? error.cause : undefined
+  const cause = isUnanswered(error) ? error.cause : undefined
   return Predicate.isRecord(cause) && (cause["syscall"] === "connect" || cause["syscall"] === "getaddrinfo" ||
     /^(ECONNREFUSED|EPROTO)$|CERT|^UNABLE_TO_/.test(String(cause["code"])))
 }
 
 /** Whether a change has certainly not been made. A member says so in its answer, and a proxy with a status 4xx. */
-const isRefusal = (error: Failure): boolean =>
-  isUnsent(error) || ("executed" in error && error.executed === false) ||
-  (error._tag === "ResponseError" && "response" in error && error.response.status >= 400 && error.response.status < 500)
+const isRefusal = (error: Failure): boolean => {
+  const status = foreignStatusOf(error) ?? 0
+  return isUnsent(error) || ("executed" in error && error.executed === false) || (status >= 400 && status < 500)
+}
 
 /** Why a request failed, in one line with the member. */
 const explain = (url: string, error: Failure): BadInput | CheckFailed => {
@@ -161,13 +171,14 @@ const explain = (url: string, error: Failure): BadInput | CheckFailed => {
 export const reasonOf = (error: Failure): string => {
   if (error._tag === "Unauthorized") return "the token is missing or not valid; set SYNOD_TOKEN or --token-file"
   if (error._tag === "Forbidden") return "the token does not permit this: it needs the role admin for all keys"
-  if (error._tag === "RequestError" && "cause" in error) {
+  const status = foreignStatusOf(error)
+  if (status !== undefined) return `unexpected answer: status ${status}`
+  if (isHttpError(error)) {
     const { cause } = error
     const code = cause instanceof Error && "code" in cause ? String(cause.code) : ""
     return reasons[code] ?? (cause instanceof Error && cause.message !== "" ? cause.message : code || "no answer")
   }
-  if (error._tag === "ResponseError" && "response" in error) return `unexpected answer: status ${error.response.status}`
-  if (error._tag === "ParseError") return "the server is not a Synod node"
+  if (error instanceof Unreadable) return "the server is not a Synod node"
   return error.message
 }
 

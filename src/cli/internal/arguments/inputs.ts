@@ -94,7 +94,7 @@ export const parse = <A, B>(f: (value: A) => Either.Either<B, Problem>) => (self
 export const withDefault = <const B>(value: B) => <A>(self: Input<A>): Input<A | B> =>
   make(self.described, (given): Either.Either<A | B, Problem> => {
     const read = self.read(given)
-    return Either.isLeft(read) && read.left._tag === "Missing" ? Either.right(value) : read
+    return Either.isLeft(read) && Sides.left(read)._tag === "Missing" ? Either.right(value) : read
   })
 
 export const optional = <A>(self: Input<A>): Input<Option.Option<A>> =>

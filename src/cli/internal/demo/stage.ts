@@ -1,15 +1,14 @@
 /** What the demos of durable actors share: three nodes in a temporary folder, a narrator, and a deadline. */
-import * as NodeContext from "@effect/platform-node/NodeContext"
-import * as FileSystem from "@effect/platform/FileSystem"
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import { randomBytes } from "node:crypto"
 import path from "node:path"
 import * as Durations from "../../../time/Durations.js"
-import { BadInput, CheckFailed } from "../../Errors.js"
+import { CheckFailed } from "../../Errors.js"
 import { printLine, status } from "../../Output.js"
 import { freePorts } from "../process/ports.js"
 import { stopSignal } from "../process/signals.js"
+import { scopedFolder } from "./folders.js"
 
 export type Stage = Effect.Effect.Success<ReturnType<typeof prepare>>
 
@@ -23,16 +22,12 @@ export const inTime = Effect.timeoutFail({
 
 export const prepare = (name: string, json: boolean) =>
   Effect.gen(function*() {
-    const files = yield* FileSystem.FileSystem
     const elapsed = yield* Durations.makeStopwatch
     const bar = status()
     const tell = (line: string) =>
       (json ? bar.show : printLine)(`${(elapsed() / 1000).toFixed(2).padStart(6)} s  ${line}`)
     yield* Effect.addFinalizer(() => Effect.sync(bar.done))
-    const folder = yield* Effect.mapError(
-      files.makeTempDirectoryScoped({ prefix: `synod-${name}-` }),
-      (error) => new BadInput({ message: `a temporary folder: ${error.message}` })
-    )
+    const folder = yield* scopedFolder(name)
     const ports = yield* freePorts(ids.length)
     const peers = Object.fromEntries(ids.map((id, i) => [id, { host: "127.0.0.1", port: ports[i]! }]))
     const secret = randomBytes(16).toString("hex")
@@ -41,11 +36,10 @@ export const prepare = (name: string, json: boolean) =>
   })
 
 /** Runs a demo until a signal stops it. That is a failure, unless the demo has no other end. */
-export const perform = <E>(demo: Effect.Effect<void, E, Scope | FileSystem.FileSystem>, isEndless: boolean) =>
+export const perform = <E>(demo: Effect.Effect<void, E, Scope>, isEndless: boolean) =>
   Effect.scoped(demo).pipe(
     Effect.raceFirst(Effect.flatMap(
       stopSignal,
       (signal) => isEndless ? Effect.void : new CheckFailed({ message: `${signal}: the demo was interrupted` })
-    )),
-    Effect.provide(NodeContext.layer)
+    ))
   )

@@ -3,6 +3,7 @@
  * were observed at the members.
  */
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
@@ -135,7 +136,7 @@ export const play = (
     yield* Effect.sleep(options.pauseMillis)
 
     workload.stop()
-    yield* clients
+    yield* Fiber.join(clients)
     const result = yield* workload.audit(3)
     const restarts = yield* Effect.forEach(members, ({ store }) => store.replica.stats).pipe(
       Effect.map((stats) => stats.reduce((sum, { restarts }) => sum + restarts, 0))

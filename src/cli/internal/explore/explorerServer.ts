@@ -1,20 +1,17 @@
 /** The HTTP server of `synod explore`: a page for each state, at the path that names it. */
-import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
-import type * as HttpApp from "@effect/platform/HttpApp"
-import * as HttpServer from "@effect/platform/HttpServer"
 import * as HttpServerRequest from "@effect/platform/HttpServerRequest"
 import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
-import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
-import type * as Net from "node:net"
-import { createServer } from "../../../http/connections.js"
-import { cannotListen, formatAddress, isLoopback, parseAddress } from "../../../input/address.js"
+import type { App } from "../../../edition/Endpoints.js"
+import { serveApp } from "../../../http/appServer.js"
+import { createServer, listen } from "../../../http/connections.js"
+import { formatAddress, isLoopback, parseAddress } from "../../../input/address.js"
 import type { Explorer } from "../../../lab/explorer/Explorer.js"
 import { longestPath } from "../../../lab/explorer/Explorer.js"
 import { placeToHtml } from "../../../lab/explorer/Html.js"
 import type { Address } from "../../../network/Network.js"
-import { BadInput } from "../../Errors.js"
+import type { BadInput } from "../../Errors.js"
 import { printNote } from "../../Output.js"
 import { stopSignal } from "../process/signals.js"
 
@@ -32,17 +29,8 @@ export const serve = (explorer: Explorer, port: number): Effect.Effect<void, Bad
 export const make = (explorer: Explorer, port: number): Effect.Effect<Address, BadInput, Scope.Scope> =>
   Effect.gen(function*() {
     const server = createServer(64)
-    yield* Layer.build(
-      HttpServer.serve(app(explorer)).pipe(Layer.provide(NodeHttpServer.layer(() => server, { host, port })))
-    ).pipe(
-      Effect.mapError(({ cause }) => {
-        const code = cause instanceof Error && "code" in cause ? String(cause.code) : String(cause)
-        return new BadInput({ message: cannotListen("port", { host, port }, code) })
-      })
-    )
-    yield* Effect.addFinalizer(() => Effect.sync(() => server.closeAllConnections()))
-    const bound = server.address() as Net.AddressInfo // a listening TCP server has an address
-    return { host, port: bound.port }
+    yield* serveApp(server, app(explorer))
+    return yield* listen(server, { host, port }, "port")
   })
 
 /**
@@ -54,7 +42,7 @@ const isForeign = (authority: string | undefined): boolean => {
   return address === undefined || !isLoopback(address)
 }
 
-const app = (explorer: Explorer): HttpApp.Default =>
+const app = (explorer: Explorer): App =>
   Effect.map(HttpServerRequest.HttpServerRequest, ({ headers, method, url }) => {
     if (isForeign(headers["host"])) return refusal(403, "only requests to this machine by a loopback name are answered")
     if (method !== "GET" && method !== "HEAD") {

@@ -59,7 +59,7 @@ export const start = (shape: Shape, network: typeof networks[number]) =>
       return yield* serve(shape, first!, Network.layerWorkers({ node: NodeId.make(first!), peers: ends.get(first!)! }))
     }
     const layers = network === "tcp" ? yield* overTcp(nodes) : undefined
-    const shared = yield* Layer.memoize(Network.layerMemory())
+    const shared = Layer.succeedContext(yield* Layer.build(Network.layerMemory()))
     const served = yield* Effect.forEach(nodes, (node, i) => serve(shape, node, layers?.[i] ?? shared))
     return served[0]!
   })

@@ -1,0 +1,123 @@
+/**
+ * Runs the handler of a route. The Schemas of the contract decode the path and the query, and encode the result or the
+ * refusal. A handler reads the body itself, so that it can limit it.
+ */
+import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as ParseResult from "effect/ParseResult"
+import * as Runtime from "effect/Runtime"
+import * as Schema from "effect/Schema"
+import type { Scope } from "effect/Scope"
+import * as Stream from "effect/Stream"
+import * as Api from "../../contract/api.js"
+import { statusOf } from "../../edition/Annotations.js"
+import type { Answer } from "../../http/answer.js"
+import { badRequest } from "./refusals.js"
+
+export type Headers = { readonly [name: string]: string | undefined }
+
+export interface Request {
+  readonly method: string
+  readonly url: string
+  readonly headers: Headers
+  readonly answer: Answer
+}
+
+export type Response = HttpServerResponse.HttpServerResponse
+
+/** The Scope closes when the response has been written. */
+export type App = (request: Request) => Effect.Effect<Response, never, Scope>
+
+type Handler<R extends Api.Route> = (asked: {
+  readonly path: Api.PartOf<R, "path">
+  readonly urlParams: Api.PartOf<R, "urlParams">
+  readonly request: Request
+}) => Effect.Effect<Api.PartOf<R, "successes"> | Response, Api.PartOf<R, "errors"> | Api.Forbidden, Scope>
+
+/** A handler for each route of a group. */
+export type Handlers<G extends Api.Group> = { readonly [Name in keyof G["routes"]]: Handler<G["routes"][Name]> }
+
+/** The path and the query of a request, by their names and without percent-encoding. */
+export interface Texts {
+  readonly path: { readonly [name: string]: string }
+  readonly query: { readonly [name: string]: string | ReadonlyArray<string> }
+}
+
+export type Serving = (request: Request, texts: Texts) => Effect.Effect<Response, never, Scope>
+
+/** Joins each route of the API with its handler. */
+export const servingsOf = (
+  handlers: { readonly [Name in keyof typeof Api.groups]: Handlers<typeof Api.groups[Name]> }
+): ReadonlyMap<Api.Route, Serving> => {
+  // the parameter has proved that each handler fits its route
+  const untyped = handlers as unknown as Record<string, Record<string, Untyped>>
+  return new Map(
+    Object.entries<Api.Group>(Api.groups).flatMap(([group, { routes }]) =>
+      Object.entries(routes).map(([name, route]) => [route, serving(route, untyped[group]![name]!)] as const)
+    )
+  )
+}
+
+type Untyped = (asked: Record<"path" | "urlParams" | "request", unknown>) => Effect.Effect<unknown, unknown, Scope>
+
+const serving = (route: Api.Route, handler: Untyped): Serving => {
+  const refusals = [Api.BadRequest, Api.Forbidden, ...route.errors]
+  return (request, texts) =>
+    Effect.all([decoded(route.path, texts.path), decoded(route.urlParams, texts.query)]).pipe(
+      Effect.flatMap(([path, urlParams]) => handler({ path, urlParams, request })),
+      Effect.match({
+        onFailure: (refusal) => encoded(refusals, refusal),
+        onSuccess: (result) => HttpServerResponse.isServerResponse(result) ? result : encoded(route.successes, result)
+      })
+    )
+}
+
+const decoded = (
+  schema: Schema.Schema.AnyNoContext | undefined,
+  texts: object
+): Effect.Effect<unknown, Api.BadRequest> =>
+  schema === undefined ? Effect.void : Effect.mapError(Schema.decodeUnknown(schema)(texts), ({ issue }) => {
+    const [first] = ParseResult.ArrayFormatter.formatIssueSync(issue)
+    return badRequest(`${first?.path.join(".")}: ${first?.message}; nothing was executed`)
+  })
+
+/** Throws for a value that the route does not declare. */
+const encoded = (schemas: Api.Route["successes"], value: unknown): Response => {
+  const schema = schemas.find((one) => Schema.is(one)(value))
+  if (schema === undefined) throw value
+  return HttpServerResponse.unsafeJson(Schema.encodeSync(schema)(value), { status: statusOf(schema) })
+}
+
+/** Returns a function that answers a request in a fiber of its own. The fiber is interrupted if the client leaves. */
+export const runnerOf = (app: App): Effect.Effect<(answer: Answer) => void> =>
+  Effect.map(Effect.runtime<never>(), (runtime) => {
+    const fork = Runtime.runFork(runtime)
+    return (answer) => {
+      const { headers, method = "", url = "" } = answer.req
+      // only `set-cookie` is a list, and no route reads it
+      const request = { method, url, headers: headers as Headers, answer }
+      const fiber = fork(
+        Effect.suspend(() => app(request)).pipe(
+          Effect.flatMap((response) => send(answer, response)),
+          Effect.scoped,
+          Effect.catchAllCause((cause) => Effect.sync(() => answer.fail(cause))),
+          Effect.interruptible
+        )
+      )
+      answer.whenOver(() => {
+        if (!answer.writableEnded) fork(Fiber.interrupt(fiber))
+      })
+    }
+  })
+
+/** A stream that fails breaks the connection off, so that its response does not look complete. */
+const send = (answer: Answer, { body, headers, status }: Response): Effect.Effect<void, unknown> =>
+  Effect.gen(function*() {
+    answer.writeHead(status, { ...headers })
+    if (body._tag === "Stream" && answer.req.method !== "HEAD") {
+      const drained = Effect.async<void>((resume) => void answer.once("drain", () => resume(Effect.void)))
+      yield* Stream.runForEach(body.stream, (bytes) => answer.write(bytes) ? Effect.void : drained)
+    }
+    answer.end(body._tag === "Uint8Array" ? body.body : undefined)
+  })
