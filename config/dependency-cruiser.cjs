@@ -277,6 +277,7 @@ const shared = {
   "gateway/internal/": ["swarm/"],
   "lab/testing/internal/": ["swarm/", "lab/applications/", "lab/benchmark/"],
   "lab/benchmark/internal/": ["cli/"],
+  "client/internal/(failures|requests)": ["cli/internal/admin/"],
   "lab/applications/internal/(check|types)": ["lab/testing/Vitest"],
   "lab/applications/internal/portable": ["cli/"],
   "lab/checker/internal/(liveness/|search/|space/Space|tables/)": ["lab/applications/internal/search/"],
@@ -491,7 +492,7 @@ module.exports = {
       name: "declared",
       comment: "src may import only dependencies and peer dependencies, because users do not install devDependencies.",
       severity: "error",
-      from: { path: "^src/", pathNot: "^src/(cli|inspector)/" }, // these are bundled with their dependencies
+      from: { path: "^src/", pathNot: "^src/inspector/" }, // it is bundled with its dependencies
       to: { dependencyTypes: ["npm-dev", "npm-no-pkg", "npm-unknown"], dependencyTypesNot: ["npm", "npm-peer"] }
     },
     {

@@ -17,20 +17,10 @@ import { showProgress } from "./progress.mjs"
 const root = fileURLToPath(new URL("..", import.meta.url))
 const path = (...parts) => join(root, ...parts)
 
-/** What can be built. `home` gets the folder dist, which a script of scripts/package writes. */
-const target = (name, home, script) => ({
-  name,
-  dist: join(home, "dist"),
-  main: join(home, "dist", "cli", "main.js"),
-  stamp: path("build", `${script}.stamp`),
-  script: path("scripts", "package", `${script}.mjs`)
-})
+/** The entry of the command. */
+export const main = path("dist", "cli", "main.js")
 
-export const wholePackage = target("package", root, "dist")
-
-/** The command line without the library and its types. It has its own folder, so that dist is always complete. */
-export const commandOnly = target("command", path("build", "command"), "command")
-
+const stamp = path("build", "dist.stamp")
 const lock = path("build", "dist.lock")
 const scripts = readdirSync(path("scripts", "package")).map((name) => `scripts/package/${name}`)
 const inputs = [
@@ -47,9 +37,8 @@ const newestInput = () => {
   return Math.max(...[path("src"), ...below, ...inputs.map((name) => path(name))].map((file) => statSync(file).mtimeMs))
 }
 
-/** Whether a target was built from the present source. */
-export const isCurrent = ({ main, stamp } = wholePackage) =>
-  existsSync(main) && existsSync(stamp) && Number(readFileSync(stamp, "utf8")) >= newestInput()
+/** Whether dist was built from the present source. */
+const isCurrent = () => existsSync(main) && existsSync(stamp) && Number(readFileSync(stamp, "utf8")) >= newestInput()
 
 const isAlive = (pid) => {
   try {
@@ -85,14 +74,15 @@ const exclusively = (body) => {
   }
 }
 
-const compile = ({ dist, script, stamp }) => {
+const compile = () => {
   if (!existsSync(path("node_modules", "esbuild"))) {
     console.error("the build needs the development dependencies: run npm ci --ignore-scripts first")
     return false
   }
   const newest = newestInput()
-  rmSync(dist, { recursive: true, force: true })
+  rmSync(path("dist"), { recursive: true, force: true })
   rmSync(stamp, { force: true })
+  const script = path("scripts", "package", "dist.mjs")
   const { error, status } = spawnSync(process.execPath, [script], { stdio: ["ignore", 2, 2] })
   if (error) throw error
   if (status !== 0) return false
@@ -101,9 +91,9 @@ const compile = ({ dist, script, stamp }) => {
 }
 
 /** Runs `body` with the lock file, and says so while it waits for the lock or works. */
-const build = ({ name }, body) => {
-  console.error(`synod: building the ${name}`)
-  const stop = showProgress(`synod: still building the ${name}`)
+const build = (body) => {
+  console.error("synod: building the package")
+  const stop = showProgress("synod: still building the package")
   try {
     return exclusively(body)
   } finally {
@@ -111,14 +101,14 @@ const build = ({ name }, body) => {
   }
 }
 
-/** Builds if src is newer than the target. Returns false if there were errors, which the compiler has printed. */
-export const ensureBuilt = (wanted = wholePackage) => {
-  const isBuilt = isCurrent(wanted) || build(wanted, () => isCurrent(wanted) || compile(wanted))
+/** Builds if src is newer than dist. Returns false if there were errors, which the compiler has printed. */
+export const ensureBuilt = () => {
+  const isBuilt = isCurrent() || build(() => isCurrent() || compile())
   // this takes a moment, so a changed page or example needs no whole build
-  if (isBuilt && wanted === wholePackage) writeTranslation()
+  if (isBuilt) writeTranslation()
   return isBuilt
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  process.exitCode = build(wholePackage, () => compile(wholePackage)) && ensureBuilt() ? 0 : 1
+  process.exitCode = build(compile) && ensureBuilt() ? 0 : 1
 }

@@ -52,9 +52,17 @@ const transpile = async () => {
   return 0
 }
 
-const test = (args) =>
-  node([join(home, "node_modules", "vitest", "vitest.mjs"), "run", "--config", "config/vitest.config.ts", ...args])
-    .status
+/** Live and smoke tests may start the command. */
+const mayStartCommand = (args) => {
+  const names = args.filter((arg) => !arg.startsWith("-"))
+  return names.length === 0 || names.some((name) => !/(?<!\.live|\.smoke)\.test\.ts$/.test(name))
+}
+
+const test = async (args) => {
+  if (mayStartCommand(args)) await (await import("./effect4/library.mjs")).ensureCode()
+  const vitest = join(home, "node_modules", "vitest", "vitest.mjs")
+  return node([vitest, "run", "--config", "config/vitest.config.ts", ...args]).status
+}
 
 const pack = async () => {
   const { pack } = await import("./effect4/pack.mjs")

@@ -50,7 +50,7 @@ if (process.env.SYNOD_MAIN === undefined && !ensureBuilt()) {
   process.exit(2)
 }
 const built = (path) => import(new URL(`../${path}`, pathToFileURL(main)).href)
-const Workload = await built("cli/internal/demo/workload.js")
+const Workload = await built("cli/workload.js")
 const { make: makePrng } = await built("core/Prng.js")
 const { toSynod } = await built("lab/consistency/Import.js")
 const { checkFile } = await built("lab/consistency/CheckFile.js")

@@ -3,25 +3,21 @@
 import { existsSync } from "node:fs"
 import process from "node:process"
 import { pathToFileURL } from "node:url"
-import { commandOnly, ensureBuilt, isCurrent, wholePackage } from "./build.mjs"
+import { ensureBuilt, main } from "./build.mjs"
 import { translated } from "./package/effect3.mjs"
 
 /** The checkout has Effect 3, so `check examples/shop/check.ts` reads the translation of that file. */
 const inEffect3 = (word) =>
   word.replace(/^(\.\/)?(?=examples\/(shop|benchmarks)\/.*\.ts)/, existsSync(translated) ? `./${translated}/` : "$&")
 
-// Other commands, and the shop, may load programs that import the library.
-const needsLibrary = process.argv[2] !== "demo" || process.argv.includes("shop")
-const target = needsLibrary || isCurrent(wholePackage) ? wholePackage : commandOnly
-
-if (!ensureBuilt(target)) {
+if (!ensureBuilt()) {
   console.error("synod: the build failed, see above")
   process.exitCode = 2
-} else if (!existsSync(target.main)) {
-  console.error(`synod: the build has no ${target.main}`)
+} else if (!existsSync(main)) {
+  console.error(`synod: the build has no ${main}`)
   process.exitCode = 2
 } else {
-  process.argv[1] = target.main
+  process.argv[1] = main
   process.argv = process.argv.map(inEffect3)
-  await import(pathToFileURL(target.main).href)
+  await import(pathToFileURL(main).href)
 }

@@ -1,12 +1,10 @@
 // Builds the edition for Effect 4 without its types, compiles the benchmarks for it, and prints their folder.
 // `synod bench --effect4` and `synod bench editions` run this script.
 import { buildSync } from "esbuild"
-import { cpSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs"
+import { rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { filesIn } from "../package/effect3.mjs"
-import { writeLibrary } from "../package/library.mjs"
-import { root } from "../package/manifest.mjs"
-import { edition, modules } from "./manifest.mjs"
+import { ensureCode } from "./library.mjs"
+import { edition } from "./manifest.mjs"
 import { install, stage, staged, writeManifest } from "./stage.mjs"
 
 install()
@@ -15,20 +13,7 @@ writeManifest(edition)
 
 const dist = join(staged, "dist")
 
-/** It is inside of dist, so each other build removes it. */
-const stamp = join(dist, "bench.stamp")
-
-const changedAt = (file) => statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0
-const inputs = ["effect4/build/src", "scripts/package", "scripts/effect4"].flatMap(filesIn)
-
-if (inputs.some((file) => changedAt(join(root, file)) >= changedAt(stamp))) {
-  rmSync(dist, { recursive: true, force: true })
-  await writeLibrary(staged, modules(), 4)
-  writeFileSync(stamp, "")
-}
-
-// Both editions have the same command, and it is the one that runs this script.
-cpSync(join(root, "dist", "cli"), join(dist, "cli"), { recursive: true })
+await ensureCode()
 
 // A package named synod, so that the benchmarks import the built one. Their own calls of Effect use the adapters.
 const out = join(staged, "build", "bench")

@@ -2,16 +2,13 @@
 // The registry gets that folder, under the name synod-effect4, and users install it as `synod@npm:synod-effect4`.
 // npm installs a tarball under the name in its package.json. So the tarball is called synod, and cannot be published.
 import { spawnSync } from "node:child_process"
-import { cpSync, existsSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs"
+import { cpSync, existsSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { createRequire } from "node:module"
 import { basename, join } from "node:path"
 import process from "node:process"
-import { isCurrent } from "../build.mjs"
-import { writeCommandLine } from "../package/commandLine.mjs"
 import { writeDeclarations } from "../package/declarations.mjs"
-import { filesIn } from "../package/effect3.mjs"
-import { writeLibrary } from "../package/library.mjs"
 import { manifest, root } from "../package/manifest.mjs"
+import { isFresh, writeCode } from "./library.mjs"
 import { edition, modules } from "./manifest.mjs"
 import { withPlainTypes } from "./plainTypes.mjs"
 import { staged, write, writeManifest } from "./stage.mjs"
@@ -28,22 +25,12 @@ const assertDeclared = (imports) => {
   }
 }
 
-/** Both editions have the same command. */
-const copyOrWriteCommandLine = () =>
-  isCurrent()
-    ? cpSync(join(root, "dist", "cli"), join(staged, "dist", "cli"), { recursive: true })
-    : writeCommandLine(staged)
-
 /** This file is written when the declarations in dist are complete. */
 const stamp = join(staged, "build", "declarations.stamp")
 
-const changedAt = (file) => statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0
-
 /** Writes only the declarations of the staged source, unless they are current. */
 export const ensureTypes = async () => {
-  const inputs = ["effect4/build/src", "scripts/package", "scripts/effect4"].flatMap(filesIn)
-  const isFresh = inputs.every((file) => changedAt(join(root, file)) < changedAt(stamp))
-  if (!isFresh || !existsSync(join(staged, "dist", "index.d.ts"))) await writeTypes()
+  if (!isFresh(stamp) || !existsSync(join(staged, "dist", "index.d.ts"))) await writeTypes()
 }
 
 const writeTypes = async () => {
@@ -74,7 +61,7 @@ const writeTypes = async () => {
 
 const writeDist = async () => {
   rmSync(join(staged, "dist"), { recursive: true, force: true })
-  const [imports] = await Promise.all([writeLibrary(staged, modules(), 4), writeTypes(), copyOrWriteCommandLine()])
+  const [imports] = await Promise.all([writeCode(), writeTypes()])
   assertDeclared(imports)
 }
 

@@ -1,7 +1,6 @@
-// Writes the folder dist. Its three parts are independent, and are written at the same time.
+// Writes the folder dist. Its two parts are independent, and are written at the same time.
 // usage: node scripts/package/dist.mjs    scripts/build.mjs runs it.
 import process from "node:process"
-import { writeCommandLine } from "./commandLine.mjs"
 import { writeDeclarations } from "./declarations.mjs"
 import { docstringsForEffect3 } from "./effect3.mjs"
 import { writeLibrary } from "./library.mjs"
@@ -9,7 +8,6 @@ import { publicModules, root } from "./manifest.mjs"
 
 const outcomes = await Promise.allSettled([
   writeDeclarations(root, publicModules(), docstringsForEffect3),
-  writeCommandLine(root),
   writeLibrary(root, publicModules(), 3)
 ])
 const errors = outcomes.filter(({ status }) => status === "rejected").map(({ reason }) => reason.message)

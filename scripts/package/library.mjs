@@ -1,9 +1,10 @@
 // Writes the library twice. Node.js spends more time on finding and reading a small module than on running it, so it
 // gets a few joined files in dist/internal. Each public module has a file in dist, which exports its names from there.
 // Bundlers take the single modules in dist/modules, so that they can leave out what a program does not use.
+// The command and its server are further joined files, in dist/cli. They import those of the library.
 import { decode, encode } from "@jridgewell/sourcemap-codec"
 import { transform } from "esbuild"
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
+import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { dirname, isAbsolute, join, relative, resolve, sep } from "node:path"
 import { rollup } from "rollup"
 import { columnIn, compact } from "./compact.mjs"
@@ -14,6 +15,25 @@ import { root } from "./manifest.mjs"
 // `home` is the folder with src and dist
 const fileOf = (home, name) => join(home, "src", `${name}.ts`)
 const nameOf = (home, file) => relative(join(home, "src"), file).split(sep).join("/").slice(0, -".ts".length)
+
+/**
+ * The programs in dist/cli, and their sources. All files of the command are in that one folder, because it starts each
+ * thread or process from a file beside the present one.
+ */
+const programs = {
+  "cli/main": "src/cli/main.ts",
+  "cli/bankNode": "src/cli/internal/demo/bankNode.ts",
+  "cli/checkWorker": "src/cli/internal/check/checkWorker.ts",
+  "cli/graphThread": "src/cli/internal/graph/graphThread.ts",
+  "cli/seedWorker": "src/cli/internal/simulate/seedWorker.ts",
+  "cli/sortThread": "src/cli/internal/sort/sortThread.ts",
+  // for scripts/kill-rounds.mjs
+  "cli/workload": "src/cli/internal/demo/workload.ts"
+}
+
+const commandFolders = ["src/cli", "src/server"]
+
+const isOfCommand = (home, id) => commandFolders.some((folder) => id.startsWith(join(home, folder) + sep))
 
 const write = (home, name, text) => {
   const file = join(home, "dist", name)
@@ -71,26 +91,44 @@ const withDroppableNames = (home, index) =>
 
 const { compilerOptions } = JSON.parse(readFileSync(join(root, "config/tsconfig.base.json"), "utf8"))
 
-/** Translates each module that a public one reaches. In a joined file, esbuild would rename classes. */
-const plugin = (home) => ({
-  name: "modules",
-  resolveId: (path, importer) =>
-    importer === undefined ? path : resolve(dirname(importer), path.replace(/\.js$/, ".ts")),
-  load: async (id) => {
-    const { code, map } = await transform(isBundle(id) ? bundleSource() : readFileSync(id, "utf8"), {
-      loader: "ts",
-      target: "node20",
-      tsconfigRaw: { compilerOptions },
-      sourcefile: id,
-      sourcemap: true,
-      sourcesContent: false
-    })
-    const name = nameOf(home, id)
-    write(home, `modules/${name}.js`, compact(name === "index" ? withDroppableNames(home, code) : code))
-    return { code, map }
-  },
-  renderChunk: (code) => ({ code: withFastNamespaces(code), map: null })
-})
+/** Translates each module that an input reaches. In a joined file, esbuild would rename classes. */
+const plugin = (home, publicFiles) => {
+  const translated = new Map()
+  return {
+    name: "modules",
+    resolveId: (path, importer) =>
+      importer === undefined ? path : resolve(dirname(importer), path.replace(/\.js$/, ".ts")),
+    load: async (id) => {
+      const { code, map } = await transform(isBundle(id) ? bundleSource() : readFileSync(id, "utf8"), {
+        loader: "ts",
+        target: "node20",
+        tsconfigRaw: { compilerOptions },
+        sourcefile: id,
+        sourcemap: true,
+        sourcesContent: false
+      })
+      translated.set(id, code)
+      return { code, map }
+    },
+    // bundlers need no module that only the command reaches
+    generateBundle() {
+      const ids = new Set(publicFiles)
+      for (const id of ids) {
+        const { dynamicallyImportedIds, importedIds } = this.getModuleInfo(id)
+        for (const other of [...importedIds, ...dynamicallyImportedIds].filter(isAbsolute)) ids.add(other)
+        const name = nameOf(home, id)
+        const code = translated.get(id)
+        write(home, `modules/${name}.js`, compact(name === "index" ? withDroppableNames(home, code) : code))
+      }
+    },
+    // the command checks the version of Effect before it links any other file
+    renderDynamicImport: ({ moduleId }) =>
+      moduleId === join(home, programs["cli/main"])
+        ? { left: `import('../${checkFile}').then(() => import(`, right: "))" }
+        : null,
+    renderChunk: (code) => ({ code: withFastNamespaces(code), map: null })
+  }
+}
 
 /** Keeps of a source map what names the file and the line in a stack trace. The columns would take four times as much. */
 const byLines = ({ file, mappings, sources, version }, code, compacted) => {
@@ -110,13 +148,14 @@ export const writeLibrary = async (home, modules, major) => {
   const build = await rollup({
     input: {
       ...Object.fromEntries(modules.map(({ path, source }) => [path, fileOf(home, source)])),
-      // the inspector is only text, so both forms of the library and the command line share one file
+      ...Object.fromEntries(Object.entries(programs).map(([path, file]) => [path, join(home, file)])),
+      // the inspector is only text, so both forms of the library share one file
       [`modules/${bundleName}`]: fileOf(home, bundleName)
     },
     external: (id) => !id.startsWith(".") && !isAbsolute(id),
     treeshake: false,
     preserveEntrySignatures: "strict",
-    plugins: [plugin(home)],
+    plugins: [plugin(home, modules.map(({ source }) => fileOf(home, source)))],
     onwarn: ({ code, message }) => {
       // some modules have only types; a cycle between the joined files is an error
       if (code !== "CIRCULAR_DEPENDENCY" && code !== "EMPTY_BUNDLE") throw new Error(message)
@@ -125,7 +164,8 @@ export const writeLibrary = async (home, modules, major) => {
   let files
   const { output } = await build.generate({
     dir: join(home, "dist"),
-    chunkFileNames: "internal/[name].js",
+    chunkFileNames: ({ moduleIds }) =>
+      `${moduleIds.some((id) => isOfCommand(home, id)) ? "cli" : "internal"}/[name].js`,
     manualChunks: (id, { getModuleInfo }) => (files ??= filesOf(home, getModuleInfo)).get(id),
     onlyExplicitManualChunks: true,
     hoistTransitiveImports: false,
@@ -136,7 +176,7 @@ export const writeLibrary = async (home, modules, major) => {
   const chunks = output.filter(({ type }) => type === "chunk")
   write(home, checkFile, checkOf(major))
   for (const { code, fileName, map } of chunks) {
-    const checked = withCheck(code, fileName)
+    const checked = fileName.startsWith("cli/") ? code : withCheck(code, fileName)
     const compacted = compact(checked)
     // a file that only passes names on is in no stack trace
     if (code.split("\n").every((line) => /^((import|export) .*;)?$/.test(line))) write(home, fileName, compacted)
@@ -145,6 +185,7 @@ export const writeLibrary = async (home, modules, major) => {
       write(home, `${fileName}.map`, JSON.stringify(byLines(map, checked, compacted)))
     }
   }
+  chmodSync(join(home, "dist", "cli", "main.js"), 0o755)
   const imports = new Set(chunks.flatMap((chunk) => [...chunk.imports, ...chunk.dynamicImports]))
   return [...imports].filter((id) => !chunks.some(({ fileName }) => fileName === id))
 }

@@ -12,12 +12,9 @@ import * as Members from "./internal/actors/members.js"
 import * as Reads from "./internal/actors/reads.js"
 import * as Restores from "./internal/actors/restore.js"
 import { byEndpoint, byFile, forAnyNode } from "./internal/admin/anyNode.js"
-import { backup } from "./internal/admin/backup.js"
-import { check } from "./internal/admin/check.js"
 import * as Cluster from "./internal/admin/cluster.js"
 import type { Endpoint, Given } from "./internal/admin/connection.js"
 import { connect, connectionOptions } from "./internal/admin/connection.js"
-import { restore } from "./internal/admin/restore.js"
 import { withActions } from "./internal/arguments/actions.js"
 import * as Options from "./internal/arguments/inputs.js"
 import { choice } from "./internal/arguments/options.js"
@@ -66,6 +63,11 @@ const file = Options.argument("FILE")
 
 const text = (name: string, what: string) => Options.text(name).pipe(Options.withDescription(what))
 
+// `status` and the changes of members start faster without the code for files
+const backups = Effect.promise(() => import("./internal/admin/backup.js"))
+const restores = Effect.promise(() => import("./internal/admin/restore.js"))
+const checks = Effect.promise(() => import("./internal/admin/check.js"))
+
 const ofServer = {
   status: remote(
     "show how each member sees itself",
@@ -113,7 +115,7 @@ const ofServer = {
         )
       )
     }),
-    (endpoints, given, name = "") => backup(endpoints, name, given)
+    (endpoints, given, name = "") => Effect.flatMap(backups, ({ backup }) => backup(endpoints, name, given))
   ),
   restore: action(
     "make the data of a member of a new cluster from a backup",
@@ -141,14 +143,16 @@ const ofServer = {
           cluster: settingOf("text", "--cluster", given.cluster),
           data: settingOf("folder", "--data", given.data)
         }),
-        (read) => restore(name, { algorithm: given.algorithm, store: given.store, json: given.json, ...read })
+        (read) =>
+          Effect.flatMap(restores, ({ restore }) =>
+            restore(name, { algorithm: given.algorithm, store: given.store, json: given.json, ...read }))
       )
   ),
   check: action(
     "check the data folder DIR of a node for damage, and show what it holds",
     Options.argument("DIR"),
     Options.all({ json }),
-    ({ json }, folder = "") => check(folder, json)
+    ({ json }, folder = "") => Effect.flatMap(checks, ({ check }) => check(folder, json))
   )
 }
 

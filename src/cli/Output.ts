@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import process from "node:process"
-import { asLogfmt } from "../edition/Loggers.js"
+import { asLogfmt } from "../edition/Logfmt.js"
 
 /**
  * Prints one JSON object as a line of standard output.

@@ -5,9 +5,19 @@
  * pipe.
  */
 import { version } from "../core/internal/version.js"
+import { overview } from "./internal/overview.js"
+import { missingPackageIn } from "./internal/process/packages.js"
 
 // `process` is the global one, because an import of node:process also opens the standard streams
 const words = process.argv.slice(2)
-// loading the commands takes most of the time of a short one
+
+/** Effect is missing, or it has the version of the other edition. */
+const refuse = (error: Error): void => {
+  process.stderr.write(`synod: ${missingPackageIn(error) ?? error.message}\n`)
+  process.exitCode = 2
+}
+
+// loading Effect takes most of the time of a short command
 if (words.length === 1 && words[0] === "--version") process.stdout.write(`${version}\n\n`)
-else void import("./internal/commandLine.js").then(({ main }) => main())
+else if (words.length <= 1 && ["--help", "-h", undefined].includes(words[0])) process.stdout.write(`${overview}\n`)
+else void import("./internal/commandLine.js").then(({ main }) => main(), refuse)

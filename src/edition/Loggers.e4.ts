@@ -3,8 +3,6 @@ import * as Logger from "effect/Logger"
 
 export const toStandardError = Logger.layer([Logger.withConsoleError(Logger.formatSimple)])
 
-export const asLogfmt = (write: (line: string) => void) => Logger.layer([Logger.map(Logger.formatLogFmt, write)])
-
 export const mutedWhile = <A, E, R>(isMuted: () => boolean, effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.updateService(
     effect,

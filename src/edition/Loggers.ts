@@ -6,10 +6,6 @@ import * as Logger from "effect/Logger"
 /** Sends the logs to standard error. */
 export const toStandardError = Logger.replace(Logger.defaultLogger, Logger.withConsoleError(Logger.stringLogger))
 
-/** Gives each log entry to `write` as a line of logfmt. */
-export const asLogfmt = (write: (line: string) => void) =>
-  Logger.replace(Logger.defaultLogger, Logger.map(Logger.logfmtLogger, write))
-
 /** Drops what an effect and the fibers that it starts log while `isMuted` returns true. */
 export const mutedWhile = <A, E, R>(isMuted: () => boolean, effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.locallyWith(

@@ -17,4 +17,4 @@ export const pageOf = (api: ReturnType<typeof make>): App<unknown> =>
       // the page reads only the description of the API
       Layer.provide(Layer.succeed(HttpApi.Api, { api: api as never, context: Context.empty() }))
     )
-  )
+  ) as App<unknown> // the page needs none of the services for files

@@ -142,7 +142,9 @@ describe.sequential("synod bench", () => {
   })
 
   it("reports in one line that a package has no suites", () => {
-    cpSync(join(root, "dist", "cli"), join(folder, "dist", "cli"), { recursive: true })
+    for (const name of ["cli", "internal"]) {
+      cpSync(join(root, "dist", name), join(folder, "dist", name), { recursive: true })
+    }
     cpSync(join(root, "package.json"), join(folder, "package.json"))
     symlinkSync(join(root, "node_modules"), join(folder, "node_modules"))
     const args = [join(folder, "dist", "cli", "main.js"), "bench", "log"]

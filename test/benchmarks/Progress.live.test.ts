@@ -15,12 +15,6 @@ const compiler = `
   mkdirSync("dist/cli", { recursive: true })
   writeFileSync("dist/cli/main.js", "console.log('the command')")`
 
-/** Stands for the build of the command alone. */
-const bundler = `
-  import { mkdirSync, writeFileSync } from "node:fs"
-  mkdirSync("build/command/dist/cli", { recursive: true })
-  writeFileSync("build/command/dist/cli/main.js", "console.log('the command alone')")`
-
 /** Stands for the translation of the pages. */
 const translator = `export const translated = "dist/effect3", writeTranslation = () => {}`
 
@@ -30,7 +24,7 @@ const makeCheckout = () => {
   onTestFinished(() => rmSync(checkout, { recursive: true, force: true }))
   const configs = ["base", "src", "build"].map((name) => [`config/tsconfig.${name}.json`, "{}"])
   const others = [["package.json", "{}"], ["src/index.ts", ""], ["node_modules/esbuild/package.json", "{}"]]
-  const builds = [["scripts/package/dist.mjs", compiler], ["scripts/package/command.mjs", bundler], [
+  const builds = [["scripts/package/dist.mjs", compiler], [
     "scripts/package/effect3.mjs",
     translator
   ]]
@@ -56,15 +50,6 @@ const makeCheckout = () => {
     return { status, ...seen }
   }
 }
-
-it("a demo builds only the command, unless it needs the library or the package is built", async () => {
-  const run = makeCheckout()
-  const alone = { status: 0, stdout: "the command alone\n" }
-  expect(await run("demo", "bank")).toMatchObject({ ...alone, stderr: expect.stringContaining("building the command") })
-  expect(await run("demo", "bank")).toEqual({ ...alone, stderr: "" })
-  expect(await run("demo", "shop")).toMatchObject({ status: 0, stdout: "the command\n" })
-  expect(await run("demo", "bank")).toEqual({ status: 0, stdout: "the command\n", stderr: "" })
-})
 
 it("npm run synod reports a build while it runs, on standard error, and is silent without one", async () => {
   const run = makeCheckout()

@@ -8,12 +8,12 @@ import { binaries, start } from "../../benchmarks/suites/commit/postgres.js"
 import { expectAllMoney, openAccounts, traffic } from "../actor-store/transfers.js"
 import { Account } from "../durable-actors/bank.js"
 import { freePort } from "../network/support.js"
-import { call, refusal } from "./support.js"
+import { call, operating, refusal } from "./support.js"
 
 const token = "on-call-0123456789abcdef"
 const tokens = JSON.stringify([{ name: "operator", token, grants: [{ role: "admin" }] }])
 const address = async () => `127.0.0.1:${await Effect.runPromise(freePort)}`
-const actors = (...words) => call(["actors", ...words])
+const actors = (...words) => call(operating(...words))
 const done = { status: 0, stderr: "" }
 
 const folder = () => {

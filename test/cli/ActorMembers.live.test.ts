@@ -2,7 +2,7 @@ import { DurableActors } from "synod/durable"
 import { expect, it } from "vitest"
 import { addresses, folder, start } from "../actor-node/live.js"
 import { add } from "../actor-node/support.js"
-import { call } from "./support.js"
+import { call, operating } from "./support.js"
 
 it("synod actors lists, adds, replaces and removes members, for an admin only", async () => {
   const { http, ...peers } = await addresses("http", "a", "b")
@@ -11,19 +11,19 @@ it("synod actors lists, adds, replaces and removes members, for an admin only", 
     ["write", "admin"].map((role) => ({ name: role, token: secretOf(role), grants: [{ role }] }))
   )
   const actors = (words: string, role = "admin") =>
-    call(["actors", ...words.split(" "), "--endpoint", `http://${http}/#token=${secretOf(role)}`])
+    call(operating(...words.split(" "), "--endpoint", `http://${http}/#token=${secretOf(role)}`))
   const a = start({ id: "a", peers: { a: peers["a"]! }, data: folder(), http, tokens })
   await a.runPromise(add())
-  expect((await actors("add-member typo", "write")).status).not.toBe(0)
-  expect((await actors("add-member typo")).stdout).toMatch(/^typo was added/)
+  expect((await actors("add typo", "write")).status).not.toBe(0)
+  expect((await actors("add typo")).stdout).toMatch(/^typo was added/)
   expect((await actors("members", "write")).stdout).toMatch(
     /^NODE.*\na +voter +yes +yes +0\ntypo +learner +no +no +\d+\n$/
   )
   const b = start({ id: "b", peers, join: true, data: folder() })
   await b.runPromise(DurableActors.ready)
-  expect((await actors("replace-member typo b")).stdout).toBe("b votes, and typo was removed\n")
-  expect((await actors("remove-member b --json")).stdout).toBe(`{"changed":true}\n`)
+  expect((await actors("replace typo b")).stdout).toBe("b votes, and typo was removed\n")
+  expect((await actors("remove b --json")).stdout).toBe(`{"changed":true}\n`)
   await b.dispose()
-  expect(await actors("remove-member a")).toMatchObject({ status: 1, stderr: expect.stringContaining("no voter") })
+  expect(await actors("remove a")).toMatchObject({ status: 1, stderr: expect.stringContaining("no voter") })
   expect(await a.runPromise(add())).toBe(2)
 })

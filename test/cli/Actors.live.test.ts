@@ -8,12 +8,12 @@ import { describe, expect, it, onTestFinished } from "vitest"
 import { ask } from "../durable-actors/bank.js"
 import { range } from "../durable-actors/stage.js"
 import { Account, Deposit, secretOf, served } from "../operations/served.js"
-import { call, refusal } from "./support.js"
+import { call, operating, refusal } from "./support.js"
 
 const start = async () => {
   const node = await served()
   const endpoint = `${node.url}/#token=${secretOf("admin")}`
-  const actors = (words, ...more) => call(["actors", ...words.split(" "), ...more, "--endpoint", endpoint])
+  const actors = (words, ...more) => call(operating(...words.split(" "), ...more, "--endpoint", endpoint))
   const json = async (words) =>
     (await actors(words, "--json")).stdout.split("\n").filter(Boolean).map((line) => JSON.parse(line))
   return { ...node, endpoint, actors, json }
@@ -36,7 +36,7 @@ describe("synod actors", () => {
       if (body.isLive !== undefined) body.problems.push(text)
       response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body))
     })
-    const status = (...more) => call(["actors", "status", ...more, "--endpoint", `${url}/#token=${secretOf("admin")}`])
+    const status = (...more) => call(["admin", "status", ...more, "--endpoint", `${url}/#token=${secretOf("admin")}`])
     expect(await status()).toMatchObject({ status: 0, stdout: expect.stringContaining(`Warning: ${text}`) })
     expect(await status("--strict")).toMatchObject({ status: 1, stderr: expect.stringContaining(text) })
   })
@@ -127,7 +127,8 @@ describe("synod actors", () => {
 
   it("says in one line what is wrong", async () => {
     const { actors, url } = await start()
-    const at = (endpoint, words = "status") => call(["actors", "--endpoint", endpoint, ...words.split(" ")])
+    const at = (endpoint, words = "status") =>
+      call(operating(...words.split(" ")).toSpliced(1, 0, "--endpoint", endpoint))
     expect(refusal(await actors("stauts"))).toMatch(/unknown action "stauts"/)
     expect(refusal(await actors("ask Account ann Withdraw"))).toMatch(/Deposit/)
     expect(refusal(await at(url))).toMatch(/set SYNOD_TOKEN/)

@@ -1,14 +1,18 @@
 /** How `synod admin` reports a change that has gone to one endpoint after the other. */
+import * as HttpClientRequest from "@effect/platform/HttpClientRequest"
+import * as HttpClientResponse from "@effect/platform/HttpClientResponse"
 import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { changeAtAny } from "synod/cli/internal/admin/connection"
+import { statusError, transportError } from "synod/edition/HttpErrors"
 
-const failed = (code: string) => ({ _tag: "RequestError", message: code, cause: Object.assign(new Error(), { code }) })
+const request = HttpClientRequest.get("http://member")
+const failed = (code: string) => transportError(request, Object.assign(new Error(), { code }))
 const [unsent, cut] = [failed("ECONNREFUSED"), failed("ECONNRESET")]
 const noLeader = { _tag: "Unavailable", executed: false, message: "no leader; nothing was executed" }
 const busy = { _tag: "AdministrationRefused", executed: false, message: "the members have not changed" }
 const unknown = { _tag: "OutcomeUnknown", executed: "unknown", message: "the deadline has passed" }
-const ofProxy = (status: number) => ({ _tag: "ResponseError", message: "", response: { status } })
+const ofProxy = (status: number) => statusError(HttpClientResponse.fromWeb(request, new Response(null, { status })))
 
 it.each([
   ["no connection, and then refusals", [unsent, noLeader, busy], "CheckFailed"],

@@ -12,7 +12,7 @@ const forbidden = { SYNOD_CREATE: "false" }
 it("no node opens a folder in which a restore could not create its store, until the restore is repeated", async () => {
   const [file, data] = [join(folder(), "backup"), join(folder(), "data")]
   writeFileSync(file, await backUp(folder()))
-  const restore = () => call(["actors", "restore", file, "--data", data, "--cluster", "second"])
+  const restore = () => call(["admin", "restore", file, "--data", data, "--cluster", "second"])
   const variables = { SYNOD_DATA: data, SYNOD_CLUSTER: "second" }
   mkdirSync(data)
   writeFileSync(join(data, "journal-actor-store"), "")
@@ -34,7 +34,7 @@ it("a restore beside other services needs the names of their node, and leaves th
   const values = Layer.provide(KeyValue.layer, ClusterNode.layer())
   const start = async () => (await withVariables(variables, Effect.provide(Effect.succeed("runs"), values))).result
   const restore = (id: string, cluster: string) =>
-    call(["actors", "restore", file, "--data", data, "--id", id, "--cluster", cluster])
+    call(["admin", "restore", file, "--data", data, "--id", id, "--cluster", cluster])
   await start()
   const before = readdirSync(data)
   for (const [id, cluster] of [["a", "other"], ["b", "second"]] as const) {

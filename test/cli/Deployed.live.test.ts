@@ -3,21 +3,17 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { spawn, spawnSync } from "node:child_process"
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
-import { createRequire } from "node:module"
 import { join } from "node:path"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
 import { complete } from "synod/server/config"
+import * as yaml from "yaml"
 import { freePort } from "../../benchmarks/harness/Ports.js"
 import { eventually, temporaryFolder } from "./cluster.js"
 import { buildFirst, built, run } from "./support.js"
 
 const example = (name: string) =>
   readFileSync(fileURLToPath(new URL(`../../examples/${name}`, import.meta.url)), "utf8")
-
-/** The parser that @effect/cli brings. */
-const yaml: { readonly parseAllDocuments: (text: string) => ReadonlyArray<{ readonly toJS: () => unknown }> } =
-  createRequire(createRequire(import.meta.url).resolve("@effect/cli/package.json"))("yaml")
 
 const manifests = yaml.parseAllDocuments(example("kubernetes.yaml")).map((one) => one.toJS() as Record<string, never>)
 const { spec } = manifests.find(({ kind }) => kind === "StatefulSet")! as never as {

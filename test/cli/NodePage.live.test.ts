@@ -7,7 +7,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { freePort } from "../../benchmarks/harness/Ports.js"
-import { api } from "../../src/contract/api.js"
+import { groups } from "../../src/contract/api.js"
 import { Tokens } from "../../src/http/tokens.js"
 import { complete } from "../../src/server/config.js"
 import * as Server from "../../src/server/http/server.js"
@@ -38,9 +38,8 @@ it("each route of the contract has an example for curl", () => {
   const shown = [...text.matchAll(/^curl .*?:810\d([^\s"?]*).*/gm)].map(([line, path]) =>
     `${/-X (\w+)/.exec(line)?.[1] ?? (line.includes(" -d ") ? "POST" : "GET")} ${path}`
   )
-  const routes = Object.values(api.groups).flatMap((group) =>
-    Object.values(group.endpoints as Record<string, { method: string; path: string }>)
-  ).map(({ method, path }) => new RegExp(`^${method} ${path.replace(/:\w+/g, "[^/]+")}$`))
+  const routes = Object.values(groups).flatMap((group) => Object.values(group.routes))
+    .map(({ method, url }) => new RegExp(`^${method} ${url.replace(/:\w+/g, "[^/]+")}$`))
   assert.deepEqual(routes.filter((route) => !shown.some((one) => route.test(one))), [])
 })
 

@@ -3,14 +3,15 @@ import { beforeAll, vi } from "@effect/vitest"
 import { spawn } from "node:child_process"
 import { join } from "node:path"
 import process from "node:process"
+import { fileURLToPath } from "node:url"
 import { repository } from "../edition/repository.js"
 import { childFlags } from "../flags.js"
 
-/** The command as a user of the checkout starts it; it builds when src is newer. SYNOD_MAIN names another build. */
-const main = process.env["SYNOD_MAIN"] ?? join(repository, "scripts/synod.mjs")
+/** The compiled command of the edition that runs. SYNOD_MAIN names another build. */
+export const built = process.env["SYNOD_MAIN"] ?? fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url))
 
-/** The compiled command. `main` checks at each start whether it is up to date. */
-export const built = process.env["SYNOD_MAIN"] ?? join(repository, "dist/cli/main.js")
+/** The script of the checkout builds the edition for Effect 3 when src is newer. The other one is built before its tests. */
+const main = built === join(repository, "dist/cli/main.js") ? join(repository, "scripts/synod.mjs") : built
 
 export interface Ended {
   readonly status: number | null
@@ -29,7 +30,7 @@ export const synod = (args: ReadonlyArray<string>, options: RunOptions = {}): Pr
 
 /**
  * Runs the command as a function of this process, which costs a fraction of a start. Run one command at a time.
- * Signals, standard input, `-` as an output, threads, and tests that also run on Effect 4 need `synod`.
+ * Signals, standard input, `-` as an output, and threads need `synod`.
  */
 export const call = async (args: ReadonlyArray<string>): Promise<Ended> => {
   const { run } = await import("../../src/cli/internal/commandLine.js")
@@ -47,6 +48,12 @@ export const call = async (args: ReadonlyArray<string>): Promise<Ended> => {
     for (const spy of spies) spy.mockRestore()
   }
 }
+
+/** Puts the command before the words of an action on an application. */
+export const operating = (...words: ReadonlyArray<string>): ReadonlyArray<string> => [
+  /^(status|members|add|remove|replace|backup|verify|restore)$/.test(words[0]!) ? "admin" : "actors",
+  ...words
+]
 
 /** Runs a program to its end. */
 export const run = (program: string, args: ReadonlyArray<string>, options: RunOptions = {}): Promise<Ended> =>

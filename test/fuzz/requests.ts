@@ -2,12 +2,11 @@
  * Requests to every route of the contract. Each is generated from the OpenAPI description, and most get a flaw in their
  * path, query, headers or body.
  */
-import * as OpenApi from "@effect/platform/OpenApi"
 import * as Effect from "effect/Effect"
 import assert from "node:assert/strict"
 import * as Http from "node:http"
-import { api } from "../../src/contract/api.js"
 import type { Choice } from "../../src/core/Choice.js"
+import { document } from "../../src/server/monitoring/openApi.js"
 import { serveStore } from "../server/realStore.js"
 import { serve } from "../server/serverSupport.js"
 import type { Judge } from "./inputs.js"
@@ -28,7 +27,7 @@ interface Operation {
   readonly requestBody?: { readonly content: Record<string, { readonly schema: Shape }> }
 }
 
-const { components, paths } = OpenApi.fromApi(api) as unknown as {
+const { components, paths } = document as unknown as {
   components: { schemas: Record<string, Shape> }
   paths: Record<string, Record<string, Operation>>
 }

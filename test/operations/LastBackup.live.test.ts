@@ -5,7 +5,7 @@ import { ClusterNode } from "synod/cluster"
 import { describe, expect, it, onTestFinished } from "vitest"
 import * as Postgres from "../../benchmarks/suites/commit/postgres.js"
 import { addresses, folder } from "../actor-node/live.js"
-import { buildFirst, refusal, synod } from "../cli/support.js"
+import { buildFirst, operating, refusal, synod } from "../cli/support.js"
 import { secretOf, tokens as usualTokens } from "./served.js"
 import { actors, soon, startReady, Total } from "./services.js"
 
@@ -15,7 +15,7 @@ const tokens = JSON.stringify([
   ...JSON.parse(usualTokens),
   { name: "cron", token: secretOf("cron"), grants: [{ role: "backup" }] }
 ])
-const command = (endpoint, ...words) => synod(["actors", ...words, "--endpoint", endpoint])
+const command = (endpoint, ...words) => synod(operating(...words, "--endpoint", endpoint))
 const timeAt = async (node) => (await node.send("/api/overview")).body.lastBackupAt
 const gaugeAt = async (node) =>
   Number(/^synod_last_backup_timestamp_seconds\S* (.*)/m.exec((await node.send("/metrics")).body)![1])

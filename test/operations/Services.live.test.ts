@@ -1,8 +1,6 @@
 /** Probes, metrics, members, the overview and backups cover all services of a node. */
 import { Effect, Layer, Option } from "effect"
-import { once } from "node:events"
 import { existsSync } from "node:fs"
-import { createServer } from "node:http"
 import { join } from "node:path"
 import { FailureDetector, KeyValue, MutualExclusion, ReplicatedStateMachine, Storage } from "synod/cluster"
 import { ActorArchive } from "synod/durable"
@@ -10,7 +8,7 @@ import { describe, expect, it, onTestFinished } from "vitest"
 import { addresses, folder } from "../actor-node/live.js"
 import { call, refusal } from "../cli/support.js"
 import { ask } from "../durable-actors/bank.js"
-import { Account, Deposit, secretOf, served } from "./served.js"
+import { Account, Deposit } from "./served.js"
 import { actors, counting, halt, machines, soon, start, startReady, Total } from "./services.js"
 
 const deposit = ask(Account, "ann", new Deposit({ amount: 1 }))
@@ -94,13 +92,13 @@ describe("a node without durable actors", () => {
       services: ["key-value", "locks", "total"].map((name) => ({ name, isReady: true, replica: { leader: "a" } }))
     })
     const members = async () => (await a.send("/api/overview")).body.services.map((one) => one.replica.members.join())
-    expect((await a.synod("add-member", "typo")).stdout).toMatch(/^typo was added/)
+    expect((await a.synod("add", "typo")).stdout).toMatch(/^typo was added/)
     expect((await a.synod("members")).stdout).toMatch(/^NODE.*\na +voter +yes +yes +0\ntypo +learner +no +no +\d+\n$/)
-    expect((await a.synod("remove-member", "typo")).stdout).toMatch(/^typo was removed/)
+    expect((await a.synod("remove", "typo")).stdout).toMatch(/^typo was removed/)
     expect(await members()).toEqual(["a", "a", "a"])
-    await a.synod("add-member", "typo")
+    await a.synod("add", "typo")
     const b = await startReady(machines, { id: "b", peers, join: true })
-    await soon(async () => (await a.synod("replace-member", "typo", "b")).stdout).toMatch(/^b votes, and typo was/)
+    await soon(async () => (await a.synod("replace", "typo", "b")).stdout).toMatch(/^b votes, and typo was/)
     expect(await members()).toEqual(["a,b", "a,b", "a,b"])
     expect(a.log).toContain(`synod: add the member {"node":"typo"}, by admin: done`)
 
@@ -141,7 +139,7 @@ describe("a node without durable actors", () => {
     const peers = await addresses("a", "b")
     const a = await startReady(MutualExclusion.layerRicartAgrawala(), { id: "a", peers })
     expect((await a.synod("members")).stdout).toMatch(/\nb +\w+ +no +no +-\n.*SYNOD_PEERS alone names its members.*\n$/)
-    expect(refusal(await a.synod("add-member", "c"))).toContain("SYNOD_PEERS")
+    expect(refusal(await a.synod("add", "c"))).toContain("SYNOD_PEERS")
     expect(await a.synod("status")).toMatchObject({
       status: 1,
       stdout: expect.stringContaining("member b is not connected"),
@@ -189,11 +187,11 @@ describe("a node with durable actors and other services", () => {
     await a.run(ActorArchive.backupFile(file))
     expect(warnings()).toHaveLength(2)
     await a.stop()
-    expect((await call(["actors", "verify", file])).stdout).toMatch(warning)
-    expect(JSON.parse((await call(["actors", "verify", file, "--json"])).stdout).omitted).toEqual(
+    expect((await call(["admin", "verify", file])).stdout).toMatch(warning)
+    expect(JSON.parse((await call(["admin", "verify", file, "--json"])).stdout).omitted).toEqual(
       ["key-value", "locks", "total"]
     )
-    expect((await call(["actors", "restore", file, "--data", data, "--cluster", "second"])).stdout).toMatch(warning)
+    expect((await call(["admin", "restore", file, "--data", data, "--cluster", "second"])).stdout).toMatch(warning)
     const restored = await startReady(app, { data, cluster: "second" })
     expect(await restored.run(Effect.all([deposit, KeyValue.get("colour")]))).toEqual([2, Option.none()])
   })

@@ -4,7 +4,7 @@ import { ActorNode, ClusterNode, DistributedLock, KeyValue, ReplicatedStateMachi
 import { NodeHalted } from "synod/node/NodeError"
 import { expect, onTestFinished } from "vitest"
 import { addresses, folder } from "../actor-node/live.js"
-import { call } from "../cli/support.js"
+import { call, operating } from "../cli/support.js"
 import { Account, clientOf, secretOf, tokens } from "./served.js"
 
 export const counting = {
@@ -49,7 +49,7 @@ export const start = async (app, options: ClusterNode.Options = {}) => {
     ready: () => started.then(() => soon(() => probe("/readyz")).toBe(200)),
     run: (effect) => runtime.runPromise(effect),
     stop: () => runtime.dispose(),
-    synod: (...words: Array<string>) => call(["actors", ...words, "--endpoint", endpoint])
+    synod: (...words: Array<string>) => call(operating(...words, "--endpoint", endpoint))
   }
 }
 

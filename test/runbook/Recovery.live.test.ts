@@ -30,7 +30,7 @@ describe("the runbook", { concurrent: false }, () => {
       await page.run("restore")
       page.start("a", "b")
       await settled(site)
-      expect(await site.shell("synod actors status")).toContain("Jobs, reminders, workflows and queue items are paused")
+      expect(await site.shell("synod admin status")).toContain("Jobs, reminders, workflows and queue items are paused")
       const mailed = await traffic.recorded("mails")
       traffic.open()
       await traffic.flows()
@@ -85,7 +85,7 @@ describe("the runbook", { concurrent: false }, () => {
     await until(async () =>
       expect([await site.probe("a", "healthz"), await site.probe("a", "readyz")]).toEqual([200, 503])
     )
-    await expect(site.shell("synod actors status")).rejects.toThrow("the store has not answered")
+    await expect(site.shell("synod admin status")).rejects.toThrow("the store has not answered")
     await site.stop("a", "SIGKILL")
     site.start("a", `SYNOD_ID=a SYNOD_JOIN=true ${threePeers}`)
     await until(async () => expect(await site.probe("a", "healthz")).toBe(200))

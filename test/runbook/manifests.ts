@@ -1,9 +1,6 @@
 /** The examples for Kubernetes. */
 import { readFileSync } from "node:fs"
-import { createRequire } from "node:module"
-
-/** The parser that @effect/cli brings. */
-const yaml = createRequire(createRequire(import.meta.url).resolve("@effect/cli/package.json"))("yaml")
+import * as yaml from "yaml"
 
 export const textOf = (file: string) =>
   readFileSync(new URL(`../../examples/kubernetes-actors/${file}.yaml`, import.meta.url), "utf8")

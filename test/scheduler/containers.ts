@@ -2,16 +2,13 @@
 import { exec, spawn } from "node:child_process"
 import { once } from "node:events"
 import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync } from "node:fs"
-import { createRequire } from "node:module"
 import { dirname, join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import { expect, onTestFinished } from "vitest"
+import * as yaml from "yaml"
 import { freePorts } from "../../benchmarks/harness/Ports.js"
 import { translated } from "../../scripts/package/effect3.mjs"
-
-/** The parser that @effect/cli brings. */
-const yaml = createRequire(createRequire(import.meta.url).resolve("@effect/cli/package.json"))("yaml")
 
 export const root = fileURLToPath(new URL("../../", import.meta.url))
 export const manifestIn = (folder: string) => JSON.parse(readFileSync(join(folder, "package.json"), "utf8"))

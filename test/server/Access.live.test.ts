@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import * as Https from "node:https"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { api } from "synod/contract/api"
+import { groups } from "synod/contract/api"
 import * as Secrets from "synod/http/secrets"
 import { Tokens } from "synod/http/tokens"
 import { authority, member } from "../network/certificates.js"
@@ -29,9 +29,8 @@ const serveTokens = Effect.suspend(() =>
 )
 
 const routes = [
-  ...Object.values(api.groups).flatMap((group) =>
-    Object.values(group.endpoints as Record<string, { method: string; path: string }>)
-  ),
+  ...Object.values(groups).flatMap(({ routes }) => Object.values(routes))
+    .map(({ method, url }) => ({ method, path: url })),
   { method: "GET", path: "/docs" },
   { method: "GET", path: "/openapi.json" },
   { method: "GET", path: "/nothing" }

@@ -1,9 +1,10 @@
 /** A request is bounded in what it sends and in what it gets, and no part of a write is ignored. */
-import { FetchHttpClient, HttpApiClient } from "@effect/platform"
+import { FetchHttpClient, HttpClient, HttpClientRequest } from "@effect/platform"
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Option, Stream } from "effect"
 import { Client } from "synod/client"
-import { api, maxAnswerBytes, shortType } from "synod/contract/api"
+import { requests } from "synod/client/internal/requests"
+import { groups, maxAnswerBytes, shortType } from "synod/contract/api"
 import * as Choice from "synod/core/Choice"
 import { arriving, leaving } from "synod/http/budget"
 import * as Server from "synod/server/http/server"
@@ -224,10 +225,9 @@ describe("a name", () => {
   it.scopedLive("of a member reaches the member as it is", () =>
     Effect.gen(function*() {
       const { port } = yield* serve()
-      const { members } = yield* Effect.provide(
-        HttpApiClient.make(api, { baseUrl: `http://127.0.0.1:${port}` }),
-        FetchHttpClient.layer
-      )
+      const http = yield* Effect.provide(HttpClient.HttpClient, FetchHttpClient.layer)
+      const member = HttpClient.mapRequest(http, HttpClientRequest.prependUrl(`http://127.0.0.1:${port}`))
+      const members = requests(member, groups.members.routes)
       const answers = yield* Effect.forEach(names, (node) => members.remove({ path: { node }, urlParams: {} }))
       expect(answers.map(({ node }) => node)).toEqual(names)
     }))

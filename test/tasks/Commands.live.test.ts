@@ -4,7 +4,7 @@ import { ActorStore } from "synod/durable"
 import { shardIds } from "synod/durable/internal/schemas/taskNames"
 import { shardOf } from "synod/durable/internal/tasks/names"
 import { expect, it, onTestFinished } from "vitest"
-import { buildFirst, refusal, synod } from "../cli/support.js"
+import { buildFirst, operating, refusal, synod } from "../cli/support.js"
 import { range } from "../durable-actors/stage.js"
 import { Account, secretOf, served, tokens } from "../operations/served.js"
 import { probe } from "./world.js"
@@ -14,7 +14,7 @@ buildFirst()
 const start = async (types, wrap?) => {
   const node = await served({ tokens }, wrap, {}, types)
   const endpoint = `${node.url}/#token=${secretOf("admin")}`
-  return { ...node, actors: (words) => synod(["actors", ...words.split(" "), "--endpoint", endpoint]) }
+  return { ...node, actors: (words) => synod(operating(...words.split(" "), "--endpoint", endpoint)) }
 }
 
 const later = { after: "1 day" }

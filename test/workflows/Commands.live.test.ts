@@ -2,12 +2,12 @@
 import { once } from "node:events"
 import { createServer } from "node:http"
 import { describe, expect, it, onTestFinished } from "vitest"
-import { call, refusal } from "../cli/support.js"
+import { call, operating, refusal } from "../cli/support.js"
 import { secretOf, served } from "../operations/served.js"
 import { oddName, operated } from "./operated.js"
 
 const commandAt = (url, role = "writer") => (words) =>
-  call(["actors", ...words.split(" "), "--endpoint", `${url}/#token=${secretOf(role)}`])
+  call(operating(...words.split(" "), "--endpoint", `${url}/#token=${secretOf(role)}`))
 
 describe("synod actors workflows", () => {
   it("lists, shows and steers executions", async () => {

@@ -8,7 +8,7 @@ import { chromium as driver } from "playwright-core"
 import { Actor, ActorAdmin, ActorStore, DurableActor, DurableActors } from "synod/durable"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect, it, onTestFinished } from "vitest"
-import { buildFirst, built, refusal, synod } from "../cli/support.js"
+import { buildFirst, built, operating, refusal, synod } from "../cli/support.js"
 import { childFlags } from "../flags.js"
 import { chromium, skipped } from "../lab/explorer/chromium.js"
 import { clientOf, secretOf, tokens } from "../operations/served.js"
@@ -83,7 +83,7 @@ const incident = async () => {
   const run = (effect) => runtime.runPromise(effect)
   await run(DurableActors.ready)
 
-  const wordsOf = (words) => ["actors", ...words.split(" "), "--endpoint", `${url}/#token=${secretOf("writer")}`]
+  const wordsOf = (words) => operating(...words.split(" "), "--endpoint", `${url}/#token=${secretOf("writer")}`)
   const actors = (words) => synod(wordsOf(words))
   const count = async (status) => (await run(ActorWorkflows.list({ status, limit: 1_000 }))).items.length
   const reaches = (status, total) => expect.poll(() => count(status), patiently).toBe(total)

@@ -17,7 +17,9 @@ import { sorted } from "./arguments/command.js"
 import type { Chooser } from "./arguments/help.js"
 import { suggestion } from "./arguments/nearest.js"
 import type { Models } from "./models/modelOptions.js"
+import { overview } from "./overview.js"
 import { ended, PipeClosed, watchProcess } from "./process/exit.js"
+import { missingPackageIn } from "./process/packages.js"
 
 /** A command, and what its help says of the first argument. */
 interface Loaded {
@@ -96,38 +98,7 @@ const commands = {
   bench: () => import("../Bench.js").then(({ benchCommand }): Loaded => ({ command: benchCommand }))
 }
 
-type Name = keyof typeof commands
-
-/** What each command does, by task and in the order of the help. */
-const tasks: Record<string, { readonly [name in Name | "demo bank" | "demo shop"]?: string }> = {
-  "Try Synod": {
-    "demo bank": "run a bank of durable actors through a crash, and audit it",
-    "demo shop": "serve a ticket shop with a live seat map on three processes",
-    demo: "run a key-value store through a crash and a partition, and check the history"
-  },
-  "Operate your application": {
-    admin: "show the status of a cluster, change its members, back up and restore",
-    actors: "inspect and repair durable actors and workflows"
-  },
-  "Test your application": {
-    check: "visit every reachable state of your actors or of a model, and check claims",
-    "check-history": "judge recorded histories, such as those of Jepsen or Porcupine",
-    bench: "measure your actors, services or protocol, also under faults"
-  },
-  "Develop protocols": {
-    simulate: "run a protocol in virtual time under faults",
-    replay: "repeat a failure of `simulate`, or write it as a test or a page",
-    shrink: "find a smaller form of a failure of `simulate`",
-    explore: "show the state space of a model in a browser",
-    verify: "check a protocol against the requirements of its problem, under faults",
-    theory: "run a theorem of distributed systems"
-  },
-  "Run a service without writing a program": {
-    node: "run one member of the stand-alone key-value server",
-    sort: "sort a file of numbers or records on several nodes",
-    graph: "run a graph algorithm on several nodes"
-  }
-}
+export type Name = keyof typeof commands
 
 const names = Object.keys(commands) as ReadonlyArray<Name>
 
@@ -198,8 +169,7 @@ const program = ([, , ...words]: ReadonlyArray<string>): Effect.Effect<void, unk
       return yield* runNamed(first, others, yield* load(first, others))
     }
     if (first === undefined || asks(words, "--help", "-h")) {
-      const { overview } = yield* Effect.promise(() => import("./arguments/help.js"))
-      return printLine(overview(tasks))
+      return printLine(overview)
     }
     const message = `no command ${JSON.stringify(first)}${suggestion(first, names)}`
     return yield* new BadInput({ message: `${message}; the commands: ${names.join(", ")}` })
@@ -209,7 +179,11 @@ const program = ([, , ...words]: ReadonlyArray<string>): Effect.Effect<void, unk
 const verdict = (exit: Exit.Exit<void, unknown>): { readonly status: number; readonly line?: string } => {
   if (Exit.isSuccess(exit)) return { status: 0 }
   const failure = Cause.failureOption(exit.cause)
-  if (Option.isNone(failure)) return { status: 1, line: reasonOf(Cause.squash(exit.cause)) }
+  if (Option.isNone(failure)) {
+    const defect = Cause.squash(exit.cause)
+    const missing = missingPackageIn(defect)
+    return missing === undefined ? { status: 1, line: reasonOf(defect) } : { status: 2, line: missing }
+  }
   const error = failure.value
   if (error instanceof PipeClosed) return { status: pipeStatus }
   if (error instanceof CheckFailed) return { status: 1, line: error.message }

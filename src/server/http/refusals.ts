@@ -1,5 +1,4 @@
 /** The refusals of the store's routes. */
-import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as ParseResult from "effect/ParseResult"
 import * as Predicate from "effect/Predicate"
@@ -10,10 +9,6 @@ import * as Sides from "../../edition/Sides.js"
 import { parseJson } from "../../http/json.js"
 import type { OutcomeUnknown, Unavailable } from "../../services/ReplicatedStateMachine.js"
 import type { Unreadable } from "./requestBody.js"
-
-/** Succeeds with a value that was read, or fails with its refusal. */
-export const fromEither = <A, E>(read: Either.Either<A, E>): Effect.Effect<A, E> =>
-  Either.isLeft(read) ? Effect.fail(Sides.left(read)) : Effect.succeed(Sides.right(read))
 
 export const badRequest = (message: string): Api.BadRequest => new Api.BadRequest({ executed: false, message })
 

@@ -7,6 +7,7 @@ import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as Https from "node:https"
 import * as Api from "../../contract/api.js"
+import * as Sides from "../../edition/Sides.js"
 import { createServer, listen, maxDescriptors } from "../../http/connections.js"
 import * as Prometheus from "../../http/prometheus.js"
 import type { Certificates } from "../../http/secrets.js"
@@ -28,7 +29,7 @@ import { backupRoutes, memberRoutes } from "../routes/operations.js"
 import { guardResults } from "../routes/resultGuard.js"
 import { mayOf, refuseBy, whilePermitted } from "../security/access.js"
 import { foreignClaims, leaseAccessOf } from "../security/leaseAccess.js"
-import { comparisonOf, failure, fromEither, maxComparisonBytes, notExecuted } from "./refusals.js"
+import { comparisonOf, failure, maxComparisonBytes, notExecuted } from "./refusals.js"
 import { RequestGate, type Serve } from "./requestGate.js"
 import { exactly, pages } from "./requestTarget.js"
 import { text } from "./requestText.js"
@@ -165,7 +166,7 @@ const storeRoutes = (
   cas: ({ path: { key }, request, urlParams }) =>
     Effect.gen(function*() {
       const body = yield* text(request, maxComparisonBytes(maxValueBytes), maxValueBytes)
-      const { expected, value } = yield* fromEither(comparisonOf(body, maxValueBytes))
+      const { expected, value } = yield* Sides.toEffect(comparisonOf(body, maxValueBytes))
       const { found, written } = yield* Effect.mapError(
         store.compareAndSet(key, expected, value, urlParams),
         failure

@@ -18,16 +18,7 @@ import { entryOf } from "../../protocols/key-value/Entries.js"
 import type { Command, Result } from "../../protocols/key-value/KeyValue.js"
 import type { KeyValueService } from "../../services/KeyValue.js"
 import type { OutcomeUnknown, Unavailable } from "../../services/ReplicatedStateMachine.js"
-import {
-  badRequest,
-  bodyOf,
-  failure,
-  fromEither,
-  halfKey,
-  maxComparisonBytes,
-  plainList,
-  tooLarge
-} from "../http/refusals.js"
+import { badRequest, bodyOf, failure, halfKey, maxComparisonBytes, plainList, tooLarge } from "../http/refusals.js"
 import { text } from "../http/requestText.js"
 import type { Handlers, Headers } from "../http/routing.js"
 import type { May } from "../security/access.js"
@@ -113,7 +104,7 @@ export const batchRoutes = (executeBatch: ExecuteBatch, maxValueBytes: number): 
     text(request, maxBodyBytes(maxValueBytes), maxValueBytes).pipe(
       Effect.flatMap((body) =>
         Effect.async<Executed, Api.BadRequest | Api.TooLarge>((resume) =>
-          executeBatch(body, request.headers, timeout, (answer) => resume(fromEither(answer)))
+          executeBatch(body, request.headers, timeout, (answer) => resume(Sides.toEffect(answer)))
         )
       ),
       // in the fiber: the callback of a replica must not throw

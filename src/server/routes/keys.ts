@@ -3,6 +3,7 @@ import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Api from "../../contract/api.js"
+import * as Sides from "../../edition/Sides.js"
 import { contentOf } from "../../services/internal/key-value/bytes.js"
 import type { KeyValueService, Leased, LeaseNotFound } from "../../services/KeyValue.js"
 import type { Compacted, OutcomeUnknown, Unavailable } from "../../services/ReplicatedStateMachine.js"
@@ -10,7 +11,6 @@ import type { Transaction } from "../http/refusals.js"
 import {
   badRequest,
   failure,
-  fromEither,
   leaseOf,
   maxComparisonBytes,
   notExecuted,
@@ -46,7 +46,7 @@ export const keysRoutes = (
   transact: ({ request, urlParams }) =>
     Effect.gen(function*() {
       const body = yield* text(request, maxComparisonBytes(maxValueBytes), maxValueBytes)
-      const transaction = yield* fromEither(transactionOf(body, maxValueBytes))
+      const transaction = yield* Sides.toEffect(transactionOf(body, maxValueBytes))
       const needs = needsOf(transaction)
       // an empty transaction enters the log too, and makes the store keep revisions
       if (needs.length === 0 && !may(request.headers, "write")) return yield* denied
@@ -85,7 +85,7 @@ export const keysRoutes = (
   grantLease: ({ request, urlParams }) =>
     Effect.gen(function*() {
       if (!may(request.headers, "write")) return yield* denied
-      const { ttl } = yield* fromEither(leaseOf(yield* text(request, maxValueBytes, maxValueBytes)))
+      const { ttl } = yield* Sides.toEffect(leaseOf(yield* text(request, maxValueBytes, maxValueBytes)))
       return new Api.Leased(yield* leases.grant(request.headers, ttl, urlParams))
     }),
   keepAlive: ({ path: { lease }, request, urlParams }) =>

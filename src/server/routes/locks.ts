@@ -1,9 +1,10 @@
 /** The routes for locks and elections. */
 import * as Effect from "effect/Effect"
 import * as Api from "../../contract/api.js"
+import * as Sides from "../../edition/Sides.js"
 import type { KeyValueService, LeaseNotFound } from "../../services/KeyValue.js"
 import type { OutcomeUnknown, ProposeOptions, Unavailable } from "../../services/ReplicatedStateMachine.js"
-import { claimOf, failure, fromEither, notExecuted } from "../http/refusals.js"
+import { claimOf, failure, notExecuted } from "../http/refusals.js"
 import { text } from "../http/requestText.js"
 import type { Handlers, Headers, Request } from "../http/routing.js"
 import type { LeaseAccess } from "../security/leaseAccess.js"
@@ -132,7 +133,7 @@ const claiming = (queue: LockQueue, { leases, maxValueBytes, source: { freshness
 
   return (key: string, request: Request, options: Waiting) =>
     Effect.gen(function*() {
-      const asked = yield* fromEither(claimOf(yield* text(request, maxValueBytes, maxValueBytes)))
+      const asked = yield* Sides.toEffect(claimOf(yield* text(request, maxValueBytes, maxValueBytes)))
       return yield* attempt(key, asked, request.headers, options).pipe(
         Effect.retry({ while: ({ _tag }) => _tag === "KeyTaken" && asked.lease === undefined && !gate.isDraining }),
         Effect.catchTag("KeyTaken", (error) => Effect.fail(asked.lease === undefined ? stopping : unusable(error)))

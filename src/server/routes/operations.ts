@@ -5,6 +5,7 @@ import * as Either from "effect/Either"
 import * as Stream from "effect/Stream"
 import * as Api from "../../contract/api.js"
 import * as NodeId from "../../core/NodeId.js"
+import * as Sides from "../../edition/Sides.js"
 import type { Command, Store } from "../../protocols/key-value/KeyValue.js"
 import type { KeySnapshot } from "../../services/internal/key-value/snapshot.js"
 import { snapshotAfter, snapshotOf } from "../../services/internal/key-value/snapshot.js"
@@ -18,7 +19,7 @@ import { AdministrationRefused } from "../../services/ReplicatedStateMachine.js"
 import { turn } from "../../time/EventLoop.js"
 import type { Head } from "../backupFormat.js"
 import { backupOf } from "../backupFormat.js"
-import { failure, fromEither, notExecuted } from "../http/refusals.js"
+import { failure, notExecuted } from "../http/refusals.js"
 import type { Handlers } from "../http/routing.js"
 
 interface Options {
@@ -112,11 +113,11 @@ export const backupRoutes = ({ cluster = "synod", store: { replica } }: Options)
           urlParams
         )
         yield* Effect.flatMap(Effect.mapError(refused, notExecuted), (tail) =>
-          fromEither(Either.mapLeft(tail, incomplete)))
+          Sides.toEffect(Either.mapLeft(tail, incomplete)))
         const taken = replica.read(take, { level: "stale" }).pipe(
           Effect.mapError(notExecuted),
           Effect.flatMap((found) =>
-            fromEither(Either.mapLeft(found, incomplete))
+            Sides.toEffect(Either.mapLeft(found, incomplete))
           )
         )
         const { log, snapshot } = yield* Effect.acquireRelease(taken, (open) => Effect.sync(open.snapshot.close))

@@ -8,7 +8,6 @@ import * as Options from "../arguments/inputs.js"
 import { checkOutput, isStandardOutput, type Output, writeFile } from "../output/outputs.js"
 import { withFile } from "../output/withFile.js"
 import { flag, remote } from "./action.js"
-import { fieldsOf, linesOf, summaryOf } from "./archives.js"
 import type { Api } from "./connection.js"
 import { report } from "./report.js"
 import { safe } from "./text.js"
@@ -25,6 +24,8 @@ export const backup = remote("write one moment of all services into a file, whil
 }, (api, { actorsOnly, file, json, overwrite, seal, stale }) =>
   Effect.gen(function*() {
     if (seal && stale) return yield* new BadInput({ message: "--seal needs a majority, so it excludes --stale" })
+    // the other actions start faster without the format of backups
+    const { fieldsOf, linesOf, summaryOf } = yield* Effect.promise(() => import("./archives.js"))
     const output: Output = { option: "backup", file }
     const expectFree = Effect.suspend(() =>
       overwrite || isStandardOutput(file) || !existsSync(file)

@@ -71,14 +71,15 @@ export const connect = (given: Given & { readonly timeout: number }): Effect.Eff
         )
       })
     return {
-      call: (name, input) => {
+      call: <N extends Name>(name: N, input: Input<N>) => {
         const { success }: Route = routes[name]
-        return send(
+        const output = send<unknown>(
           routes[name],
           input,
           (response) =>
             typeof success === "string" ? response.text : Effect.flatMap(response.json, Schema.decodeUnknown(success))
         )
+        return output as Effect.Effect<Output<N>, Problem> // the Schema of the route has decoded it
       },
       download: (name, input) =>
         send(routes[name], input, (response, url) =>

@@ -1,55 +1,22 @@
-/** The actions of `synod actors` that restore a store. They need no running application. */
+/** The actions on a backup or a store that need no running application. */
 import * as Effect from "effect/Effect"
-import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
-import process from "node:process"
-import type { ActorArchiveError } from "../../../cluster/internal/backup/error.js"
-import { openBackup } from "../../../cluster/internal/backup/open.js"
-import { databaseOf, planOf } from "../../../cluster/internal/settings/plan.js"
-import { InvalidSettings, type Name } from "../../../cluster/internal/settings/settings.js"
-import {
-  asVariables,
-  problemsOfNewStore,
-  read,
-  writtenAs,
-  writtenIn
-} from "../../../cluster/internal/settings/written.js"
-import { nestingOf, otherOwnerOf } from "../../../cluster/internal/storeFolder.js"
-import { variableIn } from "../../../core/internal/settingText.js"
-import { nameOf } from "../../../input/files.js"
-import { BadInput, CheckFailed } from "../../Errors.js"
 import * as Options from "../arguments/inputs.js"
 import { flag, local, maybe } from "./action.js"
-import { fieldsOf, linesOf, summaryOf } from "./archives.js"
-import { report } from "./report.js"
-import { word } from "./text.js"
 
-/** A file that cannot be opened is a mistake in the command. One that is no whole backup has failed the check. */
-const problemOf = (file: string) => ({ message, reason }: ActorArchiveError) =>
-  reason === "File" ? new BadInput({ message }) : new CheckFailed({ message: `${nameOf(file)}: ${message}` })
-
-const check = (file: string, use: "once" | "repeatedly") =>
-  Effect.gen(function*() {
-    const pieces = yield* openBackup(file, "application", use)
-    return { pieces, summary: yield* summaryOf(pieces) }
-  }).pipe(Effect.mapError(problemOf(file)))
+/** The other actions start faster without the code for backups. */
+const restoring = Effect.promise(() => import("./restoring.js"))
 
 export const verify = local(
   "check that a backup is whole, and count its rows; FILE may be compressed, or -",
   { file: Options.argument("FILE") },
-  ({ file, json }) =>
-    Effect.map(check(file, "once"), ({ summary }) => report(json, fieldsOf(file, summary), linesOf(file, summary)))
+  (given) => Effect.flatMap(restoring, ({ verify }) => verify(given))
 )
 
 export const states = local("print the states of a type or of one actor from a backup, as `set-state` takes them", {
   file: Options.argument("FILE"),
   type: Options.argument("TYPE"),
   id: Options.argument("ID").pipe(Options.withDefault(undefined))
-}, ({ file, ...query }) =>
-  Effect.gen(function*() {
-    const { printStates } = yield* Effect.promise(() => import("./states.js"))
-    yield* printStates(yield* openBackup(file, "application", "repeatedly"), query)
-  }).pipe(Effect.mapError((error) => error._tag === "ActorArchiveError" ? problemOf(file)(error) : error)))
+}, (given) => Effect.flatMap(restoring, ({ states }) => states(given)))
 
 const target = {
   data: maybe("data", "the folder of a new node; defaults to SYNOD_DATA"),
@@ -59,98 +26,16 @@ const target = {
   postgresSchema: maybe("postgres-schema", "its schema; defaults to SYNOD_POSTGRES_SCHEMA, or synod_actors")
 }
 
-const pauseNotice =
-  "Jobs, reminders, workflows and queue items wait for `synod actors resume-store`. `synod actors due` lists them."
-
-const inboxWarning = "WARNING: work that has ended since the backup runs again, and repeats the changes that it has " +
-  "made to your tables with `SqlInbox.once` or `WithTransaction`. Rows that were taken from the SQL inbox since then " +
-  "are lost. Before you start a node, restore your tables to the same time, or restore with --paused and discard that work."
+/** The options that name the new store. */
+export type Target = Options.Values<typeof target>
 
 export const restore = local("fill a new folder or an empty schema of PostgreSQL from a backup", {
   file: Options.argument("FILE"),
   ...target,
   paused: flag("paused", "hold all jobs, reminders, workflows and queue items until `synod actors resume-store`")
-}, ({ file, json, paused, ...given }) =>
-  Effect.gen(function*() {
-    const plan = yield* planFor(given)
-    const nesting = plan.store._tag === "Postgres" ? undefined : nestingOf(plan.store.data)
-    if (nesting !== undefined) return yield* new BadInput({ message: nesting })
-    const { pieces, summary } = yield* check(file, "repeatedly") // a damaged file leaves nothing behind
-    if (plan.store._tag !== "Postgres" && plan.cluster === summary.cluster) {
-      const message = `the backup is of the cluster ${word(plan.cluster)}; give the new one another name with ` +
-        "--cluster or SYNOD_CLUSTER, so that no old node can connect to it"
-      return yield* new BadInput({ message })
-    }
-    const owner = plan.store._tag === "Postgres" ? undefined : otherOwnerOf({ ...plan, data: plan.store.data })
-    if (owner !== undefined) return yield* new CheckFailed({ message: `${file} was not restored: ${owner}` })
-    // the other actions start faster without the stores
-    const { fill } = yield* Effect.promise(() => import("./fill.js"))
-    yield* fill(plan, pieces, summary, paused).pipe(
-      Logger.withMinimumLogLevel(LogLevel.None),
-      Effect.mapError((error) => {
-        // the advice of such an error is for a node that starts
-        const reason = error instanceof InvalidSettings
-          ? `${error.problems[0]?.split(": ")[0]}; a restore needs a new folder`
-          : error.message
-        return new CheckFailed({ message: `${file} was not restored: ${reason}` })
-      })
-    )
-    const { cluster, id, store } = plan
-    const isPaused = (paused && summary.partitions > 0) || summary.paused
-    report(json, { ...fieldsOf(file, summary), paused: isPaused }, [
-      ...linesOf(file, summary),
-      store._tag === "Postgres"
-        ? `It is restored into ${databaseOf(store)}. Start the hosts.`
-        : `It is restored. Start one node with SYNOD_DATA=${word(store.data)} SYNOD_ID=${word(id)} ` +
-          `SYNOD_CLUSTER=${word(cluster)}. Further nodes join it with that SYNOD_CLUSTER and empty folders. ` +
-          "All nodes of a cluster, this one too, need SYNOD_PEERS and SYNOD_JOIN=true.",
-      ...summary.mayRepeatSqlChanges ? [inboxWarning] : [],
-      ...isPaused ? [pauseNotice] : []
-    ])
-  }))
+}, (given) => Effect.flatMap(restoring, ({ restore }) => restore(given)))
 
 export const recover = local("prepare a database that PostgreSQL has restored, before its hosts start", {
   postgresUrl: maybe("postgres-url", "the database; defaults to SYNOD_POSTGRES_URL"),
   postgresSchema: target.postgresSchema
-}, ({ json, ...given }) =>
-  Effect.gen(function*() {
-    const unnamed = new BadInput({ message: "name the database with --postgres-url or SYNOD_POSTGRES_URL" })
-    if ((given.postgresUrl ?? variableIn(process.env, "SYNOD_POSTGRES_URL")) === undefined) return yield* unnamed
-    const { store } = yield* planFor({ ...given, data: undefined, id: undefined, cluster: undefined })
-    if (store._tag !== "Postgres") return yield* unnamed
-    const { recoverDatabase } = yield* Effect.tryPromise({
-      try: () => import("../../../durable/internal/actor-node/recovery.js"),
-      catch: (cause) => new CheckFailed({ message: `install the peer dependency @effect/sql-pg: ${String(cause)}` })
-    })
-    yield* recoverDatabase(store).pipe(
-      Logger.withMinimumLogLevel(LogLevel.None),
-      Effect.mapError(({ message }) => new CheckFailed({ message: `cannot recover ${databaseOf(store)}: ${message}` }))
-    )
-    report(json, { paused: true }, [`The store in ${databaseOf(store)}, is ready. Start the hosts.`, pauseNotice])
-  }))
-
-/** An option for one kind of store hides the variables of the other kind, which may name the source of a move. */
-const planFor = (given: Options.Values<typeof target>) =>
-  Effect.gen(function*() {
-    const names: ReadonlyArray<Name> = [
-      ...given.postgresUrl === undefined
-        ? ["data", "id", "cluster", "algorithm", "pbftKeyFile", "pbftPublicKeys"] as const
-        : [],
-      ...given.data === undefined ? ["postgresUrl", "postgresSchema"] as const : []
-    ]
-    const flags = read(writtenAs(given))
-    const variables = read(writtenIn(process.env, names.filter((name) => flags.origins[name] === undefined)))
-    const problems = [flags, variables].flatMap(problemsOfNewStore)
-    if (problems.length > 0) return yield* new BadInput({ message: problems.join("; ") })
-    const has = (name: keyof typeof target) => (flags.texts[name] ?? variables.texts[name]) !== undefined
-    if (!has("data") && !has("postgresUrl")) {
-      return yield* new BadInput({ message: "name the new store with --data or --postgres-url" })
-    }
-    // a host on loopback needs no secret, and this one never listens
-    const listen = has("postgresUrl") ? "127.0.0.1:0" : undefined
-    const { cluster, data, id, postgresSchema, postgresUrl } = flags.texts
-    const plan = planOf({ cluster, data, id, postgresSchema, postgresUrl, listen }, asVariables(variables.texts), {
-      freshName: "restore"
-    })
-    return plan instanceof InvalidSettings ? yield* new BadInput({ message: plan.problems.join("; ") }) : plan
-  })
+}, (given) => Effect.flatMap(restoring, ({ recover }) => recover(given)))

@@ -2,7 +2,6 @@
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Option from "effect/Option"
-import { kindIn } from "../../../cluster/internal/backup/open.js"
 import { routes } from "../../../contract/actors/api.js"
 import { BadInput } from "../../Errors.js"
 import type { Action } from "../arguments/actions.js"
@@ -39,7 +38,10 @@ export const byFile: Detector = Options.all({
   peers: Options.optional(Options.text("peers"))
 }).pipe(
   Options.map(({ file, peers }) =>
-    Effect.map(kindIn(file), (kind) => kind === undefined ? Option.isNone(peers) : kind === "application")
+    Effect.promise(() => import("../../../cluster/internal/backup/open.js")).pipe(
+      Effect.flatMap(({ kindIn }) => kindIn(file)),
+      Effect.map((kind) => kind === undefined ? Option.isNone(peers) : kind === "application")
+    )
   )
 )
 

@@ -2,7 +2,7 @@
 import type * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import type { Described, Given, Input, Problem, Values } from "./inputs.js"
-import { all, boolean, flagOf, refuse, text, withDescription, withValue } from "./inputs.js"
+import { all, boolean, flagOf, refuse, text } from "./inputs.js"
 import { suggestion } from "./nearest.js"
 
 export interface Command<E = unknown> {
@@ -34,13 +34,8 @@ export const make = <const R extends { readonly [field: string]: Input<unknown> 
 }
 
 /** The options of every command, besides --help. */
-export const common: ReadonlyArray<Described> = all({
-  version: boolean("version").pipe(withDescription("show the version")),
-  logLevel: text("log-level").pipe(
-    withValue("LEVEL"),
-    withDescription("all, trace, debug, info, warning, error, fatal or none")
-  )
-}).described
+export const common: ReadonlyArray<Described> =
+  all({ version: boolean("version"), logLevel: text("log-level") }).described
 
 const switches: { readonly [word: string]: boolean | undefined } = {
   true: true,

@@ -8,6 +8,7 @@ import * as Either from "effect/Either"
 import * as Option from "effect/Option"
 import type { Pipeable } from "effect/Pipeable"
 import { pipeArguments } from "effect/Pipeable"
+import * as Sides from "../../../edition/Sides.js"
 
 /** An option or an argument, as the help shows it. */
 export interface Described {

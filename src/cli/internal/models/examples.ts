@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 
-/** The bundle of the command line is in dist/cli. Only the package for Effect 3 has the translation in dist/effect3. */
+/** This code runs in dist/cli. Only the package for Effect 3 has the translation in dist/effect3. */
 export const exampleFile = (name: string): string => {
   const top = existsSync(new URL("../effect3", import.meta.url)) ? "../effect3" : "../.."
   return fileURLToPath(new URL(`${top}/examples/${name}`, import.meta.url))

@@ -12,10 +12,12 @@ import { tmpdir } from "node:os"
 import * as path from "node:path"
 import { reasonOf } from "../../../input/systemErrors.js"
 import type { Place } from "../../../services/internal/sort/replaceFile.js"
-import { locate, replaceFile } from "../../../services/internal/sort/replaceFile.js"
 import { BadInput, CheckFailed } from "../../Errors.js"
 import { reserveStandardOutput } from "../../Output.js"
 import { stopSignal } from "../process/signals.js"
+
+/** It shares a file of the package with the services, which a command without an output need not load. */
+const files = () => import("../../../services/internal/sort/replaceFile.js")
 
 /** An output: the option that named the file, and its name. */
 export interface Output {
@@ -50,7 +52,8 @@ export const writeFile = <A, E, R>(
     Effect.flatMap(find(output), (place) => attempt(output, () => makeFolder(place))),
     (folder) => {
       const file = path.join(folder, "output")
-      const written = Effect.tap(fill(file), () => attempt(output, () => replaceFile(file, realName(output.file))))
+      const replace = async () => (await files()).replaceFile(file, realName(output.file))
+      const written = Effect.tap(fill(file), () => attempt(output, replace))
       const stopped = Effect.flatMap(
         stopSignal,
         (signal) => new CheckFailed({ message: `${signal}: ${output.option}: ${output.file}: was not written` })
@@ -65,7 +68,7 @@ const find = (output: Output): Effect.Effect<Place, BadInput | CheckFailed> =>
     attempt(output, async () => {
       if (isStandardOutput(output.file)) reserveStandardOutput()
       if (output.makesFolders === true) await fsp.mkdir(path.dirname(output.file), { recursive: true })
-      const place = await locate(realName(output.file))
+      const place = await (await files()).locate(realName(output.file))
       if (place._tag === "Absent") await fsp.access(path.dirname(place.path), constants.W_OK)
       if (place._tag === "File") await fsp.access(place.path, constants.W_OK)
       return place

@@ -1,2 +1,2 @@
 export * from "effect/http/HttpServerResponse"
-export { jsonUnsafe as unsafeJson } from "effect/http/HttpServerResponse"
+export { isHttpServerResponse as isServerResponse, jsonUnsafe as unsafeJson } from "effect/http/HttpServerResponse"

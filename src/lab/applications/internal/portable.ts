@@ -1,4 +1,4 @@
-/** The command line has its own copies of Synod and Effect. So a check carries the function that runs it. */
+/** A check carries the function that runs it, because its file may find another installation of Synod than the command. */
 import type { Options, Report } from "./types.js"
 
 export const runnerName = "synod/ActorCheck/runner"

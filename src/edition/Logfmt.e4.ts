@@ -1,0 +1,3 @@
+import * as Logger from "effect/Logger"
+
+export const asLogfmt = (write: (line: string) => void) => Logger.layer([Logger.map(Logger.formatLogFmt, write)])
