@@ -1,7 +1,7 @@
 /** What the routes of the HTTP API share: keys, deadlines, levels and refusals. */
 import * as Schema from "effect/Schema"
 import * as Utf8 from "../core/Utf8.js"
-import { describe, says, status, text } from "../edition/Annotations.js"
+import { describe, says, status, text, withMessage } from "../edition/Annotations.js"
 
 /** Maximum size of a key in UTF-8 bytes. */
 export const maxKeyBytes = 1024
@@ -47,7 +47,7 @@ export const pathProblem = (name: string): string | undefined => {
 
 /** A whole number in a path or a query. */
 export const wholeNumber = (least: number, most: number, expected: string): Schema.Schema<number, string> =>
-  says(Schema.NumberFromString.pipe(Schema.int(), Schema.between(least, most)), expected)
+  says(withMessage(Schema.NumberFromString.pipe(Schema.int()), expected).pipe(Schema.between(least, most)), expected)
 
 /** An optional parameter of a query. */
 export const parameter = <A, I>(schema: Schema.Schema<A, I>, description: string) =>

@@ -127,7 +127,7 @@ describe("synod actors", () => {
 
   it("says in one line what is wrong", async () => {
     const { actors, url } = await start()
-    const at = (endpoint, words = "status") =>
+    const at = (endpoint, words = "dead-letters") =>
       call(operating(...words.split(" ")).toSpliced(1, 0, "--endpoint", endpoint))
     expect(refusal(await actors("stauts"))).toMatch(/unknown action "stauts"/)
     expect(refusal(await actors("ask Account ann Withdraw"))).toMatch(/Deposit/)
@@ -136,7 +136,7 @@ describe("synod actors", () => {
     expect((await at(await mock((_, answer) => answer.end("<html>")))).stderr).toMatch(
       /not from the API of durable actors/
     )
-    expect(await at(await mock(() => {}), "status --timeout 0.1")).toMatchObject({
+    expect(await at(await mock(() => {}), "dead-letters --timeout 0.1")).toMatchObject({
       status: 1,
       stderr: expect.stringMatching(/no answer within/)
     })

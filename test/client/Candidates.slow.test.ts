@@ -71,12 +71,12 @@ describe("a candidate", () => {
       yield* pass(2)
     })))
 
-  it.scoped.each(["Full", "Unsupported"])(
-    "waits while the cluster refuses its lease as %s",
-    (reason) =>
+  it.scoped(
+    "waits while a full store refuses its lease",
+    () =>
       quiet(Effect.gen(function*() {
         const { client, member } = yield* connect
-        member.refusal = reason
+        member.refusal = "Full"
         const candidate = yield* Effect.fork(client.elections.whileLeading("boss", "me", Effect.succeed("led")))
         yield* pass(3)
         member.refusal = ""

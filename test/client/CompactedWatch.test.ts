@@ -32,7 +32,7 @@ it.scoped.each<{ from?: number; members: Array<Greeting>; outcome: string }>([
   { from: 6, members: [[5, "x"], [4, "x"]], outcome: "from revision 5 to 4" },
   { members: [[5, "x"], [5], [5, "y"]], outcome: "has reached cluster y" },
   { members: [[5], [5, "x"], [5], [6, "x"]], outcome: "continues" },
-  { from: 9, members: [[8], [2, "x"], [3, "x"]], outcome: "continues" }
+  { from: 9, members: [[2, "x"], [3, "x"]], outcome: "continues" }
 ])("a watch stays in one history: $outcome", ({ from, members, outcome }) =>
   going(
     Effect.gen(function*() {

@@ -13,9 +13,10 @@ import { fakeNetwork, fakeStore } from "./fakeStore.js"
 const serving = Effect.gen(function*() {
   const folder = yield* temporary
   const lifetime = yield* Effect.acquireRelease(Scope.make(), Scope.close)
-  const { data, write } = yield* Scope.extend(DiskMap.engine.open(folder), lifetime)
+  const { data, flush, write } = yield* Scope.extend(DiskMap.engine.open(folder), lifetime)
   // more than the buffers of a connection hold
   for (let i = 0; i < 400; i++) write(() => data.set(`key ${i}`, "x".repeat(100_000)))
+  yield* flush // changes that are still in memory stay readable
   const { store } = fakeStore()
   const versions: Array<DiskMap.DiskMapVersion> = []
   const state = new DiskStore({ ...data, version: () => versions[versions.push(data.version()) - 1]! })

@@ -1,6 +1,7 @@
 /** The HTTP routes for single keys, and the status of a node. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import { readFileSync } from "node:fs"
 import * as Http from "node:http"
 import { maxKeyBytes } from "synod/contract/api"
@@ -226,7 +227,7 @@ describe("the HTTP side of a node", () => {
       yield* Effect.yieldNow()
       control.release()
       assert.strictEqual(yield* Effect.promise(() => inFlight), 200)
-      yield* drained
+      yield* Fiber.join(drained)
       const refused = yield* Effect.promise(() =>
         fetch(`http://127.0.0.1:${port}/status`).then(() => false, () => true)
       )

@@ -64,11 +64,11 @@ describe("the routes of the store without a fiber", () => {
           const twin = yield* ask(method, path, body, accept)
           if (control.fibers === 0 && /^HTTP\/1.1 (2|404|5)/.test(twin.answer)) direct++
           const hasFiber = control.fibers > 0
-          // a target with a host is left to the routes of the platform
+          // a target with a host is left to the general routes
           assert.deepStrictEqual(twin, yield* ask(method, `http://x${path}`, body, accept), name)
           return hasFiber
         })
-      for (const { method, path } of Object.values(store.endpoints)) {
+      for (const { method, url: path } of Object.values(store.routes)) {
         const [first, ...others] = bodies[method as keyof typeof bodies]
         const pathOf = (key: string) => path.replace(":key", key)
         for (const answer of ["ok", "unavailable", "unknown", "die"] as const) {

@@ -11,7 +11,7 @@ const exceptions = {
   "they check the repository, and not an edition": "Architecture Imports Tiers Variables benchmarks docs " +
     "agent/Project lab/testing/Manual",
   "their source imports no Effect, so it is the same in both editions": "catalogue core inspector protocols",
-  "the command and its server are one bundle with Effect 3": "cli fuzz operations/Looks runbook server " +
+  "they test the command, and have not been ported to the adapters of Effect 4": "cli fuzz operations/Looks runbook " +
     "operations/Services transactions/Operators workflows/Commands",
   "the edition has no `ClusterStorage` and no `ActorEntity`, which are made for @effect/cluster 3": "services/cluster",
   "it runs the released code of 0.3.0, which has only Effect 3": "durable-actors/Upgrade",
@@ -23,6 +23,8 @@ const exceptions = {
 
 /** The files in those folders that do run. */
 const nevertheless = {
+  "cli": "ActorBackups ActorMembers Actors Admin AdminChanges Backup Command Editions Explore FileGuesses Filters " +
+    "GraphFiles GraphFormats Guesses Heap Help InputText OwnIndex Ports Removals Settings Units Usage",
   "released": "Data",
   "services/cluster": "ClusterEviction ClusterLocks"
 }

@@ -21,7 +21,7 @@ const silenceMillis = 25_000
 export interface ServerEvent {
   readonly name: string
   readonly data: string
-  /** The cluster of the member, from a header of its response. */
+  /** The cluster of the member, from a header of its response. A proxy may have removed that. */
   readonly cluster?: string | undefined
 }
 

@@ -71,7 +71,7 @@ export const watch = (
               return replaced(`the cluster went back from revision ${known} to ${revision}`, revision)
             }
             cluster ??= event.cluster
-            if (event.cluster !== cluster) {
+            if (event.cluster !== undefined && event.cluster !== cluster) {
               return replaced(`the watch of cluster ${cluster} has reached cluster ${event.cluster}`, revision)
             }
             known = revision

@@ -75,12 +75,18 @@ const serving = (route: Api.Route, handler: Untyped): Serving => {
 
 const decoded = (
   schema: Schema.Schema.AnyNoContext | undefined,
-  texts: object
+  texts: Texts["query"]
 ): Effect.Effect<unknown, Api.BadRequest> =>
   schema === undefined ? Effect.void : Effect.mapError(Schema.decodeUnknown(schema)(texts), ({ issue }) => {
-    const [first] = ParseResult.ArrayFormatter.formatIssueSync(issue)
-    return badRequest(`${first?.path.join(".")}: ${first?.message}; nothing was executed`)
+    const { message, path } = ParseResult.ArrayFormatter.formatIssueSync(issue)[0]! // each error has an issue
+    const name = String(path[0])
+    // no message of Effect 4 shows the input
+    const given = `, got ${JSON.stringify(texts[name])}`
+    return badRequest(`${name}: ${message}${message.includes(", got ") || given.length > maxQuoted ? "" : given}`)
   })
+
+/** A refusal does not repeat a longer input, such as a key that is too long. */
+const maxQuoted = 100
 
 /** Throws for a value that the route does not declare. */
 const encoded = (schemas: Api.Route["successes"], value: unknown): Response => {

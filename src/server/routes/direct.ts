@@ -68,7 +68,7 @@ export const make = (
           (store) => entryOf(store, key),
           answer.guard((outcome) => {
             if (Exit.isFailure(outcome)) fail(answer, outcome.cause)
-            else if (outcome.value === undefined) absent(answer, { key, _tag: "KeyNotFound" })
+            else if (outcome.value === undefined) absent(answer, { ...notFound, key })
             else found(answer, outcome.value)
           }),
           query.level,
@@ -227,6 +227,9 @@ const deleted = as(Api.Deleted)
 const compared = as(Api.Compared)
 const executed = statusOf(Api.Outcomes)
 const absent = as(Api.KeyNotFound)
+
+/** It has its fields in the order of the Schema, which depends on the edition. */
+const notFound = Schema.encodeSync(Api.KeyNotFound)(new Api.KeyNotFound({ key: "" }))
 
 const Refusal = Schema.Union(Api.BadRequest, Api.TooLarge, Api.NotExecuted, Api.MaybeExecuted)
 const encodeRefusal = Schema.encodeSync(Refusal)
