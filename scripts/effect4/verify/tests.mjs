@@ -24,7 +24,7 @@ const exceptions = {
 /** The files in those folders that do run. */
 const nevertheless = {
   "cli": "ActorBackups ActorMembers Actors Admin AdminChanges Backup Command Editions Explore FileGuesses Filters " +
-    "GraphFiles GraphFormats Guesses Heap Help InputText OwnIndex Ports Removals Settings Units Usage",
+    "GraphFormats Guesses Heap Help InputText OwnIndex Ports Removals Settings Usage",
   "released": "Data",
   "services/cluster": "ClusterEviction ClusterLocks"
 }
