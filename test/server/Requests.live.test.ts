@@ -92,7 +92,7 @@ describe("an answer", () => {
       })
       expect(mixed.json().outcomes.map(({ _tag }: { _tag: string }) => _tag))
         .toEqual([...Array(16).fill("CompareAndSet"), ...Array(4).fill("TooLarge"), "Put"])
-      // as the client of 0.2.0 asks, which repeats what was unavailable
+      // as a client asks that repeats what was unavailable
       const old = yield* post("/batch", { operations: Array(17).fill("k") }, {
         accept: `${shortType}, application/json`
       })

@@ -1,7 +1,5 @@
 /** An operator steers the executions of a real node with `synod actors`. */
-import { once } from "node:events"
-import { createServer } from "node:http"
-import { describe, expect, it, onTestFinished } from "vitest"
+import { describe, expect, it } from "vitest"
 import { call, operating, refusal } from "../cli/support.js"
 import { secretOf, served } from "../operations/served.js"
 import { oddName, operated } from "./operated.js"
@@ -151,19 +149,6 @@ describe("synod actors workflows", () => {
         }
       }
     }
-  })
-
-  it("lists at a node of 0.5.0, which refuses the order", async () => {
-    const server = createServer(({ url }, response) => {
-      const isKnown = !url.includes("order=")
-      response.writeHead(isKnown ? 200 : 400, { "content-type": "application/json" })
-      response.end(
-        JSON.stringify(isKnown ? { items: [], cursor: null } : { _tag: "BadRequest", message: "order: is unexpected" })
-      )
-    })
-    onTestFinished(() => void server.close())
-    await once(server.listen(0, "127.0.0.1"), "listening")
-    expect(await commandAt(`http://127.0.0.1:${server.address().port}`)("workflows list")).toMatchObject({ status: 0 })
   })
 
   it("says that a node has no workflows, and has a help for each action", async () => {
