@@ -8,6 +8,7 @@ import * as LogLevel from "effect/LogLevel"
 import * as Option from "effect/Option"
 import process from "node:process"
 import { version } from "../../core/internal/version.js"
+import * as Sides from "../../edition/Sides.js"
 import { reasonOf } from "../../input/systemErrors.js"
 import { BadInput, CheckFailed, Undecided } from "../Errors.js"
 import { loggerLayer, oneLine, printLine } from "../Output.js"
@@ -16,7 +17,9 @@ import { sorted } from "./arguments/command.js"
 import type { Chooser } from "./arguments/help.js"
 import { suggestion } from "./arguments/nearest.js"
 import type { Models } from "./models/modelOptions.js"
+import { overview } from "./overview.js"
 import { ended, PipeClosed, watchProcess } from "./process/exit.js"
+import { missingPackageIn } from "./process/packages.js"
 
 /** A command, and what its help says of the first argument. */
 interface Loaded {
@@ -42,15 +45,9 @@ const withModels = async (
 
 const orThrow = async <A, E>(effect: Effect.Effect<A, E>): Promise<A> => {
   const result = await Effect.runPromise(Effect.either(effect))
-  if (Either.isLeft(result)) throw result.left
-  return result.right
+  if (Either.isLeft(result)) throw Sides.left(result)
+  return Sides.right(result)
 }
-
-/** Returns the profile of the swarm that is the argument of `simulate`, and not the name of a folder for tapes. */
-const profileIn = (words: ReadonlyArray<string>) =>
-  (["system", "durable"] as const).find((name) =>
-    words.some((word, at) => word === name && words[at - 1] !== "--tapes")
-  )
 
 /** Each command is loaded on request, because loading all of them takes longer than many commands run. */
 const commands = {
@@ -71,8 +68,6 @@ const commands = {
       chooser: chooserOf(words)
     })),
   simulate: async (words: ReadonlyArray<string>): Promise<Loaded> => {
-    const profile = profileIn(words)
-    if (profile !== undefined) return { command: (await import("../SimulateSystem.js")).simulateSystem(profile) }
     const [{ simulateOf }, { chooser, scenariosFor }] = await Promise.all([
       import("../Simulate.js"),
       import("./models/scenarioOptions.js")
@@ -103,38 +98,7 @@ const commands = {
   bench: () => import("../Bench.js").then(({ benchCommand }): Loaded => ({ command: benchCommand }))
 }
 
-type Name = keyof typeof commands
-
-/** What each command does, by task and in the order of the help. */
-const tasks: Record<string, { readonly [name in Name | "demo bank" | "demo shop"]?: string }> = {
-  "Try Synod": {
-    "demo bank": "run a bank of durable actors through a crash, and audit it",
-    "demo shop": "serve a ticket shop with a live seat map on three processes",
-    demo: "run a key-value store through a crash and a partition, and check the history"
-  },
-  "Operate your application": {
-    admin: "show the status of a cluster, change its members, back up and restore",
-    actors: "inspect and repair durable actors and workflows"
-  },
-  "Test your application": {
-    check: "visit every reachable state of your actors or of a model, and check claims",
-    "check-history": "judge recorded histories, such as those of Jepsen or Porcupine",
-    bench: "measure your actors, services or protocol, also under faults"
-  },
-  "Develop protocols, or Synod itself": {
-    simulate: "run a protocol or all of Synod in virtual time under faults",
-    replay: "repeat a failure of `simulate`, or write it as a test or a page",
-    shrink: "find a smaller form of a failure of `simulate`",
-    explore: "show the state space of a model in a browser",
-    verify: "check a protocol against the requirements of its problem, under faults",
-    theory: "run a theorem of distributed systems"
-  },
-  "Run a service without writing a program": {
-    node: "run one member of the stand-alone key-value server",
-    sort: "sort a file of numbers or records on several nodes",
-    graph: "run a graph algorithm on several nodes"
-  }
-}
+export type Name = keyof typeof commands
 
 const names = Object.keys(commands) as ReadonlyArray<Name>
 
@@ -154,7 +118,16 @@ const asks = (words: ReadonlyArray<string>, ...flags: ReadonlyArray<string>): bo
   return (end < 0 ? words : words.slice(0, end)).some((word) => flags.includes(word.split("=")[0]!))
 }
 
-const levels = Object.fromEntries(LogLevel.allLevels.map((level) => [level._tag.toLowerCase(), level]))
+const levels: { readonly [word: string]: LogLevel.LogLevel } = {
+  all: LogLevel.All,
+  trace: LogLevel.Trace,
+  debug: LogLevel.Debug,
+  info: LogLevel.Info,
+  warning: LogLevel.Warning,
+  error: LogLevel.Error,
+  fatal: LogLevel.Fatal,
+  none: LogLevel.None
+}
 
 /** Runs a command with the options of every command, which may come before its name. */
 const runNamed = (
@@ -170,18 +143,18 @@ const runNamed = (
     }
     const given = sorted(name, command.described, words)
     const read = Either.flatMap(given, command.read)
-    if (Either.isRight(given) && given.right.options.get("version")?.[0] === "true") return printLine(version)
+    if (Either.isRight(given) && Sides.right(given).options.get("version")?.[0] === "true") return printLine(version)
     if (Either.isLeft(read)) {
       return whole === undefined
-        ? yield* new BadInput({ message: read.left.line })
+        ? yield* new BadInput({ message: Sides.left(read).line })
         : yield* runNamed(name, words, yield* Effect.promise(whole))
     }
     const [wanted] = Either.getOrThrow(given).options.get("log-level") ?? []
-    if (wanted === undefined) return yield* read.right
+    if (wanted === undefined) return yield* Sides.right(read)
     const level = levels[wanted.toLowerCase()]
     return level === undefined
       ? yield* new BadInput({ message: `--log-level is one of ${Object.keys(levels).join(", ")}; got ${wanted}` })
-      : yield* Logger.withMinimumLogLevel(read.right, level)
+      : yield* Logger.withMinimumLogLevel(Sides.right(read), level)
   })
 
 const program = ([, , ...words]: ReadonlyArray<string>): Effect.Effect<void, unknown> =>
@@ -191,19 +164,12 @@ const program = ([, , ...words]: ReadonlyArray<string>): Effect.Effect<void, unk
     const at = words.findIndex((word, at) => !word.startsWith("-") && words[at - 1] !== "--log-level")
     const first = words[at]
     if (first === undefined && asks(words, "--version")) return printLine(version)
-    if (asks(words, "--completions", "--wizard")) {
-      const { run } = yield* Effect.promise(() => import("./arguments/wizard.js"))
-      const chosen = first !== undefined && isName(first) ? [first] : names
-      const all = yield* Effect.forEach(chosen, (name) => load(name, words.toSpliced(at, 1)))
-      return yield* run(all.map(({ command }) => command), words, (words) => program(["", "", ...words]))
-    }
     if (first !== undefined && isName(first)) {
       const others = words.toSpliced(at, 1)
       return yield* runNamed(first, others, yield* load(first, others))
     }
     if (first === undefined || asks(words, "--help", "-h")) {
-      const { overview } = yield* Effect.promise(() => import("./arguments/help.js"))
-      return printLine(overview(tasks))
+      return printLine(overview)
     }
     const message = `no command ${JSON.stringify(first)}${suggestion(first, names)}`
     return yield* new BadInput({ message: `${message}; the commands: ${names.join(", ")}` })
@@ -213,7 +179,11 @@ const program = ([, , ...words]: ReadonlyArray<string>): Effect.Effect<void, unk
 const verdict = (exit: Exit.Exit<void, unknown>): { readonly status: number; readonly line?: string } => {
   if (Exit.isSuccess(exit)) return { status: 0 }
   const failure = Cause.failureOption(exit.cause)
-  if (Option.isNone(failure)) return { status: 1, line: reasonOf(Cause.squash(exit.cause)) }
+  if (Option.isNone(failure)) {
+    const defect = Cause.squash(exit.cause)
+    const missing = missingPackageIn(defect)
+    return missing === undefined ? { status: 1, line: reasonOf(defect) } : { status: 2, line: missing }
+  }
   const error = failure.value
   if (error instanceof PipeClosed) return { status: pipeStatus }
   if (error instanceof CheckFailed) return { status: 1, line: error.message }

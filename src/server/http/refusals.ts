@@ -5,6 +5,7 @@ import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
 import * as Api from "../../contract/api.js"
+import * as Sides from "../../edition/Sides.js"
 import { parseJson } from "../../http/json.js"
 import type { OutcomeUnknown, Unavailable } from "../../services/ReplicatedStateMachine.js"
 import type { Unreadable } from "./requestBody.js"
@@ -56,10 +57,11 @@ export const bodyOf = <A, I>(
   const decode = Schema.decodeUnknownEither(schema, { onExcessProperty: "error" })
   return (body: string): Either.Either<A, Api.BadRequest> => {
     const json = parseJson(body)
-    if (Either.isLeft(json)) return Either.left(badRequest(`the body is not a ${what}: ${json.left}`))
-    const read = plain(json.right)
+    if (Either.isLeft(json)) return Either.left(badRequest(`the body is not a ${what}: ${Sides.left(json)}`))
+    const value = Sides.right(json)
+    const read = plain(value)
     return read === undefined
-      ? Either.mapLeft(decode(json.right), (error) => badRequest(shortened(sentence(what, error))))
+      ? Either.mapLeft(decode(value), (error) => badRequest(shortened(sentence(what, error))))
       : Either.right(read)
   }
 }
@@ -174,7 +176,7 @@ export const claimOf = (body: string): Either.Either<Api.Claim, Api.BadRequest> 
   )
 
 const sentence = (what: string, error: ParseResult.ParseError): string => {
-  const issues = ParseResult.ArrayFormatter.formatErrorSync(error)
+  const issues = ParseResult.ArrayFormatter.formatIssueSync(error.issue)
   // a union reports each of its forms, and the one with the right `target` has the mistake
   const [first] = issues
   const issue = first?.path.at(-1) === "target" ? issues.find(({ path }) => path.at(-1) !== "target") ?? first : first

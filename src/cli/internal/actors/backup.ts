@@ -1,4 +1,4 @@
-/** The actions of `synod actors` that take a backup, and cancel a move. */
+/** The actions that take a backup, and cancel a move. */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { existsSync } from "node:fs"
@@ -8,7 +8,6 @@ import * as Options from "../arguments/inputs.js"
 import { checkOutput, isStandardOutput, type Output, writeFile } from "../output/outputs.js"
 import { withFile } from "../output/withFile.js"
 import { flag, remote } from "./action.js"
-import { fieldsOf, linesOf, summaryOf } from "./archives.js"
 import type { Api } from "./connection.js"
 import { report } from "./report.js"
 import { safe } from "./text.js"
@@ -25,6 +24,8 @@ export const backup = remote("write one moment of all services into a file, whil
 }, (api, { actorsOnly, file, json, overwrite, seal, stale }) =>
   Effect.gen(function*() {
     if (seal && stale) return yield* new BadInput({ message: "--seal needs a majority, so it excludes --stale" })
+    // the other actions start faster without the format of backups
+    const { fieldsOf, linesOf, summaryOf } = yield* Effect.promise(() => import("./archives.js"))
     const output: Output = { option: "backup", file }
     const expectFree = Effect.suspend(() =>
       overwrite || isStandardOutput(file) || !existsSync(file)
@@ -42,8 +43,7 @@ export const backup = remote("write one moment of all services into a file, whil
         "w",
         (step) =>
           Effect.scoped(Effect.gen(function*() {
-            // a node of 0.4.0 refuses a field that it does not know
-            const pieces = yield* api.download("backup", { seal, stale, ...actorsOnly ? { actorsOnly } : {} })
+            const pieces = yield* api.download("backup", { seal, stale, actorsOnly })
             const found = yield* summaryOf(Stream.tap(pieces, (piece) => step((handle) => handle.writeFile(piece))))
             yield* step((handle) => handle.sync())
             return yield* Effect.as(expectFree, found)
@@ -67,11 +67,10 @@ export const backup = remote("write one moment of all services into a file, whil
     ])
   }))
 
-/** The file is good even if this fails. A node of 0.6.0 lacks the route, and keeps no such time. */
+/** The file is good even if this fails. */
 const confirm = (api: Api) =>
   Effect.catchAll(api.call("confirmBackup", {}), ({ message }) =>
     Effect.sync(() => {
-      if (message.includes("no such route")) return
       printNote(safe(`The backup is complete, but \`status\` and the metrics may not show it: ${message}`))
     }))
 

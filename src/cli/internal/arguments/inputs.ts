@@ -2,12 +2,13 @@
  * What a command takes from its words: options, such as `--seeds 1..9`, and arguments, which have no name.
  *
  * An input is data for the help and a function that reads it. Loading a library for this took most of the time of a
- * short command. `wizard.ts` describes the same inputs to @effect/cli, for completions and questions.
+ * short command.
  */
 import * as Either from "effect/Either"
 import * as Option from "effect/Option"
 import type { Pipeable } from "effect/Pipeable"
 import { pipeArguments } from "effect/Pipeable"
+import * as Sides from "../../../edition/Sides.js"
 
 /** An option or an argument, as the help shows it. */
 export interface Described {
@@ -94,7 +95,7 @@ export const parse = <A, B>(f: (value: A) => Either.Either<B, Problem>) => (self
 export const withDefault = <const B>(value: B) => <A>(self: Input<A>): Input<A | B> =>
   make(self.described, (given): Either.Either<A | B, Problem> => {
     const read = self.read(given)
-    return Either.isLeft(read) && read.left._tag === "Missing" ? Either.right(value) : read
+    return Either.isLeft(read) && Sides.left(read)._tag === "Missing" ? Either.right(value) : read
   })
 
 export const optional = <A>(self: Input<A>): Input<Option.Option<A>> =>

@@ -13,7 +13,8 @@ import { type ModelScenario, ofSystem } from "../../../lab/simulation/ModelScena
 import type { Scenario } from "../../../lab/simulation/Scenario.js"
 import * as Simulation from "../../../lab/simulation/Simulation.js"
 import { BadInput } from "../../Errors.js"
-import type { Chooser, Item } from "../arguments/help.js"
+import type { Chooser } from "../arguments/help.js"
+import type { Item } from "../arguments/layout.js"
 import type { Offer } from "./userModels.js"
 import { chosen } from "./userModels.js"
 import { moduleIn, nameAndPart, read, run } from "./userModule.js"
@@ -121,7 +122,6 @@ const ofModel = (entry: Models.Entry): Entry => ({
 export const chooser = ({ entries }: Scenarios): Chooser => ({
   choices: ["Protocols", [
     ...Object.entries(entries).map(([name, { summary }]): Item => [name, summary]),
-    ["system", "the production layers, with all features in combination"],
     ["./FILE.ts", "a scenario or a model of your own"]
   ]],
   own: [],
