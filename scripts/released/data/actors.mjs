@@ -4,8 +4,8 @@
 import { Effect, Exit, Layer, Option, Stream } from "effect"
 import { describe, it } from "node:test"
 import { ActorArchive, ActorStore, DurableActor, DurableActors, MultiPaxos, Network, Raft } from "synod"
-import * as DiskActorStore from "synod/services/DiskActorStore"
-import * as PostgresActorStore from "synod/services/PostgresActorStore"
+import * as DiskActorStore from "synod/durable/DiskActorStore"
+import * as PostgresActorStore from "synod/durable/PostgresActorStore"
 import { Account, Book, Cents, Get, Inbox, Letters, Post, Wallet } from "./actorTypes.mjs"
 import { dataOf, matches, needsPostgres, onDisk, range, within, withPostgres } from "./support.mjs"
 

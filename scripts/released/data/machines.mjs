@@ -2,10 +2,18 @@
 import { Effect, Layer, Schema } from "effect"
 import { deepStrictEqual, ok } from "node:assert"
 import { it } from "node:test"
-import { Codec, DistributedLock, KeyValue, LogConsensus, Pbft, Raft, ReplicatedStateMachine } from "synod"
-import { PersistentMap } from "synod/core/PersistentMap"
-import * as DiskMap from "synod/services/DiskMap"
-import * as DiskState from "synod/services/DiskState"
+import {
+  Codec,
+  DiskMap,
+  DiskState,
+  DistributedLock,
+  KeyValue,
+  LogConsensus,
+  Pbft,
+  PersistentMap,
+  Raft,
+  ReplicatedStateMachine
+} from "synod"
 import * as PostgresLog from "synod/services/PostgresLog"
 import { dataOf, needsPostgres, onDisk, plain, readJson, small, within, withPostgres } from "./support.mjs"
 

@@ -7,9 +7,9 @@ import { members, named, orders } from "./nodeTypes.mjs"
 import { peersOf, range } from "./support.mjs"
 
 export const patience = 90_000
-export const counters = 16
+const counters = 16
 
-/** Returns a node with the functions of its version. It stops at the end of the test, if not before. */
+/** Returns a node with the functions of its application. It stops at the end of the test, if not before. */
 export const start = (test, code, settings) => {
   const node = { ...code, ...code.start(settings) }
   test.after(node.stop)
@@ -21,9 +21,17 @@ export const whenReady = (nodes) =>
 
 export const stopAll = (nodes) => Promise.all(nodes.map(({ stop }) => stop()))
 
-const list = (stream) => Effect.map(Effect.timeout(Stream.runCollect(stream), patience), (all) => [...all])
+export const list = (stream) => Effect.map(Effect.timeout(Stream.runCollect(stream), patience), (all) => [...all])
 
-const typesOfServices = ["WorkflowExecution", "WorkflowQueue", "WorkflowRateLimit", "leap-day"]
+const typesOfServices = [
+  "WorkflowExecution",
+  "WorkflowQueue",
+  "WorkflowRateLimit",
+  "leap-day",
+  "Mail",
+  "Brittle",
+  "Payment"
+]
 
 const withoutServices = (stream) => list(Stream.filter(stream, ({ type }) => !typesOfServices.includes(type)))
 

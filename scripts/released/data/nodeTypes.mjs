@@ -1,5 +1,4 @@
-// The application whose data nodes.mjs opens, and which serviceTypes.mjs extends. Its argument is the module
-// `synod/durable`, so the same program runs on a released version and on this one.
+// The application whose data nodes.mjs opens, and which serviceTypes.mjs extends. Its argument has the modules of Synod.
 import { Effect, Layer, Logger, LogLevel, ManagedRuntime, Schema } from "effect"
 
 /**

@@ -1,9 +1,10 @@
 // The application on a `ClusterNode` whose data scripts/release-nodes.mjs writes, and services.mjs opens. It has the actors
 // of nodeTypes.mjs, and adds transactions, workflows and the other services that store data.
-import { Context, Effect, Layer, Schema } from "effect"
+import { Context, Effect, Layer, Schedule, Schema } from "effect"
 import * as Orders from "./nodeTypes.mjs"
 
 const timeout = "90 seconds"
+const centuries = "110000 days"
 
 const walletsOf = ({ Actor, DurableActor }, hang) => {
   class Change extends Actor.Request("Change", {
@@ -66,10 +67,11 @@ const payoutsOf = (modules, { change }, author, hang) => {
     })
   return {
     engine: ActorWorkflows.engine({
-      retention: "110000 days",
+      retention: centuries,
       timeout,
       ...ActorQueues && { concurrency: { Shipment: 1 } }
     }),
+    Payout,
     payouts: Payout.toLayer(body),
     payOut: (id, options) => Payout.execute({ id }, options),
     settle: (id, value) =>
@@ -85,7 +87,7 @@ const payoutsOf = (modules, { change }, author, hang) => {
  * so does its compensation at the writer.
  */
 const shipmentsOf = (modules, { change }, author) => {
-  const { Activity, ActorQueues, ActorRateLimits, DurableQueue, RateLimiter, Workflow } = modules
+  const { Activity, ActorQueues, ActorRateLimits, DurableQueue, PersistedQueue, RateLimiter, Workflow } = modules
   const declared = { payload: { id: Schema.String }, idempotencyKey: ({ id }) => id, success: Schema.String }
   const Labels = DurableQueue.make({ name: "Labels", ...declared })
   const Shipment = Workflow.make({ name: "Shipment", ...declared })
@@ -98,7 +100,9 @@ const shipmentsOf = (modules, { change }, author) => {
   )
   const worker = DurableQueue.worker(Labels, ({ id }) => Effect.succeed(`label of ${id}`))
   return {
-    stores: [ActorQueues.store(), ActorRateLimits.store()],
+    stores: [ActorQueues.store({ retention: centuries }), ActorRateLimits.store()],
+    /** A queue without workflows. The writer gives up its item. */
+    bounces: PersistedQueue.make({ name: "bounces", schema: Schema.String }),
     shipments: Layer.mergeAll(
       Shipment.toLayer((payload) => DurableQueue.process(Labels, payload)),
       Refund.toLayer(() => refund),
@@ -131,6 +135,37 @@ const choresOf = ({ Actor, DurableActor }, { change }) => {
     closeTicket: Effect.flatMap(DurableActor.ref(Ticket, "ticket"), DurableActor.ask(new Close()))
   }
 }
+
+/** At the writer, a task hangs if its text begins with "hang", and fails if it begins with "fail". */
+const tasksOf = ({ Task }, author) => {
+  const payload = { text: Schema.String }
+  const tasks = {
+    Mail: Task.make("Mail", { payload, retention: centuries, retry: Schedule.spaced("5 seconds") }),
+    Brittle: Task.make("Brittle", { payload, retention: centuries, retry: Schedule.recurs(0) }),
+    Payment: Task.make("Payment", { payload, atMostOnce: true })
+  }
+  const attempts = []
+  const attempt = ({ text }, { key }) =>
+    Effect.suspend(() => {
+      attempts.push({ text, key })
+      if (author !== "writer") return Effect.void
+      if (text.startsWith("hang")) return Effect.never
+      return text.startsWith("fail") ? Effect.fail("the provider is down") : Effect.void
+    })
+  return {
+    ...tasks,
+    taskTypes: Object.values(tasks).map((task) => task.on(attempt)),
+    /** The text and the idempotency key of each attempt that has begun. */
+    attempts,
+    stateOf: (name, key) => Effect.map(Task.describe(tasks[name], { key }), ({ _tag }) => _tag)
+  }
+}
+
+/** The tasks of one serial key, in the order in which they run. The second has the highest priority. */
+export const serialTasks = ["hang first", "serial urgent", "serial 1", "serial 2"]
+
+/** More delayed tasks than their shards keep in their states. */
+export const delayedTasks = Array.from({ length: 200 }, (_, i) => `later ${i} \u00e9\u{1F600}`)
 
 const Books = Context.GenericTag("Books")
 
@@ -169,12 +204,13 @@ const booksOf = ({ TransactionalStore, TwoPhaseCommit }, hang) => {
 }
 
 /**
- * `modules` are those of `synod/cluster`. If they include `ActorWorkflows` and those of `@effect/workflow`, the node runs
- * workflows. With `ActorQueues`, `ActorRateLimits` and `RateLimiter` too, it also runs shipments. The writer leaves work
+ * `modules` are those of `synod`. If they include `ActorWorkflows` and those of `@effect/workflow`, the node runs
+ * workflows. With `ActorQueues`, `ActorRateLimits` and those of `@effect/experimental` too, it also runs shipments. The writer leaves work
  * unfinished with `hang`, which gets the id of a wallet or an execution, or the name of a phase of atomic commit.
- * `hasChores` adds the cron task and the tickets. The other options are those of nodeTypes.mjs.
+ * `hasChores` adds the cron task and the tickets, and `hasTasks` the tasks. The other options are those of nodeTypes.mjs.
  */
-export const applicationOf = (modules, { author = "reader", hang = () => Effect.void, hasChores, ...options } = {}) => {
+export const applicationOf = (modules, variant = {}) => {
+  const { author = "reader", hang = () => Effect.void, hasChores, hasTasks, ...options } = variant
   const { ActorNode, ClusterNode, DistributedLock, KeyValue, ReplicatedStateMachine } = modules
   class Journal extends ReplicatedStateMachine.Tag()("journal", {
     command: Schema.String,
@@ -185,6 +221,7 @@ export const applicationOf = (modules, { author = "reader", hang = () => Effect.
   }) {}
   const wallets = walletsOf(modules, hang)
   const { choreTypes = [], ...chores } = hasChores ? choresOf(modules, wallets) : {}
+  const { taskTypes = [], ...tasks } = hasTasks ? tasksOf(modules, author) : {}
   const { commit, ...books } = booksOf(modules, hang)
   const { engine, payouts, ...workflows } = modules.Workflow ? payoutsOf(modules, wallets, author, hang) : {}
   const { shipments = Layer.empty, stores = [], ...shipping } = engine && modules.ActorQueues
@@ -194,7 +231,14 @@ export const applicationOf = (modules, { author = "reader", hang = () => Effect.
   // a reader waits for the lease of the lock that the writer held, and must not lose its own on a busy machine
   const locks = DistributedLock.layer({ lease: author === "writer" ? "2 seconds" : timeout })
   const layerOf = (types, { hasOnlyActors = false, moreTypes = [], services = Layer.empty, ...settings }) => {
-    const all = [...types, ...choreTypes, ...moreTypes, wallets.Wallet, ...engine ? [engine, ...stores] : []]
+    const all = [
+      ...types,
+      ...choreTypes,
+      ...taskTypes,
+      ...moreTypes,
+      wallets.Wallet,
+      ...engine ? [engine, ...stores] : []
+    ]
     const actors = Layer.provide(ActorNode.layer(all, { timeout, transactionTimeout: timeout }), services)
     const others = hasOnlyActors ? [] : [KeyValue.layer, Journal.layer, locks, ...settings.postgresUrl ? [] : [commit]]
     return Layer.provideMerge(
@@ -207,6 +251,7 @@ export const applicationOf = (modules, { author = "reader", hang = () => Effect.
     ...Orders.applicationOf(modules, { ...options, layerOf }),
     ...wallets,
     ...chores,
+    ...tasks,
     ...books,
     ...workflows,
     ...shipping,

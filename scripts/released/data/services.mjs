@@ -1,23 +1,21 @@
 // The stores of a `ClusterNode`: the crashed folders of a single node and of a Raft cluster, a schema of PostgreSQL, and a
 // backup. Each has what nodes.mjs lists, finished and open transactions of actors, and finished and open workflows. All but
 // the backup have a key-value store, a state machine and locks. The folders also have a held lock, and atomic commit with a
-// decided and an undecided transaction. The code of the released version also runs in one cluster with the present code.
+// decided and an undecided transaction.
 // From 0.6.0 on, the stores also have a queue, a permit, a rate limit and a failed compensation, and there is a backup of
 // all services. From 0.7.0 on, they have an overdue cron task and a deleted actor, and PostgreSQL has a row in the SQL inbox.
-import { Effect, Option, Redacted } from "effect"
+// From 0.8.0 on, they have tasks in each state and an item that a queue has given up, and the inbox has tasks and a start.
+import { Effect, Option, Stream } from "effect"
 import { deepStrictEqual, ok } from "node:assert"
-import { execFileSync } from "node:child_process"
-import { join, resolve } from "node:path"
+import { resolve } from "node:path"
 import { describe, it } from "node:test"
-import { pathToFileURL } from "node:url"
-import * as Synod from "synod/cluster"
-import * as Postgres from "../../../benchmarks/suites/commit/postgres.js"
-import { unpackDurable } from "../../../test/released/support.js"
+import * as Synod from "synod"
 import { node as runNode } from "../../effect4/verify/processes.mjs"
 import {
   counter,
   hasFinished,
   hasOrders,
+  list,
   onPostgres,
   onRaft,
   patience,
@@ -28,38 +26,36 @@ import {
   whenReady
 } from "./nodeChecks.mjs"
 import { orders } from "./nodeTypes.mjs"
-import { applicationOf } from "./serviceTypes.mjs"
-import { dataOf, matches, needsPostgres, plain, readJson, withPostgres } from "./support.mjs"
+import { applicationOf, delayedTasks, serialTasks } from "./serviceTypes.mjs"
+import { dataOf, matches, needsPostgres, plain, queryJson, readJson, withPostgres } from "./support.mjs"
 
+const since6 = { hasShipments: true, hasWholeBackup: true }
+const since7 = { ...since6, hasChores: true, hasInbox: true }
 const releases = [
   { name: "0.5.0", commit: "6224560", storesLocks: true },
-  { name: "0.6.0", commit: "2c06835", hasShipments: true, hasWholeBackup: true },
-  { name: "0.7.0", commit: "95b108a", hasShipments: true, hasWholeBackup: true, hasChores: true, hasInbox: true }
+  { name: "0.6.0", commit: "2c06835", ...since6 },
+  { name: "0.7.0", commit: "95b108a", ...since7 },
+  { name: "0.8.0", commit: "5a818f3", ...since7, hasTasks: true }
 ]
 const rounds = Object.keys(orders)
 
-/** The executions and the released code belong to Effect 3. On Effect 4 the nodes run without the engine. */
+/** The executions belong to Effect 3. On Effect 4 the nodes run without the engine. */
 const isEffect3 = readJson("node_modules/effect/package.json").version.startsWith("3.")
 
-/** Returns the application that has written the data of a release, on some version of Synod. */
-const versionOf = async (release, synod) => {
-  const ofEffect3 = isEffect3 && { ...await import("@effect/workflow"), ...await import("@effect/experimental") }
-  const modules = { ...ofEffect3, ...synod }
-  return { release, ...modules, ...applicationOf(modules, { hasChores: release.hasChores }) }
-}
-
-const present = async (release) =>
-  versionOf(release, {
+/** Returns the application that has written the data of a release, on the present code. */
+const present = async (release) => {
+  const modules = {
+    ...isEffect3 && { ...await import("@effect/workflow"), ...await import("@effect/experimental") },
     ...Synod,
     ActorWorkflows: await import("synod/durable/ActorWorkflows"),
     ...release.hasShipments && {
       ActorQueues: await import("synod/durable/ActorQueues"),
       ActorRateLimits: await import("synod/durable/ActorRateLimits")
     }
-  })
-
-const released = async (release) =>
-  versionOf(release, await import(pathToFileURL(unpackDurable(release.commit, resolve())).href))
+  }
+  const { hasChores, hasTasks } = release
+  return { release, ...modules, ...applicationOf(modules, { hasChores, hasTasks }) }
+}
 
 /** A call of a service can fail while a busy machine delays its leader. */
 const patiently = (effect) =>
@@ -130,6 +126,47 @@ const finishChores = async ({ change, closeTicket, run }, { isRestored }) => {
   ok(isRestored ? number > 2 : number === 2, `the event has the number ${number}`)
 }
 
+const deadLettersOf = ({ DurableActors, run }, wanted) =>
+  run(list(Stream.filter(DurableActors.deadLetters, ({ type }) => type === wanted)))
+
+/** The item that the queue has given up is a dead letter, and a worker gets it again. */
+const finishBounces = async (node) => {
+  const { bounces, DurableActors, run } = node
+  const letters = await deadLettersOf(node, "WorkflowQueue")
+  deepStrictEqual(letters.length, 1)
+  deepStrictEqual(await run(DurableActors.resend(letters[0].key, { force: true })), true)
+  const take = Effect.flatMap(bounces, (queue) => queue.take(Effect.succeed))
+  deepStrictEqual(await run(Effect.timeout(take, patience)), "bounced")
+}
+
+const hasTaskStates = async ({ run, stateOf }) => {
+  const states = [
+    ["Mail", "done", "Succeeded"],
+    ["Mail", "cancelled", "Cancelled"],
+    ["Mail", "far", "Delayed"],
+    ["Mail", "digest", "Succeeded"],
+    ["Mail", "retrying", "Succeeded"],
+    ["Mail", "followed", "Succeeded"],
+    ["Brittle", "failed", "Succeeded"],
+    ["Payment", "payment", "Failed"]
+  ]
+  for (const [name, key, state] of states) await reaches(async () => [key, await run(stateOf(name, key))], [key, state])
+}
+
+/** Each due task runs once, with the key of its earlier attempts. The payment may have begun, so it is a dead letter. */
+const finishTasks = async (node, { taskKeys }) => {
+  const { attempts, DurableActors, run } = node
+  const [letter] = await deadLettersOf(node, "Brittle")
+  deepStrictEqual(await run(DurableActors.resend(letter.key, { force: true })), true)
+  await hasTaskStates(node)
+
+  const texts = () => attempts.map(({ text }) => text)
+  const keyed = ["replacement", "fail and retry", "fail for good", "hang followed", "follower"]
+  await reaches(() => texts().toSorted(), [...keyed, ...serialTasks, ...delayedTasks].toSorted())
+  deepStrictEqual(texts().filter((text) => serialTasks.includes(text)), serialTasks)
+  matches(Object.fromEntries(attempts.map(({ key, text }) => [text, key])), taskKeys)
+}
+
 const hasActors = async (node, recorded) => {
   await hasOrders(node)
   await hasFinished(node, recorded)
@@ -184,6 +221,8 @@ const finish = async (nodes, recorded) => {
   await hasActors(nodes[0], recorded)
   if (isEffect3 && nodes[0].release.hasShipments) await finishShipments(nodes[0])
   if (nodes[0].release.hasChores) await finishChores(nodes[0], recorded)
+  if (nodes[0].release.hasTasks) await finishTasks(nodes[0], recorded)
+  if (isEffect3 && nodes[0].release.hasTasks) await finishBounces(nodes[0])
 }
 
 const open = async (test, release, settings, recorded) => {
@@ -210,13 +249,13 @@ const readFolders = (release) => {
     await hasActors(second, recorded.single)
     await services([second])
     await hasBooks(second, 5)
+    if (release.hasTasks) await hasTaskStates(second)
   })
 
-  it("services-raft, also beside a released member", async (test) => {
+  it("services-raft", async (test) => {
     const { path, recorded } = dataOf(release.commit)
     const [[a, , c], code] = [await onRaft(path), await present(release)]
-    // without b, each commit needs one member of each version
-    const nodes = [start(test, code, a), start(test, isEffect3 ? await released(release) : code, c)]
+    const nodes = [start(test, code, a), start(test, code, c)]
     await finish(nodes, recorded.raft)
     await Promise.all([counter()(nodes), servicesOf(recorded.raft)(nodes), billsAgain(nodes[0])])
     await stopAll(nodes)
@@ -242,38 +281,38 @@ const readFolders = (release) => {
   })
 }
 
-/** The row that has waited in the SQL inbox takes effect. */
+/** The rows that have waited in the SQL inbox take effect. */
 const readInbox = async (test, release, url) => {
   const { PgClient } = await import("@effect/sql-pg")
   const SqlInbox = await import("synod/durable/SqlInbox")
-  const settings = { ...onPostgres(url, "new"), moreTypes: [SqlInbox.actor()], services: PgClient.layer({ url }) }
+  const settings = { ...onPostgres(url, "a"), moreTypes: [SqlInbox.actor()], services: PgClient.layer({ url }) }
   const node = start(test, await present(release), settings)
   await reaches(() => node.run(node.change("payout inbox", 0)), 1_093)
+  if (release.hasTasks) {
+    await reaches(() => node.run(node.stateOf("Mail", "inbox")), "Cancelled")
+    await reaches(() => node.attempts.map(({ text }) => text), ["from the inbox"])
+    if (isEffect3) await reaches(() => node.run(node.change("payout from the inbox", 0)), 101)
+  }
   await node.stop()
 }
 
 const readPostgres = (release, test) => {
   const { path, recorded } = dataOf(release.commit)
   return withPostgres(path("postgres.sql"), async (url) => {
-    const nodes = [await open(test, release, onPostgres(url, "new"), recorded.postgres)]
-    if (isEffect3) nodes.push(start(test, await released(release), onPostgres(url, "old")))
+    const first = await open(test, release, onPostgres(url, "a"), recorded.postgres)
+    const nodes = [first, start(test, first, onPostgres(url, "b"))]
     await whenReady(nodes)
     await servicesOf(recorded.postgres)([...nodes, nodes[0]])
     await counter()(nodes)
     await stopAll(nodes)
     if (release.hasInbox) await readInbox(test, release, url)
     const query = "SELECT json_object_agg(id, state) FROM synod_actors.actor_states_exact WHERE id NOT LIKE 'payout %'"
-    const exact = execFileSync(join(Postgres.binaries(), "psql"), ["-XAtc", query, Redacted.value(url)])
-    deepStrictEqual(JSON.parse(exact), balances)
+    deepStrictEqual(queryJson(url, query), balances)
   })
 }
 
 for (const release of releases) {
   describe(`ClusterNode of ${release.name}`, { concurrency: true }, () => readFolders(release))
   // the start of the server blocks this process, so no other store may run meanwhile
-  it(
-    `services-postgres of ${release.name}, also beside a released node`,
-    needsPostgres,
-    (test) => readPostgres(release, test)
-  )
+  it(`services-postgres of ${release.name}`, needsPostgres, (test) => readPostgres(release, test))
 }

@@ -86,3 +86,7 @@ export const withPostgres = async (dump, use) => {
     stop()
   }
 }
+
+/** Returns the one value of a query, as JSON. */
+export const queryJson = (url, query) =>
+  JSON.parse(execFileSync(join(Postgres.binaries(), "psql"), ["-XAtc", query, Redacted.value(url)]))

@@ -1,5 +1,5 @@
 // Writes the data that services.mjs opens into the folder `data`. scripts/release-nodes.mjs runs it.
-import { RateLimiter } from "@effect/experimental"
+import { PersistedQueue, RateLimiter } from "@effect/experimental"
 import { PgClient } from "@effect/sql-pg"
 import * as Workflows from "@effect/workflow"
 import { Effect, Redacted, Stream } from "effect"
@@ -8,18 +8,18 @@ import { execFileSync } from "node:child_process"
 import { cpSync, mkdirSync, writeFileSync } from "node:fs"
 import { basename, join } from "node:path"
 import process from "node:process"
-import * as Synod from "synod/cluster"
-import { ActorArchive } from "synod/durable"
+import * as Synod from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorRateLimits from "synod/durable/ActorRateLimits"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import * as SqlInbox from "synod/durable/SqlInbox"
 import * as Postgres from "../../../benchmarks/suites/commit/postgres.js"
 import { members, named, orders } from "./nodeTypes.mjs"
-import { applicationOf } from "./serviceTypes.mjs"
+import { applicationOf, delayedTasks, serialTasks } from "./serviceTypes.mjs"
 import { peersOf, plain } from "./support.mjs"
 
-const { DistributedLock, DurableActors, KeyValue } = Synod
+const { ActorArchive, DistributedLock, DurableActors, KeyValue, Task } = Synod
+const modules = { ...Workflows, ...Synod, ActorQueues, ActorRateLimits, ActorWorkflows, PersistedQueue, RateLimiter }
 
 /* oxlint-disable no-restricted-properties -- in 2020, a reminder of the next day is overdue for every reader */
 const [now, offset] = [Date.now, Date.UTC(2020, 0, 1) - Date.now()]
@@ -29,6 +29,33 @@ Date.now = () => now() + offset
 Error.stackTraceLimit = 0
 
 const until = (isTrue) => Effect.repeat(Effect.delay(isTrue, 100), { until: (answer) => answer })
+
+/** Leaves tasks in each of their states. Returns the idempotency keys of those that a reader must repeat. */
+function* leaveTasks({ attempts, Brittle, Mail, Payment, stateOf }) {
+  const add = (task, text, options) => Task.add(task, { text }, options)
+  const keyOf = (wanted) => attempts.find(({ text }) => text === wanted)?.key
+  const repeated = ["fail and retry", "hang followed", serialTasks[0]]
+
+  yield* add(Mail, "done", { key: "done" })
+  yield* add(Mail, "cancelled", { key: "cancelled", after: "1 day" })
+  yield* Task.cancel(Mail, { key: "cancelled" })
+  for (const text of ["replaced", "replacement"]) yield* add(Mail, text, { key: "digest", after: "1 day" })
+  yield* add(Mail, "far", { key: "far", at: new Date(Date.UTC(2300, 0, 1)) })
+  yield* Effect.forEach(delayedTasks, (text) => add(Mail, text, { after: "2 days" }), { concurrency: 16 })
+  yield* add(Mail, "fail and retry", { key: "retrying" })
+  yield* add(Brittle, "fail for good", { key: "failed" })
+  yield* add(Payment, "hang in a payment", { key: "payment" })
+  yield* add(Mail, "hang followed", { key: "followed" })
+  yield* add(Mail, serialTasks[0], { serialKey: "ann" })
+  yield* until(Effect.sync(() => [...repeated, "hang in a payment"].every(keyOf)))
+
+  yield* add(Mail, "follower", { key: "followed" })
+  for (const text of serialTasks.slice(2)) yield* add(Mail, text, { serialKey: "ann" })
+  yield* add(Mail, serialTasks[1], { serialKey: "ann", priority: -1 })
+  const states = [["Mail", "done", "Succeeded"], ["Mail", "retrying", "Retrying"], ["Brittle", "failed", "Failed"]]
+  for (const [name, key, state] of states) yield* until(Effect.map(stateOf(name, key), (found) => found === state))
+  return Object.fromEntries(repeated.map((text) => [text, keyOf(text)]))
+}
 
 /**
  * Fills a store through nodes with these settings, and calls `whileRunning` at the end. `backup` runs before atomic commit
@@ -41,11 +68,11 @@ const fill = async (settings, whileRunning = () => {}, backup = Effect.void) => 
   const [traps, sprung] = [new Set(), new Set()]
   const hang = (place) => Effect.suspend(() => traps.has(place) ? (sprung.add(place), Effect.never) : Effect.void)
   const application = applicationOf(
-    { ...Workflows, ...Synod, ActorQueues, ActorRateLimits, ActorWorkflows, RateLimiter },
-    { author: "writer", hang, hasChores: true, isBroken: true, onCharge }
+    modules,
+    { author: "writer", hang, hasChores: true, hasTasks: true, isBroken: true, onCharge }
   )
   const { add, bill, change, fragile, ledger, move, note, pay, payOut, place, start, token } = application
-  const { closeTicket, refund, ship, takeToken } = application
+  const { bounces, closeTicket, refund, ship, takeToken } = application
 
   function* writeOrder(id, round) {
     // the sends to a paused actor stay in the store
@@ -92,6 +119,10 @@ const fill = async (settings, whileRunning = () => {}, backup = Effect.void) => 
     for (const id of ["queued", "without a permit"]) yield* ship(id, { discard: true })
     yield* until(Effect.map(ActorWorkflows.list({ status: "waiting" }), ({ items }) => items.length === 4))
     yield* Effect.exit(refund)
+    const queue = yield* bounces
+    yield* queue.offer("bounced")
+    yield* Effect.flip(queue.take(() => Effect.fail("no such address"), { maxAttempts: 1 }))
+    recorded.taskKeys = yield* leaveTasks(application)
     yield* backup
     if (hasCommit) {
       yield* leaveAt("commit", bill("decided", 200))
@@ -138,11 +169,16 @@ const onRaft = async () => {
 }
 
 const leaveInInbox = (url) => {
-  const { Pay, Wallet } = applicationOf(Synod)
-  const send = SqlInbox.send(Wallet, "payout inbox", new Pay({ to: "payout payee" }))
-  return Effect.runPromise(
-    Effect.provide(Effect.zipRight(SqlInbox.migrate, send), PgClient.layer({ url: Redacted.make(url) }))
-  )
+  const { Mail, Pay, Payout, Wallet } = applicationOf(modules, { hasTasks: true })
+  const write = Effect.all([
+    SqlInbox.migrate,
+    SqlInbox.send(Wallet, "payout inbox", new Pay({ to: "payout payee" })),
+    SqlInbox.start(Payout, { id: "from the inbox" }),
+    SqlInbox.addTask(Mail, { text: "from the inbox" }),
+    SqlInbox.addTask(Mail, { text: "cancelled in the inbox" }, { key: "inbox", at: new Date(Date.UTC(2300, 0, 1)) }),
+    SqlInbox.cancelTask(Mail, { key: "inbox" })
+  ])
+  return Effect.runPromise(Effect.provide(write, PgClient.layer({ url: Redacted.make(url) })))
 }
 
 /** The host stops in order, and removes its address. Otherwise a reader would connect to whoever has that port by then. */
