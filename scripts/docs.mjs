@@ -10,17 +10,23 @@ import { join } from "node:path"
 import { ensureBuilt } from "./build.mjs"
 import { linkPackages, prepareTypes } from "./effect4/editor.mjs"
 import { home, staged } from "./effect4/stage.mjs"
-import { docstringsForEffect3, filesIn, needsEffect3, pages, pagesOnEffect3, translated } from "./package/effect3.mjs"
+import { docstringsForEffect3, filesIn, needsEffect3, pages, translated } from "./package/effect3.mjs"
 import { root } from "./package/manifest.mjs"
-import { blocksOf, docstringSamples, samplesOf, writeSamples } from "./samples.mjs"
+import {
+  blocksOf,
+  compilerFor,
+  compilerOf,
+  docstringSamples,
+  manualFor,
+  samplesOf,
+  writeManual,
+  writeSamples
+} from "./samples.mjs"
 import { differencesOf } from "./transcripts.mjs"
 
 const read = (file) => fs.readFileSync(join(root, file), "utf8")
 const typeScriptIn = (folder) => filesIn(folder).filter((file) => file.endsWith(".ts"))
 const failures = []
-
-/** These files need a package that only their project installs. test/agent checks their types there. */
-const needProvider = ["examples/agent/provider.ts", "examples/agent/server.ts"]
 
 /** In the checkout, a project on Effect 4 would also find the packages of Effect 3. */
 const temporary = fs.mkdtempSync(join(tmpdir(), "synod-docs-"))
@@ -62,35 +68,21 @@ const docstringsOf = (sources, declarations, translate = (text) => text) => {
   return samples
 }
 
-const compile = (project, description) => {
-  const compiler = join(root, "node_modules", "@typescript", "native", "bin", "tsc")
-  const { status } = spawnSync(process.execPath, [compiler, "-p", project], { cwd: temporary, stdio: "inherit" })
+const compile = (compiler, description) => {
+  const { status } = spawnSync(process.execPath, compiler, { cwd: temporary, stdio: "inherit" })
   if (status !== 0) failures.push(`the examples do not compile ${description}`)
 }
 
-const check = ({ docstrings, examples, samples, synod, tools, version }) => {
+const check = ({ docstrings, otherSamples = [], synod, tools, version }) => {
   const project = join(temporary, `effect${version}`)
   linkPackages(project, tools, synod)
   fs.writeFileSync(join(project, "package.json"), JSON.stringify({ type: "module" }))
-  const programs = examples.map((file) => file.slice(file.indexOf("examples/")))
-  for (const [at, file] of examples.entries()) fs.cpSync(join(root, file), join(project, programs[at]))
-  const plain = [...writeSamples(project, samples), ...programs]
-
-  const compileWith = (name, files, options, base) => {
-    const compilerOptions = { ...options, types: ["node"], noEmit: true, allowImportingTsExtensions: true }
-    fs.writeFileSync(join(project, `${name}.json`), JSON.stringify({ extends: base, files, compilerOptions }))
-    compile(join(project, `${name}.json`), `on Effect ${version}, with the ${name} options`)
+  const plain = [...writeManual(project, manualFor(version)), ...writeSamples(project, otherSamples)]
+  const strictest = [...plain, ...writeSamples(project, docstrings)]
+  for (const [name, files] of Object.entries({ plain, strictest })) {
+    compile(compilerFor(project, name, files), `on Effect ${version}, with the ${name} options`)
   }
-  compileWith("plain", plain, { strict: true, module: "NodeNext", target: "ES2023", skipLibCheck: true })
-  compileWith("strictest", [...plain, ...writeSamples(project, docstrings)], {
-    lib: ["ES2023", "es2024.string", "DOM"],
-    noUnusedLocals: false,
-    composite: false,
-    incremental: false,
-    declaration: false,
-    declarationMap: false
-  }, join(root, "config", "tsconfig.base.json"))
-  console.log(`Effect ${version}: ${samples.length} blocks, ${docstrings.length} docstrings, ${examples.length} files`)
+  console.log(`Effect ${version}: ${plain.length} blocks and files, ${docstrings.length} docstrings`)
 }
 
 if (!ensureBuilt()) throw new Error("the build failed, see above")
@@ -105,19 +97,16 @@ check({
   version: 4,
   tools: home,
   synod: staged,
-  samples: samplesOf(root, [...pages().filter((page) => !pagesOnEffect3.includes(page)), "benchmarks/README.md"]),
-  docstrings: docstringsOf(typeScriptIn("src"), "effect4/build/dist").filter(({ code }) => !needsEffect3(code)),
-  examples: typeScriptIn("examples").filter((file) => !needsEffect3(read(file)) && !needProvider.includes(file))
+  otherSamples: samplesOf(root, ["benchmarks/README.md"]),
+  docstrings: docstringsOf(typeScriptIn("src"), "effect4/build/dist").filter(({ code }) => !needsEffect3(code))
 })
 check({
   version: 3,
   tools: root,
   synod: root,
-  samples: samplesOf(join(root, translated), pages()),
-  docstrings: docstringsOf(typeScriptIn("src").filter((file) => !file.includes(".e4.")), "dist", docstringsForEffect3),
-  examples: typeScriptIn(`${translated}/examples`)
+  docstrings: docstringsOf(typeScriptIn("src").filter((file) => !file.includes(".e4.")), "dist", docstringsForEffect3)
 })
-compile(join(root, "examples"), "in an editor, with examples/tsconfig.json")
+compile(compilerOf(join(root, "examples")), "in an editor, with examples/tsconfig.json")
 
 for (const failure of failures) console.error(failure)
 process.exitCode = failures.length > 0 ? 1 : 0

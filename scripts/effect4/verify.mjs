@@ -25,7 +25,7 @@ import { examples, firstPages, scheduler, shop } from "./verify/manual.mjs"
 import { verifyOn } from "./verify/otherEffect.mjs"
 import { runParts } from "./verify/parts.mjs"
 import { node, run, stopAll } from "./verify/processes.mjs"
-import { releasedData } from "./verify/released.mjs"
+import { released } from "./verify/released.mjs"
 import { otherRuntimes } from "./verify/runtimes.mjs"
 import { isLive, omissionsIn, selection, testFiles } from "./verify/tests.mjs"
 import { otherVersions } from "./verify/versions.mjs"
@@ -161,7 +161,7 @@ const parts = {
   scheduler: async () => scheduler((await applications())[4]),
   cluster: async () => mixedCluster(await applications(), join(temporary, "cluster")),
   frameworks: async () => frameworks(mkdtempSync(join(temporary, "frameworks-")), await tarball()),
-  released: async () => releasedData((await applications())[4]),
+  released: async () => released((await applications())[4]),
   editor: async () => {
     const folders = Object.values(await applications())
     return folders.map((folder) => checkOverloads(join(folder, "node_modules", "synod"))).join("; ")

@@ -1,13 +1,15 @@
-// Reads what test/released keeps of the released versions.
-import { readFileSync } from "node:fs"
+// The folder in which test/released keeps the files of each release.
+import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
+import { brotliCompressSync } from "node:zlib"
 
 export const fixtures = fileURLToPath(new URL("../../test/released", import.meta.url))
 
-/** Reads lines of the form `key: word word` as pairs of a key and its words. */
-export const listed = (name) =>
-  readFileSync(join(fixtures, name), "utf8").trim().split("\n").map((line) => {
-    const [key, words] = line.split(":")
-    return [key, words.split(" ").slice(1)]
-  })
+/** Writes a compressed file of a release. */
+export const pack = (commit, name, content) => {
+  const packed = brotliCompressSync(content)
+  mkdirSync(join(fixtures, commit), { recursive: true })
+  writeFileSync(join(fixtures, commit, name), packed)
+  console.log(`${name}: ${packed.length} bytes`)
+}

@@ -12,6 +12,8 @@ const create = (folder) => {
   writeFileSync(join(folder, "package.json"), JSON.stringify({ type: "module", private: true }))
 }
 
+export const distOf = (application) => join(application, "node_modules", "synod", "dist")
+
 /** An application on Effect 3, with the build of this checkout and links to its packages. */
 export const linked = (folder) => {
   if (!ensureBuilt()) throw new Error("the build failed, see above")

@@ -1,13 +1,15 @@
 // Compiles the code of the pages as the repository prints it, in an empty project with the newest Effect 4. Runs their
 // tests and first programs in both editions, and the examples that the package has.
+// scripts/released/manual.mjs runs the manual of a release with the same functions.
+import { buildSync } from "esbuild"
 import assert from "node:assert/strict"
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
-import { join } from "node:path"
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs"
+import { dirname, join } from "node:path"
 import process from "node:process"
 import { Client } from "pg"
-import { needsEffect3, pages, pagesOnEffect3, translated } from "../../package/effect3.mjs"
+import { pagesOnEffect3 } from "../../package/effect3.mjs"
 import { root } from "../../package/manifest.mjs"
-import { samplesOf, writeSamples } from "../../samples.mjs"
+import { examplesOf, manualFor, pagesOf, samplesOf, writeSamples } from "../../samples.mjs"
 import { readJson } from "../stage.mjs"
 import { loadPostgres } from "./postgres.mjs"
 import { freePorts, kill, node, run, start, until } from "./processes.mjs"
@@ -35,15 +37,24 @@ const checkTypes = (application, files, stricter = ["--exactOptionalPropertyType
   ], application)
 
 /** These tests may run at a low priority beside others, where the default of vitest, 5 seconds, is too short. */
-const runTests = (application, ...args) =>
+export const runTests = (application, ...args) =>
   node(["node_modules/vitest/vitest.mjs", "run", "--testTimeout", "120000", ...args], application)
+
+/** Returns the path of a program, or of its compiled form if this Node.js cannot run TypeScript. */
+const runnable = (file) => {
+  if (process.features.typescript) return file
+  const outfile = `${file}.mjs`
+  buildSync({ entryPoints: [file], outfile, bundle: true, platform: "node", format: "esm", packages: "external" })
+  return outfile
+}
 
 /** Runs the bank on three processes, and kills one. Returns the lowest and the highest balance that they logged. */
 const runBank = async (application, data, ports) => {
   const names = ["a", "b", "c"]
   const SYNOD_PEERS = names.map((name, at) => `${name}=127.0.0.1:${ports[at]}`).join()
+  const program = runnable(join(application, "member.ts"))
   const members = names.map((name) =>
-    start(process.execPath, [join(application, "member.ts")], data, {
+    start(process.execPath, [program], data, {
       SYNOD_PEERS,
       SYNOD_ID: name,
       SYNOD_DATA: `data-${name}`
@@ -64,10 +75,10 @@ const runBank = async (application, data, ports) => {
 /** A `diff` plants a bug in a test, so only a whole block counts. */
 const isTest = ({ code, kind }) => kind === "ts" && /^(it|test|describe)\b/m.test(code)
 
-/** Writes the code of the pages in `top` into an application. Returns the names of the files, and of the tests. */
-const writePages = (application, top) => {
-  const samples = samplesOf(top, pages().filter((page) => !pagesOnEffect3.includes(page)))
-  const firstOf = (name, page) => ({ name, code: samplesOf(top, [`docs/${page}.md`])[0].code })
+/** Writes the code of the pages of a manual into an application. Returns the names of the files, and of the tests. */
+const writePages = (application, manual) => {
+  const samples = samplesOf(manual.folder, pagesOf(manual).filter((page) => !pagesOnEffect3.includes(page)))
+  const firstOf = (name, page) => ({ name, code: samplesOf(manual.folder, [`docs/${page}.md`])[0].code })
   const files = writeSamples(application, samples)
   writeSamples(application, [
     firstOf("account", "guide/getting-started"),
@@ -84,13 +95,14 @@ const lastPrinted = (output) =>
   output.trim().split("\n").findLast((line) => !/^(timestamp=|\[[\d:.]+\] |\s)/.test(line))
 
 /** Gives the processes that `use` starts a database with the tables of the page on an existing application. */
-const withDatabase = async (use) => {
+const withDatabase = async (manual, use) => {
   const server = await (await loadPostgres()).start()
   try {
     process.env.DATABASE_URL = `postgres://${server.username}@127.0.0.1:${server.port}/postgres`
     const client = new Client(process.env.DATABASE_URL)
     await client.connect()
-    await client.query(/^```sql\n([^`]*)/m.exec(readFileSync(join(root, "docs/guide/your-application.md"), "utf8"))[1])
+    const page = readFileSync(join(manual.folder, "docs/guide/your-application.md"), "utf8")
+    await client.query(/^```sql\n([^`]*)/m.exec(page)[1])
     await client.end()
     return await use()
   } finally {
@@ -99,22 +111,17 @@ const withDatabase = async (use) => {
   }
 }
 
-export const firstPages = async (applications) => {
+/** Runs the first programs and the tests of each manual in its application. Each continues with the data of the one before. */
+export const runPages = async (editions) => {
   const ports = await freePorts(3)
-  const newest = await withNewestEffect(applications[4])
-  const { files, tests } = writePages(newest, root)
-  const translation = writePages(applications[3], join(root, translated))
-  assert.equal(translation.tests.length, tests.length)
-  // `npm run docs:check` compiles the translation
-  await checkTypes(newest, files, [])
-
-  // each edition continues with the data of the one before
-  const data = join(newest, "run")
-  mkdirSync(data)
+  const data = mkdtempSync(join(editions[0].application, "run-"))
   let [wallet, bank] = [0, 0]
-  for (const [application, testFiles] of [[newest, tests], [applications[3], translation.tests]]) {
-    const lastLine = async (name) =>
-      lastPrinted(await run(process.execPath, [join(application, name)], data, { SYNOD_DATA: `data-${name}` }))
+  for (const { application, manual } of editions) {
+    const { tests } = writePages(application, manual)
+    const lastLine = async (name) => {
+      const program = runnable(join(application, name))
+      return lastPrinted(await run(process.execPath, [program], data, { SYNOD_DATA: `data-${name}` }))
+    }
     assert.equal(await lastLine("actor.ts"), "2")
     assert.equal(await lastLine("bank.ts"), String(wallet += 5))
     assert.equal(await lastLine("account.ts"), String(wallet))
@@ -123,9 +130,23 @@ export const firstPages = async (applications) => {
     const [lowest, highest] = await runBank(application, data, ports)
     assert.ok(lowest > bank, `the balance was ${bank}, and is ${lowest} after a restart`)
     bank = highest
-    const output = await withDatabase(() => runTests(application, ...testFiles))
+    const output = await withDatabase(manual, () => runTests(application, ...tests))
     assert.match(output, new RegExp(`Test Files +${tests.length} passed`))
   }
+}
+
+export const firstPages = async (applications) => {
+  const newest = await withNewestEffect(applications[4])
+  const editions = [
+    { application: newest, manual: manualFor(4) },
+    { application: applications[3], manual: manualFor(3) }
+  ]
+  const [{ files, tests }, translation] = editions.map(({ application, manual }) => writePages(application, manual))
+  assert.equal(translation.tests.length, tests.length)
+  // `npm run docs:check` compiles the translation
+  await checkTypes(newest, files, [])
+  await runPages(editions)
+
   const { version } = readJson(join(newest, "node_modules", "effect", "package.json"))
   return `${files.length} blocks on Effect ${version}, ${tests.length} of them tests`
 }
@@ -160,27 +181,30 @@ export const scheduler = async (installed) => {
   return "ok"
 }
 
-/** A seed gives another run in each edition, so the seed and the schedule of a failure are left out. */
+/** The examples show the runs of Effect 3. A seed gives another run on Effect 4, so this leaves out seeds and schedules. */
 const withoutSeeds = (text) => text.replaceAll(/^ +\d+ ms .*\n/gm, "").replaceAll(/(?<=seed )\d+(, after.*)?/g, "N")
 
-export const examples = async (application) => {
-  // Node.js does not run TypeScript files in node_modules
-  const folder = join(application, "examples")
-  cpSync(join(application, "node_modules", "synod", "examples"), folder, { recursive: true })
-  const programs = readdirSync(folder).filter((name) => name.endsWith(".ts"))
-    .map((name) => [join(folder, name), readFileSync(join(folder, name), "utf8")])
-    .filter(([, text]) => !needsEffect3(text))
-  assert.ok(programs.length > 0, "the package has no examples")
+/** Runs each example that ends with what it prints. The application has the folder `examples` of a manual. */
+export const runExamples = async (application, version) => {
+  const programs = examplesOf({ folder: application, version }).filter((file) => dirname(file) === "examples")
+  assert.ok(programs.length > 0, "there are no examples")
+  const comparable = version === 3 ? String : withoutSeeds
   const failures = []
-  const record = (error) => failures.push(error.message)
-  const models = readdirSync(join(folder, "models")).map((name) => join(folder, "models", name))
-  await checkTypes(application, [...programs.map(([file]) => file), ...models]).catch(record)
-  for (const [file, text] of programs) {
-    const expected = /\/\* prints\n(.*)\*\/\n$/s.exec(text)[1]
-    await node([file], application).then((printed) => {
-      if (withoutSeeds(printed) !== withoutSeeds(expected)) failures.push(`${file} printed\n${printed}`)
-    }, record)
+  for (const program of programs) {
+    const file = join(application, program)
+    const expected = /\/\* prints\n(.*)\*\/\n$/s.exec(readFileSync(file, "utf8"))[1]
+    await node([runnable(file)], application).then((printed) => {
+      if (comparable(printed) !== comparable(expected)) failures.push(`${file} printed\n${printed}`)
+    }, (error) => failures.push(error.message))
   }
   if (failures.length > 0) throw new Error(failures.join("\n"))
   return `${programs.length} programs`
+}
+
+export const examples = async (application) => {
+  // Node.js does not run TypeScript files in node_modules
+  cpSync(join(application, "node_modules", "synod", "examples"), join(application, "examples"), { recursive: true })
+  const files = examplesOf({ folder: application, version: 4 })
+  await checkTypes(application, files.filter((file) => ["examples", "examples/models"].includes(dirname(file))))
+  return runExamples(application, 4)
 }
