@@ -1,13 +1,10 @@
 // A test with real processes: three members (`synod node`), and clients that write over HTTP. In each round a random
-// member is killed (SIGKILL) or asked to end, and starts again with its data. Prints one JSON object. The exit status
+// member is killed (SIGKILL), and starts again with its data. Prints one JSON object. The exit status
 // is 1 if an acknowledged write was lost, if the history is not linearizable, or if it took longer than --limit to get
 // a new leader.
-// usage: node scripts/kill-rounds.mjs [--members] [--with MAIN] [--rounds 20] [--seed 1] [--clients 6] [--limit 2000]
+// usage: node scripts/kill-rounds.mjs [--members] [--rounds 20] [--seed 1] [--clients 6] [--limit 2000]
 //          [--think 4] [--config FILE] [--folder DIR]
 // --members    afterwards a fourth member joins, the first one is removed, and the second one loses its data folder
-// --with MAIN  tests upgrades: the members start with another build of the command line, such as an earlier release,
-//              and change to the other build at each restart. After 3 rounds all run the new build, and after 6 the old
-//              one.
 // --config     a configuration file for all members. With a small snapshotEvery, restarted members receive snapshots.
 import * as Effect from "effect/Effect"
 import { spawn } from "node:child_process"
@@ -30,7 +27,6 @@ const { values: given } = parseArgs({
     limit: { type: "string", default: "2000" },
     think: { type: "string", default: "4" },
     members: { type: "boolean", default: false },
-    with: { type: "string" },
     config: { type: "string" },
     folder: { type: "string" }
   }
@@ -96,7 +92,6 @@ const memberAt = (i, peers, ...more) => ({
     ...(given.config === undefined ? [] : ["--config", given.config]),
     ...more
   ],
-  program: given.with ?? main,
   child: undefined,
   ended: undefined,
   isStopping: false
@@ -104,7 +99,7 @@ const memberAt = (i, peers, ...more) => ({
 const members = [0, 1, 2].map((i) => memberAt(i, peersOf(3)))
 
 const start = (member) => {
-  const child = spawn(process.execPath, [member.program, ...member.args], { stdio: ["ignore", "pipe", "pipe"] })
+  const child = spawn(process.execPath, [main, ...member.args], { stdio: ["ignore", "pipe", "pipe"] })
   child.stdout.pipe(log, { end: false })
   child.stderr.pipe(log, { end: false })
   member.child = child
@@ -257,12 +252,12 @@ try {
   const running = Effect.runPromise(workload.run)
   for (let round = 1; round <= rounds; round++) {
     await sleep(200 + random.below(400))
-    const victim = members[given.with === undefined ? random.below(members.length) : (round - 1) % members.length]
+    const victim = members[random.below(members.length)]
     const others = members.filter((member) => member !== victim)
     const before = await status(victim)
     const wasLeader = before?.role === "leader"
     victim.isStopping = true
-    victim.child.kill(given.with !== undefined && random.below(2) === 0 ? "SIGTERM" : "SIGKILL")
+    victim.child.kill("SIGKILL")
     await victim.ended
     killed[wasLeader ? "leader" : "follower"]++
     if (wasLeader) {
@@ -274,7 +269,6 @@ try {
     }
     const acknowledged = workload.acknowledged()
     await until("writes by the others", () => workload.acknowledged() > acknowledged + 20)
-    if (given.with !== undefined) victim.program = victim.program === main ? given.with : main
     start(victim)
     const { millis } = await until(`${victim.id} to be back`, () => isHealthy(victim))
     backMillis.push(millis)

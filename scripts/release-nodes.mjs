@@ -1,19 +1,17 @@
 // Packs `ClusterNode` and `ActorNode` of a released version: stores that they have written, and their code for the tests of
-// a rolling upgrade.
+// an upgrade.
 // usage: node scripts/release-nodes.mjs COMMIT    the source of this checkout must be that of COMMIT. It needs PostgreSQL.
-// It writes formats.json.br and durable.mjs.br, which contains no dependency, to test/released/COMMIT.
+// It writes formats.json.br and nodes.mjs.br to test/released/COMMIT. Delete nodes.mjs.br of the release before.
 import { buildSync } from "esbuild"
 import { spawnSync } from "node:child_process"
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs"
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import process from "node:process"
-import { brotliCompressSync } from "node:zlib"
-import { linked } from "./effect4/verify/applications.mjs"
+import { distOf, linked } from "./effect4/verify/applications.mjs"
 import { node } from "./effect4/verify/processes.mjs"
 import { root } from "./package/manifest.mjs"
-import { fixtures } from "./released/fixtures.mjs"
-import { distOf } from "./released/names.mjs"
+import { pack } from "./released/fixtures.mjs"
 import { bundle } from "./released/openData.mjs"
 
 const commit = process.argv[2]
@@ -27,13 +25,6 @@ if (!/^[0-9a-f]{7,40}$/.test(commit ?? "") || !isUnchanged()) {
 const temporary = mkdtempSync(join(tmpdir(), "synod-nodes-"))
 process.on("exit", () => rmSync(temporary, { recursive: true, force: true }))
 const application = linked(join(temporary, "application"))
-
-const pack = (name, bytes) => {
-  const packed = brotliCompressSync(bytes)
-  mkdirSync(join(fixtures, commit), { recursive: true })
-  writeFileSync(join(fixtures, commit, name), packed)
-  console.log(`${name}: ${packed.length} bytes`)
-}
 
 const zeros = Buffer.alloc(4_096)
 
@@ -54,15 +45,12 @@ const contents = files.map((name) => {
   const start = withoutZeros(bytes)
   return [name, { start: start.toString("base64"), length: bytes.length }]
 })
-pack("formats.json.br", JSON.stringify(Object.fromEntries(contents)))
+pack(commit, "formats.json.br", JSON.stringify(Object.fromEntries(contents)))
 
 const { outputFiles: [code] } = buildSync({
   stdin: {
     contents: `
-      export { Actor, ActorNode, ClusterNode, DistributedLock, DurableActor, DurableActors } from "./cluster.js"
-      export { KeyValue, ReplicatedStateMachine, TransactionalStore, TwoPhaseCommit } from "./cluster.js"
-      export * as ActorQueues from "./durable/ActorQueues.js"
-      export * as ActorRateLimits from "./durable/ActorRateLimits.js"
+      export { Actor, ActorNode, ClusterNode, DurableActor, DurableActors, KeyValue, Task } from "./index.js"
       export * as ActorWorkflows from "./durable/ActorWorkflows.js"`,
     resolveDir: join(distOf(application), "modules")
   },
@@ -77,4 +65,4 @@ const { outputFiles: [code] } = buildSync({
   external: ["*/admin/serve.js"],
   logLevel: "error"
 })
-pack("durable.mjs.br", code.contents)
+pack(commit, "nodes.mjs.br", code.contents)

@@ -1,94 +1,138 @@
-/** Processes of a released version and of this one in one cluster. */
-import { afterAll, assert, describe, it } from "@effect/vitest"
-import { spawn } from "node:child_process"
-import { once } from "node:events"
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
-import { tmpdir } from "node:os"
-import { join } from "node:path"
-import process from "node:process"
-import { fileURLToPath } from "node:url"
-import { freePort } from "../../benchmarks/harness/Ports.js"
-import { buildFirst, built, run } from "../cli/support.js"
-import { childFlags } from "../flags.js"
-import { unpackNode } from "./support.js"
+/** An upgrade from the last release is one stop of all nodes. Each node is a process with `ClusterNode` and `ActorNode`. */
+import { beforeAll, describe, expect, it } from "vitest"
+import { binaries } from "../../benchmarks/suites/commit/postgres.js"
+import { ensureBuilt } from "../../scripts/build.mjs"
+import { eventually, makeClients, makeCluster, stopAll, whenReady } from "./upgrading.js"
+import type { Entry, Node } from "./upgrading.js"
 
-buildFirst()
+beforeAll(() => expect(ensureBuilt()).toBe(true), 600_000)
 
-const folder = mkdtempSync(join(tmpdir(), "synod-upgrade-"))
-afterAll(() => rmSync(folder, { recursive: true, force: true }))
+const trips = ["sleeping", "waiting", "working"]
+const mails = ["delayed", "retrying", "running"]
 
-const earlier = unpackNode("7ab07b2", folder)
+const attemptsAt = (nodes: ReadonlyArray<Node>) => nodes.flatMap(({ attempts }) => attempts)
+const begunAt = (nodes: ReadonlyArray<Node>) => [...new Set(attemptsAt(nodes).map(({ began }) => began))].toSorted()
+const statesOfMails = (node: Node) => Promise.all(mails.map((id) => node.ask("mail", id)))
 
-/** The arguments of a cluster with one member on the same folder, and its address. */
-const alone = async () => {
-  const [listen, http] = [await freePort(), await freePort()].map((port) => `127.0.0.1:${port}`)
-  const peers = `a=${listen}`
-  const args = ["--id", "a", "--listen", listen!, "--peers", peers, "--http", http!, "--data", join(folder, "a")]
-  return { args: ["node", ...args], status: `http://${http}/status` }
+/** Returns when executions sleep, wait and work, tasks wait, fail and run, and two transactions wait for a part. */
+const leaveWork = async (nodes: ReadonlyArray<Node>) => {
+  const [a, b, c] = nodes
+  for (const id of trips) await a.ask("startTrip", id)
+  for (const id of mails) await b.ask("addMail", id)
+  await c.ask("pay", "payment", "payer", "slow payee")
+  c.ask("transfer", "gift", "giver", "slow taker").catch(() => {}) // the stop cuts it off
+
+  await eventually(() => begunAt(nodes)).toEqual([
+    "part of gift",
+    "part of payment",
+    "retrying mail",
+    "running mail",
+    "sleeping first",
+    "waiting first",
+    "working first",
+    "working held"
+  ])
+  await eventually(() => a.ask("waitingTrips")).toBe(2)
+  await eventually(() => statesOfMails(b)).toEqual(["Delayed", "Retrying", "Running"])
 }
 
-describe.sequential("a data folder", () => {
-  it.each([["7ab07b2", "this version", earlier, built], ["this version", "7ab07b2", built, earlier]])(
-    "that %s holds is refused by %s",
-    async (_, __, holder, other) => {
-      const { args, status: statusOf } = await alone()
-      const member = spawn(process.execPath, [holder, ...args], { stdio: ["ignore", "ignore", "pipe"] })
-      try {
-        await once(member.stderr, "data") // it listens
-        const { status, stderr } = await run(process.execPath, [other, ...(await alone()).args])
-        assert.strictEqual(status, 2)
-        assert.include(stderr, `is held by process ${member.pid}`)
-        if (holder !== built) return
-        const told = await (await fetch(statusOf)).json()
-        assert.deepInclude(told, {
-          rollbackObstacles: [],
-          members: [{ node: "a", role: "voter", protocol: 7, hasSameSchemas: true }]
-        })
-      } finally {
-        member.kill("SIGTERM")
-        await once(member, "exit")
-      }
-    }
-  )
-})
+const finishWork = async (nodes: ReadonlyArray<Node>, old: ReadonlyArray<Node>) => {
+  const [a, b, c] = nodes
+  const entriesOf = (...ids: ReadonlyArray<string>) => Promise.all(ids.map((id) => a.ask<Array<Entry>>("entries", id)))
 
-describe.sequential("three members of 7ab07b2", () => {
-  it("are upgraded and rolled back one by one while clients write: nothing is lost, and the history is linearizable", async () => {
-    const script = fileURLToPath(new URL("../../scripts/kill-rounds.mjs", import.meta.url))
-    // snapshots and checkpoints of each version are read by the other; leaders that are replaced too soon would only
-    // cost time
-    const config = join(folder, "config.json")
-    writeFileSync(
-      config,
-      JSON.stringify({
-        electionTimeoutMillis: 1_000,
-        heartbeatMillis: 100,
-        snapshotEvery: 64,
-        checkpointBytes: 65_536,
-        segmentBytes: 65_536
-      })
-    )
-    const { status, stderr, stdout: report } = await run(
-      process.execPath,
-      [
-        ...childFlags,
-        script,
-        "--with",
-        earlier,
-        "--rounds",
-        "6",
-        "--think",
-        "20",
-        "--limit",
-        "30000",
-        "--config",
-        config
-      ],
-      { timeout: 170_000 }
-    )
-    assert.strictEqual(status, 0, `${report}${stderr}`)
-    const seen = JSON.parse(report)
-    assert.deepInclude(seen, { rounds: 6, linearizable: true, lost: [], exits: [0, 0, 0] })
-    assert.isAbove(seen.acknowledged, 200)
-  })
+  await b.ask("signal", "waiting", "signalled")
+  // this only reads, so the nodes must continue the executions by themselves
+  await eventually(() => begunAt(nodes)).toEqual(expect.arrayContaining(trips.map((id) => `${id} last`)))
+  expect(await Promise.all(trips.map((id) => c.ask("finishTrip", id)))).toEqual(["done", "signalled", "done"])
+  await eventually(() => statesOfMails(c)).toEqual(["Succeeded", "Succeeded", "Succeeded"])
+
+  // the transaction of a handler ends by itself, and that of a caller takes effect once if it is repeated with its key
+  await eventually(() => entriesOf("payer", "slow payee"))
+    .toEqual([[["payment", -1], ["payment committed", 0]], [["payment", 1]]])
+  await a.ask("transfer", "gift", "giver", "slow taker")
+  expect(await entriesOf("giver", "slow taker")).toEqual([[["gift", -1]], [["gift", 1]]])
+
+  // only unfinished work runs again, a task keeps its key, and each call of an actor takes effect once
+  const unfinished = [...mails.map((id) => `${id} mail`), ...trips.map((id) => `${id} last`), "working held"]
+  expect(begunAt(nodes)).toEqual([...unfinished, "part of gift", "part of payment"].toSorted())
+  for (const name of ["retrying mail", "running mail"]) {
+    const keys = attemptsAt([...old, ...nodes]).filter(({ began }) => began === name).map(({ key }) => key)
+    expect([...new Set(keys)]).toEqual([expect.any(String)])
+  }
+  const [notes] = await entriesOf("notes")
+  expect(notes.map(([name]) => name).toSorted()).toEqual(
+    [...unfinished, ...trips.map((id) => `${id} first`)].toSorted()
+  )
+}
+
+const remedy = /stop all/i
+const cause = /version/i
+
+/** Whether some line names the cause of a refusal and its remedy. */
+const explains = ({ output }: Node) => output.split("\n").some((line) => cause.test(line) && remedy.test(line))
+
+/** Fails if a node is ready, or confirms a call while other nodes make progress. Then stops it. */
+const servesNothing = async (node: Node, progress: () => Promise<unknown>) => {
+  const confirmed: Array<string> = []
+  for (const [name, ...args] of [["put", "intruder"], ["entries", "ann"], ["transfer", "intruder", "ann", "bob"]]) {
+    node.ask(name, ...args).then(() => confirmed.push(name), () => {})
+  }
+  await progress()
+  expect(await node.isReady()).toBe(false)
+  await node.stop()
+  expect(confirmed).toEqual([])
+}
+
+describe.each(["Raft", "PostgreSQL"] as const)("on %s", (store) => {
+  const test = it.skipIf(store === "PostgreSQL" && binaries() === undefined)
+
+  test.each(["SIGTERM", "SIGKILL"] as const)("new nodes finish the work that old ones leave at %s", async (signal) => {
+    const { startAll } = await makeCluster(store)
+    const { audit, keepWriting } = makeClients()
+
+    const old = await startAll("old", { LEAVES_WORK: "true" })
+    const progress = keepWriting(old)
+    await leaveWork(old)
+    await progress()
+    await stopAll(old, signal)
+
+    const nodes = await startAll("new")
+    await finishWork(nodes, old)
+    await audit(nodes[1])
+  }, 300_000)
+
+  test("an old and a new node refuse each other, and nothing is lost", async () => {
+    const { start, startAll } = await makeCluster(store)
+    const { audit, keepWriting } = makeClients()
+
+    const [replaced, ...old] = await startAll("old")
+    const oldProgress = keepWriting(old)
+    await keepWriting([replaced])()
+    await stopAll([replaced])
+    const early = start("new", "a")
+    await eventually(async () => explains(early) || early.hasEnded || await early.isReady()).toBe(true)
+    expect(await early.isReady(), "the new node is ready beside old ones").toBe(false)
+    expect(explains(early), early.output).toBe(true)
+    await servesNothing(early, oldProgress)
+    await oldProgress()
+    // the refused node has not migrated the tables
+    if (store === "PostgreSQL") old.push(...await whenReady([start("old", "a")]))
+    await stopAll(old)
+
+    const [a, b, c] = await startAll("new")
+    await audit(a)
+    const newProgress = keepWriting([a, b])
+    await stopAll([c])
+    const late = start("old", "c")
+    await eventually(async () => late.hasEnded || [a, b].some(explains) || await late.isReady()).toBe(true)
+    await servesNothing(late, newProgress)
+    await newProgress()
+
+    const [restarted] = await whenReady([start("new", "c")])
+    await stopAll([a])
+    // on Raft, each commit now needs the folder that the old node has opened
+    await keepWriting([restarted])()
+    await audit(restarted)
+    expect(await restarted.ask("keys")).not.toContain("intruder")
+  }, 300_000)
 })

@@ -1,4 +1,4 @@
-/** What the scripts `release-fixture.mjs`, `release-nodes.mjs` and `release-gateway.mjs` packed. */
+/** What the scripts `release-fixture.mjs` and `release-nodes.mjs` packed. */
 import { existsSync, mkdirSync, readdirSync, readFileSync, truncateSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { fileURLToPath } from "node:url"
@@ -24,23 +24,9 @@ export const unpackData = (version: string, folder: string, archive = "data.json
   }
 }
 
-/** Writes the program of a version, which knows `synod node` only, and gives its path. */
-export const unpackNode = (version: string, folder: string): string => {
-  const path = join(folder, `synod-${version}.mjs`)
-  writeFileSync(path, unpacked(version, "node.mjs.br"))
-  return path
-}
-
-/** Writes `synod/durable` of a version as one module, and gives its path. It imports its dependencies from that folder. */
-export const unpackDurable = (version: string, folder: string): string => {
-  const path = join(folder, `durable-${version}.js`)
-  writeFileSync(path, unpacked(version, "durable.mjs.br"))
-  return path
-}
-
-/** Like `unpackDurable`, for the gateway, its client and a node in memory. */
-export const unpackGateway = (version: string, folder: string): string => {
-  const path = join(folder, `gateway-${version}.js`)
-  writeFileSync(path, unpacked(version, "gateway.mjs.br"))
+/** Writes the nodes of a version as one module, and gives its path. It imports its dependencies from that folder. */
+export const unpackNodes = (version: string, folder: string): string => {
+  const path = join(folder, `nodes-${version}.mjs`)
+  writeFileSync(path, unpacked(version, "nodes.mjs.br"))
   return path
 }
