@@ -1,4 +1,4 @@
-/** Three processes of upgraded.mjs, each on the last release or on the present code, and clients that write to them. */
+/** Three processes of node.fixture.mjs, each on the last release or on the present code, and clients that write to them. */
 import { fork } from "node:child_process"
 import { once } from "node:events"
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
@@ -31,7 +31,7 @@ type Answer = { readonly id: number; readonly value?: unknown; readonly error?: 
 export type Node = ReturnType<typeof spawnNode>
 
 const spawnNode = (args: ReadonlyArray<string>, env: NodeJS.ProcessEnv) => {
-  const child = fork(join(repository, "test/released/upgraded.mjs"), args, { env, execArgv: childFlags, silent: true })
+  const child = fork(join(repository, "test/released/node.fixture.mjs"), args, { env, execArgv: childFlags, silent: true })
   const waiting = new Map<number, (answer: Answer) => void>()
   const ended = once(child, "close")
   let lastId = 0
@@ -41,7 +41,7 @@ const spawnNode = (args: ReadonlyArray<string>, env: NodeJS.ProcessEnv) => {
     hasEnded: false,
     takesCommands: false,
     attempts: [] as Array<Attempt>,
-    /** Runs one of the `commands` of upgraded.mjs. Rejects if it fails, or if the process ends first. */
+    /** Runs one of the `commands` of node.fixture.mjs. Rejects if it fails, or if the process ends first. */
     ask: async <A = unknown>(name: string, ...args: ReadonlyArray<string>): Promise<A> => {
       if (!node.takesCommands) throw new Error(`the node takes no commands:\n${node.output}`)
       const id = ++lastId

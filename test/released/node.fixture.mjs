@@ -1,5 +1,5 @@
 // One node of the application that Upgrade.live.test.ts upgrades. Its settings are the usual variables.
-// usage: node upgraded.mjs [BUNDLE]    without a bundle, it runs on the built package
+// usage: node node.fixture.mjs [BUNDLE]    without a bundle, it runs on the built package
 // The parent sends `{ id, name, args }` for one of the `commands`, and gets `{ id, value }` or `{ id, error }`. It also gets
 // `{ began, key }` for each attempt of an activity, a task or a held part of a transaction.
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
@@ -30,7 +30,9 @@ const begin = (began, key) => Effect.sync(() => process.send({ began, key }))
 const hold = leavesWork ? Effect.never : Effect.void
 
 const Entries = Schema.Array(Schema.Tuple(Schema.String, Schema.Int))
-class Book extends Actor.Request("Book", { payload: { name: Schema.String, cents: Schema.Int }, success: Schema.Void }) {}
+class Book
+  extends Actor.Request("Book", { payload: { name: Schema.String, cents: Schema.Int }, success: Schema.Void })
+{}
 class Read extends Actor.Request("Read", { success: Entries }) {}
 class Pay extends Actor.Message("Pay", { name: Schema.String, to: Schema.String }) {}
 class Ended extends Actor.Message("Ended", { name: Schema.String }) {}
@@ -78,7 +80,10 @@ const Go = DurableDeferred.make("go", { success: Schema.String })
 const trips = Trip.toLayer(({ id }) =>
   Effect.gen(function*() {
     const activity = (name, rest = Effect.void) =>
-      Activity.make({ name, execute: Effect.all([note(`${id} ${name}`), begin(`${id} ${name}`), rest], { discard: true }) })
+      Activity.make({
+        name,
+        execute: Effect.all([note(`${id} ${name}`), begin(`${id} ${name}`), rest], { discard: true })
+      })
 
     yield* activity("first")
     if (id === "working") yield* activity("held", hold)
