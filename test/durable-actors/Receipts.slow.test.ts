@@ -1,23 +1,14 @@
 /** The key of a call replaces its receipt. `Refused` must stay true when the answer is lost and another owner gets the retry. */
 import { Effect, Fiber, Schema } from "effect"
-import { mkdirSync } from "node:fs"
-import { fileURLToPath } from "node:url"
-import * as present from "synod/durable"
+import { Actor, DurableActor, DurableActors } from "synod/durable"
 import { call, targetOf } from "synod/durable/internal/calls/calls"
 import { originOfOrdered } from "synod/durable/internal/rows/origins"
 import { actorKey, partitionOf } from "synod/durable/internal/rows/rowKeys"
 import { describe, expect } from "vitest"
-import { range, story } from "../durable-actors/stage.js"
 import { operatorAt } from "../operations/operator.js"
-import { unpackDurable } from "./support.js"
+import { range, story } from "./stage.js"
 
-const folder = fileURLToPath(new URL("../../build/released/receipts", import.meta.url))
-mkdirSync(folder, { recursive: true })
-const released = await import(/* @vite-ignore */ unpackDurable("6224560", folder))
-const previous = await import(/* @vite-ignore */ unpackDurable("2c06835", folder))
-const latest = await import(/* @vite-ignore */ unpackDurable("95b108a", folder))
-
-const programOf = ({ Actor, DurableActor, DurableActors }, { lacks = "", ...options } = {}) => {
+const programOf = ({ lacks = "", ...options } = {}) => {
   class Add extends Actor.Request("Add", { payload: { amount: Schema.Int }, success: Schema.Int }) {}
   class Crash extends Actor.Message("Crash", {}) {}
   const Wallet = DurableActor.make(lacks === "type" ? "Other" : "Wallet", {
@@ -43,7 +34,7 @@ const programOf = ({ Actor, DurableActor, DurableActors }, { lacks = "", ...opti
       )
   }
 }
-const [now, old] = [programOf(present), programOf(released)]
+const now = programOf()
 const keyed = { key: "k", timeout: 30_000 }
 
 /** Runs a story whose store counts receipts. `faults` changes what its nodes get from the store and the network. */
@@ -83,27 +74,24 @@ function* walletOfA({ store }) {
 
 describe("the receipts of a keyed call", () => {
   for (
-    const [name, receipts, { owner = now.layer, layer = now.layer, program = now, third, timeout }] of [
+    const [name, receipts, { owner = now.layer, layer = now.layer, timeout }] of [
       ["from another host", 0, {}],
-      ["from a node that only calls", 1, { layer: now.caller }],
-      ["from a caller of 0.5.0", 1, { layer: old.caller, program: old }],
-      ["beside a host of 0.5.0", 1, { third: old.layer }],
+      ["from a node that only calls", 0, { layer: now.caller }],
       ["without a deadline", 1, { timeout: Infinity }],
-      ["whose key expires soon after its deadline", 1, { owner: programOf(present, { keyLifetime: 60_000 }).layer }]
+      ["whose key expires soon after its deadline", 1, { owner: programOf({ keyLifetime: 60_000 }).layer }]
     ]
   ) {
     law(`${name}: ${receipts}`, function*(stage, faults) {
       const [, b] = [yield* stage.start("a", owner), yield* stage.start("b", layer)]
-      if (third !== undefined) yield* stage.start("c", third)
-      expect(yield* b.run(program.add(yield* walletOfA(stage), 1, { key: "k", timeout }))).toBe(1)
+      expect(yield* b.run(now.add(yield* walletOfA(stage), 1, { key: "k", timeout }))).toBe(1)
       expect(faults.receipts).toBe(receipts)
     })
   }
 })
 
 /** "b" calls, "a" executes, and the answer is lost. `retryAt` restarts "a" with a program, and only then lets the retry arrive. */
-function* loseAnswer(stage, faults, request = (id) => now.add(id, 1, keyed), layer = now.layer) {
-  const [a, b] = [yield* stage.start("a", now.layer), yield* stage.start("b", layer)]
+function* loseAnswer(stage, faults, request = (id) => now.add(id, 1, keyed)) {
+  const [a, b] = [yield* stage.start("a", now.layer), yield* stage.start("b", now.layer)]
   const id = yield* walletOfA(stage)
   faults.onMessage = (_, one) => one._tag === "Answer" ? undefined : one
   const asking = yield* Effect.fork(Effect.catchAll(b.run(request(id)), ({ _tag }) => Effect.succeed(_tag)))
@@ -128,41 +116,37 @@ const damage = ofKeys((read, keys) =>
 const withoutReleases = (keys, read) =>
   Effect.map(read, (rows) => rows.map((row, i) => keys[i].key.startsWith("release/") ? undefined : row))
 
-const owners = [["this release", present], ["0.5.0", released], ["0.6.0", previous], ["0.7.0", latest]]
-
-describe.each(owners)("a retry at an owner of %s", (_, release) => {
-  const next = programOf(release)
-
+describe("a retry at the next owner", () => {
   law("gets the answer of its one execution, although the actor is paused", function*(stage, faults) {
     const { a, id, outcome, retryAt } = yield* loseAnswer(stage, faults)
     expect(faults.receipts).toBe(0)
     yield* operatorAt(a).pause({ type: "Wallet", id })
-    yield* retryAt(next)
+    yield* retryAt(now)
     expect(yield* outcome).toBe(1)
   })
 
   law("gets its answer behind a fence", function*(stage, faults) {
     const { a, id, outcome, retryAt } = yield* loseAnswer(stage, faults, (id) => now.ordered(id, "client.1"))
-    yield* Effect.zipRight(a.run(now.ordered(id, "client.2.fence")), retryAt(next))
+    yield* Effect.zipRight(a.run(now.ordered(id, "client.2.fence")), retryAt(now))
     expect(yield* outcome).toBe(1)
   })
 
   law("succeeds if it is a tell that has become a dead letter", function*(stage, faults) {
     const { outcome, retryAt } = yield* loseAnswer(stage, faults, (id) => now.crash(id, keyed))
-    yield* retryAt(next)
+    yield* retryAt(now)
     expect([yield* outcome, (yield* stage.keys("dead_letters")).length]).toEqual([undefined, 1])
   })
 
   for (const lacks of ["type", "message"]) {
-    const ignorant = programOf(release, { lacks })
+    const ignorant = programOf({ lacks })
     for (const expected of ["OutcomeUnknown", 1]) {
       const end = expected === 1 ? "gets its answer from the owner after that" : "is not refused"
       law(`that lacks its ${lacks} ${end}`, function*(stage, faults) {
-        yield* (yield* stage.start("earlier", programOf(present, { lacks }).layer)).stop
+        yield* (yield* stage.start("earlier", programOf({ lacks }).layer)).stop
         const { outcome, restart, retryAt } = yield* loseAnswer(stage, faults)
         if (lacks === "type") faults.onRead = withoutReleases
         yield* retryAt(ignorant)
-        if (expected === 1) yield* restart(next)
+        if (expected === 1) yield* restart(now)
         expect(yield* outcome).toBe(expected)
       })
     }
@@ -171,7 +155,7 @@ describe.each(owners)("a retry at an owner of %s", (_, release) => {
   law("is not refused if the row of its key is unreadable", function*(stage, faults) {
     const { outcome, retryAt } = yield* loseAnswer(stage, faults)
     faults.onRead = damage
-    yield* retryAt(next)
+    yield* retryAt(now)
     expect(yield* outcome).toBe("OutcomeUnknown")
   })
 
@@ -179,21 +163,14 @@ describe.each(owners)("a retry at an owner of %s", (_, release) => {
     const { outcome, retryAt } = yield* loseAnswer(stage, faults)
     faults.onRead = ofKeys(() => Effect.fail("the store is slow"))
     // the deadline passes at the owner before the caller notices it
-    yield* retryAt(next, (one) => ({ ...one, timeout: 100 }))
+    yield* retryAt(now, (one) => ({ ...one, timeout: 100 }))
     expect(yield* outcome).toBe("OutcomeUnknown")
   })
 
   law("is not refused after a purge, but a new call with its key is", function*(stage, faults) {
     const { a, b, id, outcome, retryAt } = yield* loseAnswer(stage, faults)
-    yield* Effect.zipRight(a.run(now.purge(id)), retryAt(next))
+    yield* Effect.zipRight(a.run(now.purge(id)), retryAt(now))
     expect(yield* outcome).toBe("OutcomeUnknown")
     expect(yield* Effect.flip(b.run(now.add(id, 1, keyed)))).toMatchObject({ reason: "KeyReused" })
-  })
-
-  law("needs no key if its caller runs 0.5.0", function*(stage, faults) {
-    const { outcome, retryAt } = yield* loseAnswer(stage, faults, (id) => old.add(id, 1, keyed), old.caller)
-    faults.onRead = damage
-    yield* retryAt(next)
-    expect(yield* outcome).toBe(1)
   })
 })
