@@ -3,7 +3,7 @@
 // It writes test/released/COMMIT/data.json.br, with the dependencies of this checkout.
 import { build } from "esbuild"
 import { execFileSync } from "node:child_process"
-import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
 import { root } from "./package/manifest.mjs"

@@ -116,8 +116,8 @@ describe.each(["Raft", "PostgreSQL"] as const)("on %s", (store) => {
     await servesNothing(early, oldProgress)
     await oldProgress()
     // the refused node has not migrated the tables
-    if (store === "PostgreSQL") old.push(...await whenReady([start("old", "a")]))
-    await stopAll(old)
+    const returned = await whenReady(store === "PostgreSQL" ? [start("old", "a")] : [])
+    await stopAll([...old, ...returned])
 
     const [a, b, c] = await startAll("new")
     await audit(a)

@@ -1,10 +1,10 @@
 /** Three processes of node.fixture.mjs, each on the last release or on the present code, and clients that write to them. */
+import { Effect } from "effect"
 import { fork } from "node:child_process"
 import { once } from "node:events"
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
-import { setTimeout as pause } from "node:timers/promises"
 import { expect, onTestFinished } from "vitest"
 import { freePort } from "../../benchmarks/harness/Ports.js"
 import * as Postgres from "../../benchmarks/suites/commit/postgres.js"
@@ -31,7 +31,11 @@ type Answer = { readonly id: number; readonly value?: unknown; readonly error?: 
 export type Node = ReturnType<typeof spawnNode>
 
 const spawnNode = (args: ReadonlyArray<string>, env: NodeJS.ProcessEnv) => {
-  const child = fork(join(repository, "test/released/node.fixture.mjs"), args, { env, execArgv: childFlags, silent: true })
+  const child = fork(join(repository, "test/released/node.fixture.mjs"), args, {
+    env,
+    execArgv: childFlags,
+    silent: true
+  })
   const waiting = new Map<number, (answer: Answer) => void>()
   const ended = once(child, "close")
   let lastId = 0
@@ -105,7 +109,8 @@ export const makeCluster = async (store: Store) => {
     const node = spawnNode(version === "old" ? [bundle] : [], env)
     onTestFinished(async ({ task }) => {
       await node.stop("SIGKILL")
-      if (task.result?.state === "fail") console.log(`the ${version} node ${name}:\n${node.output.slice(-4_000)}`)
+      if (task.result?.state !== "fail") return
+      process.stderr.write(`the ${version} node ${name}:\n${node.output.slice(-4_000)}\n`)
     })
     return node
   }
@@ -156,12 +161,15 @@ export const makeClients = () => {
    */
   const keepWriting = (nodes: ReadonlyArray<Node>) => {
     const confirmed = nodes.map(() => 0)
-    let isStopped = false
+    const stopping = new AbortController()
     const loops = nodes.map(async (node, i) => {
-      for (; !node.hasEnded && !isStopped; await pause(50)) await write(node).then(() => confirmed[i]!++, () => {})
+      while (!node.hasEnded && !stopping.signal.aborted) {
+        await write(node).then(() => confirmed[i]!++, () => {})
+        await Effect.runPromise(Effect.sleep(50))
+      }
     })
     stops.push(async () => {
-      isStopped = true
+      stopping.abort()
       await Promise.all(loops)
     })
     return () => Promise.all(confirmed.map((count, i) => eventually(() => confirmed[i]).toBeGreaterThan(count + 10)))

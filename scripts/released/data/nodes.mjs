@@ -4,7 +4,7 @@
 import { Effect } from "effect"
 import { deepStrictEqual, rejects } from "node:assert"
 import { describe, it } from "node:test"
-import * as Synod from "synod/durable"
+import * as Synod from "synod"
 import {
   counter,
   hasFinished,
@@ -17,6 +17,7 @@ import {
   whenReady
 } from "./nodeChecks.mjs"
 import { applicationOf } from "./nodeTypes.mjs"
+import { applicationOf as withWallets } from "./serviceTypes.mjs"
 import { dataOf, needsPostgres, queryJson, withPostgres } from "./support.mjs"
 
 const version = "385f6c4"
@@ -62,8 +63,12 @@ describe("ActorNode", () => {
     return withPostgres(path("postgres.sql"), async (url) => {
       await refuses(test, { ...onPostgres(url, "a"), cluster: "other" }, /SYNOD_CLUSTER=shop/)
       await open(test, [onPostgres(url, "a"), onPostgres(url, "b")], recorded.postgres, counter())
-      // the store has gained this view, which lists only types with `sql`
-      deepStrictEqual(queryJson(url, "SELECT count(*) FROM synod_actors.actor_states_exact"), 0)
+
+      // the store gains the exact views with its first type that has `sql`
+      const wallets = start(test, withWallets(Synod), { ...onPostgres(url, "a"), hasOnlyActors: true })
+      await wallets.run(wallets.change("ann", 1))
+      deepStrictEqual(queryJson(url, "SELECT state FROM synod_actors.actor_states_exact"), 101)
+      await wallets.stop()
     })
   })
 })
