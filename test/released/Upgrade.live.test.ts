@@ -66,7 +66,7 @@ const finishWork = async (nodes: ReadonlyArray<Node>, old: ReadonlyArray<Node>) 
 }
 
 const remedy = /stop all/i
-const cause = /version/i
+const cause = /(another|earlier) (version|release) of Synod/
 
 /** Whether some line names the cause of a refusal and its remedy. */
 const explains = ({ output }: Node) => output.split("\n").some((line) => cause.test(line) && remedy.test(line))
