@@ -1,5 +1,5 @@
 // The lists of planted bugs and of theorems, as Markdown for the site. They show what the catalogue declares, and run
-// no search: the tests in test/catalogue find each bug and check each verdict.
+// no search: the tests in test/lab/catalogue find each bug and check each verdict.
 import { build } from "esbuild"
 import { fileURLToPath } from "node:url"
 
@@ -18,7 +18,7 @@ const loadCatalogue = async () => {
     export { entries } from "./Catalog.js"
     export { rows } from "./theory/index.js"
     export { labelOf } from "./theory/Witness.js"`
-  const resolveDir = fileURLToPath(new URL("../src/catalogue", import.meta.url))
+  const resolveDir = fileURLToPath(new URL("../src/lab/catalogue", import.meta.url))
   const { outputFiles } = await build({ stdin: { contents, resolveDir }, bundle: true, format: "esm", write: false })
   return import(`data:text/javascript,${encodeURIComponent(`${outputFiles[0].text}//# sourceURL=catalogue.js`)}`)
 }

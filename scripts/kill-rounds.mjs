@@ -148,7 +148,7 @@ const until = async (what, look) => {
   }
 }
 
-// ---- clients: an operation ends with ok, fail or info, as src/contract/api.ts defines them
+// ---- clients: an operation ends with ok, fail or info, as src/cluster/contract/api.ts defines them
 
 const ok = (value) => ({ _tag: "Ok", value })
 const fail = { _tag: "Fail" }

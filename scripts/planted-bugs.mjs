@@ -61,8 +61,8 @@ const outfile = join(root, "build", `planted-bugs-${process.pid}.mjs`)
 mkdirSync(join(root, "build"), { recursive: true })
 await build({
   stdin: {
-    contents: `export * from "./src/swarm/run.js"
-      export { designOf } from "./src/swarm/durable/joints/setting.js"
+    contents: `export * from "./test/swarm/run.js"
+      export { designOf } from "./test/swarm/durable/joints/setting.js"
       export { runPromise } from "effect/Effect"`,
     resolveDir: root
   },

@@ -20,7 +20,7 @@ export const pagesOf = (manual) => {
   return manual.version === 3 ? pages : pages.filter((page) => !pagesOnEffect3.includes(page))
 }
 
-/** These files need a package that only their project installs. test/agent checks their types there. */
+/** These files need a package that only their project installs. test/examples/agent checks their types there. */
 const needProvider = ["examples/agent/provider.ts", "examples/agent/server.ts"]
 
 /** Returns the TypeScript files of the examples that are valid in the edition of a manual. */

@@ -6,29 +6,29 @@
  */
 
 /** @since 0.2.0 */
-export * as Catalog from "./catalogue/Catalog.js"
+export * as Catalog from "./lab/catalogue/Catalog.js"
 /** @since 0.2.0 */
-export * as Packs from "./catalogue/packs/index.js"
+export * as Packs from "./lab/catalogue/packs/index.js"
 /** @since 0.2.0 */
-export * as Theory from "./catalogue/theory/index.js"
+export * as Theory from "./lab/catalogue/theory/index.js"
 /** @since 0.2.0 */
-export * as TheoryWitness from "./catalogue/theory/Witness.js"
+export * as TheoryWitness from "./lab/catalogue/theory/Witness.js"
 /** @since 0.9.0 */
-export * as Scenarios from "./catalogue/scenarios/Catalog.js"
+export * as Scenarios from "./lab/catalogue/scenarios/Catalog.js"
 /** @since 0.9.0 */
-export * as Verified from "./catalogue/verified/index.js"
+export * as Verified from "./lab/catalogue/verified/index.js"
 
 // `Catalog` and `Scenarios` build each model by its name. These are also exported with their types.
 
 /** @since 0.9.0 */
-export * as ExchangeModel from "./catalogue/theory/Exchange.js"
+export * as ExchangeModel from "./lab/catalogue/theory/Exchange.js"
 /** @since 0.9.0 */
-export * as MutualExclusionModel from "./catalogue/checked/MutualExclusion.js"
+export * as MutualExclusionModel from "./lab/catalogue/checked/MutualExclusion.js"
 /** @since 0.9.0 */
-export * as PaxosModel from "./catalogue/checked/Paxos.js"
+export * as PaxosModel from "./lab/catalogue/checked/Paxos.js"
 /** @since 0.9.0 */
-export * as RaftModel from "./catalogue/checked/Raft.js"
+export * as RaftModel from "./lab/catalogue/checked/Raft.js"
 /** @since 0.9.0 */
-export * as RaftScenario from "./catalogue/scenarios/RaftKeyValue.js"
+export * as RaftScenario from "./lab/catalogue/scenarios/RaftKeyValue.js"
 /** @since 0.9.0 */
-export * as RegisterModel from "./catalogue/published/SingleCopyRegister.js"
+export * as RegisterModel from "./lab/catalogue/published/SingleCopyRegister.js"

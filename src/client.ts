@@ -6,6 +6,6 @@
  */
 
 /** @since 0.2.0 */
-export * as Client from "./client/Client.js"
+export * as Client from "./server/client/Client.js"
 /** @since 0.2.0 */
-export * as ClientError from "./client/ClientError.js"
+export * as ClientError from "./server/client/ClientError.js"

@@ -31,32 +31,32 @@ export * as Network from "./network/Network.js"
 /** @since 0.5.0 */
 export * as Storage from "./storage/Storage.js"
 /** @since 0.5.0 */
-export * as Datasets from "./services/Datasets.js"
+export * as Datasets from "./services/algorithms/Datasets.js"
 /** @since 0.5.0 */
-export * as DistributedGraph from "./services/DistributedGraph.js"
+export * as DistributedGraph from "./services/algorithms/DistributedGraph.js"
 /** @since 0.5.0 */
-export * as DistributedLock from "./services/DistributedLock.js"
+export * as DistributedLock from "./services/lock/DistributedLock.js"
 /** @since 0.5.0 */
-export * as DistributedSort from "./services/DistributedSort.js"
+export * as DistributedSort from "./services/algorithms/DistributedSort.js"
 /** @since 0.5.0 */
-export * as FailureDetector from "./services/FailureDetector.js"
+export * as FailureDetector from "./services/detector/FailureDetector.js"
 /** @since 0.5.0 */
-export * as KeyValue from "./services/KeyValue.js"
+export * as KeyValue from "./services/key-value/KeyValue.js"
 /** @since 0.5.0 */
-export * as LeaderElection from "./services/LeaderElection.js"
+export * as LeaderElection from "./services/detector/LeaderElection.js"
 /** @since 0.5.0 */
-export * as MutualExclusion from "./services/MutualExclusion.js"
+export * as MutualExclusion from "./services/lock/MutualExclusion.js"
 /** @since 0.5.0 */
-export * as ReplicatedStateMachine from "./services/ReplicatedStateMachine.js"
+export * as ReplicatedStateMachine from "./services/consensus/ReplicatedStateMachine.js"
 /** @since 0.5.0 */
-export * as TransactionalStore from "./services/TransactionalStore.js"
+export * as TransactionalStore from "./services/commit/TransactionalStore.js"
 /** @since 0.5.0 */
-export * as TwoPhaseCommit from "./services/TwoPhaseCommit.js"
+export * as TwoPhaseCommit from "./services/commit/TwoPhaseCommit.js"
 /** @since 0.5.0 */
-export * as ActorNode from "./durable/ActorNode.js"
+export * as ActorNode from "./durable/actors/ActorNode.js"
 /** @since 0.5.0 */
-export * as DurableActor from "./durable/DurableActor.js"
+export * as DurableActor from "./durable/actors/DurableActor.js"
 /** @since 0.5.0 */
-export * as DurableActors from "./durable/DurableActors.js"
+export * as DurableActors from "./durable/actors/DurableActors.js"
 /** @since 0.5.0 */
 export * as GraphProtocol from "./protocols/graph/index.js"

@@ -6,6 +6,6 @@
  */
 
 /** @since 0.4.0 */
-export * as Actor from "./declare/Actor.js"
+export * as Actor from "./actor/declare/Actor.js"
 /** @since 0.4.0 */
-export * as DurableActor from "./declare/DurableActor.js"
+export * as DurableActor from "./actor/declare/DurableActor.js"

@@ -130,75 +130,75 @@ export * as TerminationProtocol from "./protocols/termination/index.js"
 /** @since 0.1.0 */
 export * as TwoPhaseCommitProtocol from "./protocols/two-phase-commit/index.js"
 /** @since 0.3.0 */
-export * as ActorArchive from "./durable/ActorArchive.js"
+export * as ActorArchive from "./durable/actors/ActorArchive.js"
 /** @since 0.4.0 */
-export * as ActorChange from "./durable/ActorChange.js"
+export * as ActorChange from "./durable/actors/ActorChange.js"
 /** @since 0.3.0 */
-export * as ActorStore from "./durable/ActorStore.js"
+export * as ActorStore from "./durable/actors/ActorStore.js"
 /** @since 0.6.0 */
-export * as ActorAdmin from "./durable/ActorAdmin.js"
+export * as ActorAdmin from "./durable/actors/ActorAdmin.js"
 /** @since 0.6.0 */
-export * as ActorNode from "./durable/ActorNode.js"
+export * as ActorNode from "./durable/actors/ActorNode.js"
 /** @since 0.6.0 */
-export * as DiskActorStore from "./durable/DiskActorStore.js"
+export * as DiskActorStore from "./durable/actors/DiskActorStore.js"
 /** @since 0.6.0 */
-export * as ActorGateway from "./gateway/internal/onDemand.js"
+export * as ActorGateway from "./durable/gateway/internal/onDemand.js"
 /** @since 0.1.0 */
-export * as Datasets from "./services/Datasets.js"
+export * as Datasets from "./services/algorithms/Datasets.js"
 /** @since 0.6.0 */
-export * as DiskKeyValue from "./services/DiskKeyValue.js"
+export * as DiskKeyValue from "./services/key-value/DiskKeyValue.js"
 /** @since 0.6.0 */
-export * as DiskMap from "./services/DiskMap.js"
+export * as DiskMap from "./services/consensus/DiskMap.js"
 /** @since 0.6.0 */
-export * as DiskState from "./services/DiskState.js"
+export * as DiskState from "./services/consensus/DiskState.js"
 /** @since 0.1.0 */
-export * as DistributedGraph from "./services/DistributedGraph.js"
+export * as DistributedGraph from "./services/algorithms/DistributedGraph.js"
 /** @since 0.1.0 */
-export * as DistributedLock from "./services/DistributedLock.js"
+export * as DistributedLock from "./services/lock/DistributedLock.js"
 /** @since 0.1.0 */
-export * as DistributedSort from "./services/DistributedSort.js"
+export * as DistributedSort from "./services/algorithms/DistributedSort.js"
 /** @since 0.3.0 */
-export * as DurableActor from "./durable/DurableActor.js"
+export * as DurableActor from "./durable/actors/DurableActor.js"
 /** @since 0.3.0 */
-export * as DurableActors from "./durable/DurableActors.js"
+export * as DurableActors from "./durable/actors/DurableActors.js"
 /** @since 0.8.0 */
-export * as Task from "./durable/Task.js"
+export * as Task from "./durable/tasks/Task.js"
 /** @since 0.1.0 */
-export * as FailureDetector from "./services/FailureDetector.js"
+export * as FailureDetector from "./services/detector/FailureDetector.js"
 /** @since 0.1.0 */
-export * as FencedResource from "./services/FencedResource.js"
+export * as FencedResource from "./services/lock/FencedResource.js"
 /** @since 0.1.0 */
-export * as KeyValue from "./services/KeyValue.js"
+export * as KeyValue from "./services/key-value/KeyValue.js"
 /** @since 0.1.0 */
-export * as LeaderElection from "./services/LeaderElection.js"
+export * as LeaderElection from "./services/detector/LeaderElection.js"
 /** @since 0.1.0 */
-export * as LockError from "./services/LockError.js"
+export * as LockError from "./services/lock/LockError.js"
 /** @since 0.2.0 */
-export * as LogConsensus from "./services/LogConsensus.js"
+export * as LogConsensus from "./services/consensus/LogConsensus.js"
 /** @since 0.2.0 */
-export * as MachineChange from "./services/MachineChange.js"
+export * as MachineChange from "./services/consensus/MachineChange.js"
 /** @since 0.2.0 */
-export * as MemoryLog from "./services/MemoryLog.js"
+export * as MemoryLog from "./services/consensus/MemoryLog.js"
 /** @since 0.1.0 */
-export * as MultiPaxos from "./services/MultiPaxos.js"
+export * as MultiPaxos from "./services/consensus/MultiPaxos.js"
 /** @since 0.1.0 */
-export * as MutualExclusion from "./services/MutualExclusion.js"
+export * as MutualExclusion from "./services/lock/MutualExclusion.js"
 /** @since 0.1.0 */
-export * as Pbft from "./services/Pbft.js"
+export * as Pbft from "./services/consensus/Pbft.js"
 /** @since 0.1.0 */
-export * as Raft from "./services/Raft.js"
+export * as Raft from "./services/consensus/Raft.js"
 /** @since 0.2.0 */
-export * as ReplicaMetrics from "./services/ReplicaMetrics.js"
+export * as ReplicaMetrics from "./services/consensus/ReplicaMetrics.js"
 /** @since 0.1.0 */
-export * as ReplicatedStateMachine from "./services/ReplicatedStateMachine.js"
+export * as ReplicatedStateMachine from "./services/consensus/ReplicatedStateMachine.js"
 /** @since 0.2.0 */
-export * as SharedLog from "./services/SharedLog.js"
+export * as SharedLog from "./services/consensus/SharedLog.js"
 /** @since 0.2.0 */
-export * as SharedLogError from "./services/SharedLogError.js"
+export * as SharedLogError from "./services/consensus/SharedLogError.js"
 /** @since 0.1.0 */
-export * as TransactionalStore from "./services/TransactionalStore.js"
+export * as TransactionalStore from "./services/commit/TransactionalStore.js"
 /** @since 0.1.0 */
-export * as TwoPhaseCommit from "./services/TwoPhaseCommit.js"
+export * as TwoPhaseCommit from "./services/commit/TwoPhaseCommit.js"
 /** @since 0.1.0 */
 export * as DiskFaults from "./storage/DiskFaults.js"
 /** @since 0.1.0 */

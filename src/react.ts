@@ -5,4 +5,4 @@
  */
 
 /** @since 0.8.0 */
-export { usePresence, useView } from "./gateway/React.js"
+export { usePresence, useView } from "./durable/gateway/React.js"

@@ -100,8 +100,8 @@ const swarm = async (seeds) => {
   const contents = `
     import { runPromise } from "effect/Effect"
     import "./test/edition/effect/members.js"
-    import { workloads } from "./src/swarm/parts.js"
-    import { runRange } from "./src/swarm/run.js"
+    import { workloads } from "./test/swarm/parts.js"
+    import { runRange } from "./test/swarm/run.js"
     const run = (options) => runPromise(runRange({ from: 1, to: ${seeds} }, options))
     const outcomes = [...await run({ workloads: workloads.filter(Boolean) }), ...await run({ profile: "durable" })]
     const failures = outcomes.filter(({ violations }) => violations.length > 0)

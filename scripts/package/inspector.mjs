@@ -1,4 +1,4 @@
-// Bundles src/inspector for browsers. The result replaces one module of src, so the page needs no file at run time,
+// Bundles src/cluster/inspector for browsers. The result replaces one module of src, so the page needs no file at run time,
 // and also works in a bundled application.
 import { buildSync } from "esbuild"
 import { sep } from "node:path"
@@ -16,7 +16,7 @@ export const isBundle = (file) => file.split(sep).join("/").endsWith(`/src/${bun
 export const bundleSource = () => {
   const { metafile, outputFiles } = buildSync({
     absWorkingDir: root,
-    entryPoints: ["src/inspector/main.tsx", "src/inspector/styles/index.css"],
+    entryPoints: ["src/cluster/inspector/main.tsx", "src/cluster/inspector/styles/index.css"],
     outdir: "build",
     write: false,
     bundle: true,

@@ -16,7 +16,7 @@ export const namesIn = (folder, extension) =>
 
 /**
  * Returns the modules that users can import. `synod/PATH` is the file dist/PATH.js, and has the names of src/SOURCE.ts.
- * The two differ where a module lies in the folder of its feature, as `services/KeyValue` does.
+ * The two differ where a module lies in the folder of its feature, as `services/key-value/KeyValue` does.
  */
 export const publicModules = (exports = manifest.exports) =>
   Object.values(exports).filter((to) => to.default !== undefined).map((to) => ({

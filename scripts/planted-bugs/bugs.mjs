@@ -7,7 +7,7 @@
 // With a `test`, no seed is sought, and that test must find it. Its `name` is as in its `file`, with any `%s`.
 // The expression must run in each seed, and not only when its module is loaded.
 const actor = "src/actor/internal"
-const replica = "src/services/internal/replica"
+const replica = "src/services/consensus/internal/replica"
 
 export const bugs = [
   {
@@ -103,7 +103,7 @@ export const bugs = [
   },
   {
     name: "read-on-disk-names-an-earlier-revision",
-    file: "src/services/DiskState.ts",
+    file: "src/services/consensus/DiskState.ts",
     at: "«Math.max(revision, ledger.revision)»",
     bug: "revision",
     needs: ["machine", "state: disk", "reads at a start"]
@@ -117,7 +117,7 @@ export const bugs = [
   },
   {
     name: "full-after-the-lease-ended",
-    file: "src/services/internal/key-value/machine.ts",
+    file: "src/services/key-value/internal/machine.ts",
     at: "return «leaseGrowth(store, command.request)»",
     bug: "command.request._tag === \"Grant\" ? detailBytes : 0",
     needs: ["store", "quota", "leases", "ephemeral keys"],
@@ -133,7 +133,7 @@ export const bugs = [
     bug: "true",
     needs: ["store", "damaged disk", "listings"],
     test: {
-      file: "test/services/replica/Repair.slow.test.ts",
+      file: "test/services/consensus/replica/Repair.slow.test.ts",
       name: "answers a listing that meets the damage after its read"
     }
   },
@@ -144,7 +144,7 @@ export const bugs = [
     bug: "onReply(reply?._tag === \"SnapshotKept\")",
     needs: ["state: disk", "crash", "ambushes"],
     test: {
-      file: "test/services/replica/disk/RepairCopies.slow.test.ts",
+      file: "test/services/consensus/replica/disk/RepairCopies.slow.test.ts",
       name: "a member keeps a received state if it ends before it knows whether its journal names that state"
     }
   },
@@ -162,7 +162,7 @@ export const bugs = [
     bug: "true",
     needs: ["raft", "members", "kill"],
     test: {
-      file: "test/services/replica/LiveMajority.slow.test.ts",
+      file: "test/services/consensus/replica/LiveMajority.slow.test.ts",
       name: "Raft does not promote a learner that has died after it caught up"
     }
   },
@@ -194,7 +194,7 @@ export const bugs = [
     bug: "undefined",
     needs: ["state: disk", "older copy"],
     test: {
-      file: "test/services/replica/disk/DiskMembers.live.test.ts",
+      file: "test/services/consensus/replica/disk/DiskMembers.live.test.ts",
       name: "the journal %s"
     }
   },
@@ -219,7 +219,7 @@ export const bugs = [
     bug: "undefined",
     needs: ["store", "damaged disk"],
     test: {
-      file: "test/services/replica/disk/RepairCopies.slow.test.ts",
+      file: "test/services/consensus/replica/disk/RepairCopies.slow.test.ts",
       name: "the status names a failed transfer only until a state is installed, also if no command follows"
     }
   },
@@ -237,7 +237,7 @@ export const bugs = [
     bug: "false",
     needs: ["machine", "state: disk", "upgrade", "migration", "blank disk"],
     test: {
-      file: "test/services/replica/disk/MigrationCluster.live.test.ts",
+      file: "test/services/consensus/replica/disk/MigrationCluster.live.test.ts",
       name: "a blank member without the migration joins a leader that has just run it"
     }
   },
@@ -257,14 +257,14 @@ export const bugs = [
   },
   {
     name: "campaign-ends-at-a-refusal",
-    file: "src/services/internal/shared-log/leadership.ts",
+    file: "src/services/consensus/internal/shared-log/leadership.ts",
     at: "«Effect.zipRight(report, Durations.sleep(pauseMillis))»",
     bug: "Effect.never",
     needs: ["shared-log", "log refusal"]
   },
   {
     name: "grants-are-not-followed-again",
-    file: "src/services/internal/lock/client.ts",
+    file: "src/services/lock/internal/client.ts",
     at: "«reason === \"Stopped\"» ? Effect.void",
     bug: "true",
     needs: ["locks", "short feeds", "few pending calls"],
@@ -275,12 +275,12 @@ export const bugs = [
   },
   {
     name: "appends-while-reads-fail",
-    file: "src/services/internal/shared-log/link.ts",
+    file: "src/services/consensus/internal/shared-log/link.ts",
     at: "«reading.obstacleTo(message)»",
     bug: "undefined",
     needs: ["shared-log", "log refusal"],
     test: {
-      file: "test/services/shared-log/Refusals.slow.test.ts",
+      file: "test/services/consensus/shared-log/Refusals.slow.test.ts",
       name: "a node that cannot read does not flood the log (%s)"
     }
   },
@@ -307,14 +307,14 @@ export const bugs = [
   },
   {
     name: "holder-misses-the-end-of-its-claim",
-    file: "src/client/internal/locks.ts",
+    file: "src/server/client/internal/locks.ts",
     at: "«Effect.raceFirst(lost, gone)»",
     bug: "lost",
     needs: ["http", "claims over HTTP", "neighbours", "no restore"]
   },
   {
     name: "candidate-gives-up",
-    file: "src/client/internal/elections.ts",
+    file: "src/server/client/internal/elections.ts",
     at: "if («!mayPass» ||",
     bug: "true",
     needs: ["http", "claims over HTTP", "stop all", "long outages", "no restore"]
@@ -342,7 +342,7 @@ export const bugs = [
   },
   {
     name: "name-of-a-lock-is-encoded-twice",
-    file: "src/client/internal/locks.ts",
+    file: "src/server/client/internal/locks.ts",
     at: "? Effect.succeed(«key»)",
     bug: "encodeURIComponent(key)",
     needs: ["http", "claims over HTTP", "neighbours", "no restore"]
@@ -398,7 +398,7 @@ export const bugs = [
   },
   {
     name: "removed-member-stays-silent",
-    file: "src/services/internal/replica/members/removal.ts",
+    file: "src/services/consensus/internal/replica/members/removal.ts",
     at: "() => «removedAt === undefined» ? undefined : sentence",
     bug: "true",
     needs: ["http", "members", "removed member runs on"]
@@ -550,7 +550,7 @@ export const bugs = [
   // Synod has never had the following faults. They show that the judges of transactions and fences can fail.
   {
     name: "reading-part-takes-no-lock",
-    file: "src/durable/internal/transactions/chain/ChainItem.ts",
+    file: "src/durable/actors/internal/transactions/chain/ChainItem.ts",
     at: "return «{ writes, sends: [send], apply: () => ledgers.of(epoch).follow(lock) }»",
     bug:
       "{ writes: hasWrites ? writes : [{ ...lock.row, value: undefined }], sends: [send], apply: () => hasWrites && ledgers.of(epoch).follow(lock) }",
@@ -576,7 +576,7 @@ export const bugs = [
   },
   {
     name: "failure-is-told-as-a-commit",
-    file: "src/durable/internal/transactions/Starts.ts",
+    file: "src/durable/actors/internal/transactions/Starts.ts",
     at: "const message = «result._tag === \"Committed\"»",
     bug: "true",
     feature: "transactions",
@@ -584,7 +584,7 @@ export const bugs = [
   },
   {
     name: "reserve-stays",
-    file: "src/durable/internal/transactions/chain/Chain.ts",
+    file: "src/durable/actors/internal/transactions/chain/Chain.ts",
     at: "...«draft.hasReserve» ?",
     bug: "false",
     feature: "transactions",
@@ -592,7 +592,7 @@ export const bugs = [
   },
   {
     name: "refused-part-waits-for-room",
-    file: "src/durable/internal/transactions/chain/ChainItem.ts",
+    file: "src/durable/actors/internal/transactions/chain/ChainItem.ts",
     at: "if («!this.epoch.isNext(this.delivery)»)",
     bug: "reason === \"Full\" || !this.epoch.isNext(this.delivery)",
     feature: "transactions",
@@ -601,14 +601,14 @@ export const bugs = [
   },
   {
     name: "voter-drops-a-committed-step",
-    file: "src/durable/internal/transactions/one-commit/Locks.ts",
+    file: "src/durable/actors/internal/transactions/one-commit/Locks.ts",
     at: "() => this.end(lock, «isCommitted»))",
     bug: "false",
     feature: "transactions"
   },
   {
     name: "orphaned-lock-is-dropped",
-    file: "src/durable/internal/transactions/one-commit/Locks.ts",
+    file: "src/durable/actors/internal/transactions/one-commit/Locks.ts",
     at: "if («proof.length === 0»)",
     bug: "true",
     feature: "transactions",
@@ -616,7 +616,7 @@ export const bugs = [
   },
   {
     name: "orphaned-lock-is-applied",
-    file: "src/durable/internal/transactions/one-commit/Locks.ts",
+    file: "src/durable/actors/internal/transactions/one-commit/Locks.ts",
     at: "=> «isSame(value, values[i])»",
     bug: "true",
     feature: "transactions",
@@ -624,7 +624,7 @@ export const bugs = [
   },
   {
     name: "next-owner-forgets-the-remainder",
-    file: "src/durable/internal/transactions/one-commit/Locks.ts",
+    file: "src/durable/actors/internal/transactions/one-commit/Locks.ts",
     at: "this.end(lock, «true»)",
     bug: "false",
     feature: "transactions",
@@ -632,7 +632,7 @@ export const bugs = [
   },
   {
     name: "lost-decision-is-repeated",
-    file: "src/durable/internal/transactions/one-commit/Coordinator.ts",
+    file: "src/durable/actors/internal/transactions/one-commit/Coordinator.ts",
     at: "Protocol.onReceipt(fence, «ending»)",
     bug: "undefined",
     feature: "transactions",
@@ -640,7 +640,7 @@ export const bugs = [
   },
   {
     name: "voter-reads-a-lagging-replica",
-    file: "src/durable/internal/transactions/one-commit/receipts.ts",
+    file: "src/durable/actors/internal/transactions/one-commit/receipts.ts",
     at: "«epoch.env.store.readsLatest === true» ?",
     bug: "true",
     design: { foreignWrites: "always", reads: "lagging", isRepeated: false },
@@ -648,21 +648,21 @@ export const bugs = [
   },
   {
     name: "vote-precedes-earlier-steps",
-    file: "src/durable/internal/step/prepared.ts",
+    file: "src/durable/actors/internal/step/prepared.ts",
     at: "epoch.whenDurable(«memory.ticket», ",
     bug: "0",
     feature: "transactions"
   },
   {
     name: "voter-goes-on",
-    file: "src/durable/internal/transactions/one-commit/Locks.ts",
+    file: "src/durable/actors/internal/transactions/one-commit/Locks.ts",
     at: "epoch.prepared.add(«lock.actor», ",
     bug: "lock.writes.length === 0 ? lock.id : lock.actor",
     feature: "transactions"
   },
   {
     name: "next-epoch-decides",
-    file: "src/durable/internal/transactions/one-commit/Participant.ts",
+    file: "src/durable/actors/internal/transactions/one-commit/Participant.ts",
     at: "«request.epoch !== epoch.epoch»",
     bug: "false",
     feature: "transactions",
@@ -670,7 +670,7 @@ export const bugs = [
   },
   {
     name: "unconfirmed-read-counts",
-    file: "src/durable/internal/transactions/one-commit/receipts.ts",
+    file: "src/durable/actors/internal/transactions/one-commit/receipts.ts",
     at: "«epoch.step({ onCommitted })»",
     bug: "onCommitted()",
     feature: "transactions",
@@ -678,14 +678,14 @@ export const bugs = [
   },
   {
     name: "key-is-free-during-an-attempt",
-    file: "src/durable/internal/transactions/Transactions.ts",
+    file: "src/durable/actors/internal/transactions/Transactions.ts",
     at: "return «coordinator.run(new CalledTransaction(client, parts, site))»",
     bug: "coordinator.run(new CalledTransaction(client, parts, { ...site, release: () => {} })), releaseRow()",
     feature: "transactions"
   },
   {
     name: "vote-outlasts-its-epoch",
-    file: "src/durable/internal/transactions/one-commit/VotingItem.ts",
+    file: "src/durable/actors/internal/transactions/one-commit/VotingItem.ts",
     at: "this.decide(draft, «request», answer)",
     bug:
       "{ ...request, votes: request.votes.map((one) => ({ ...one, epoch: epoch.env.driver.state.routes[one.partition].epoch })) }",
@@ -694,7 +694,7 @@ export const bugs = [
   },
   {
     name: "vote-is-no-fence",
-    file: "src/durable/internal/transactions/one-commit/Coordinator.ts",
+    file: "src/durable/actors/internal/transactions/one-commit/Coordinator.ts",
     at: "attempt.votes = «votes»",
     bug: "votes.map((one) => Object.assign(one, { epoch: driver.state.routes[one.partition].epoch }))",
     feature: "transactions",
@@ -702,7 +702,7 @@ export const bugs = [
   },
   {
     name: "next-owner-forgets-the-fences",
-    file: "src/durable/internal/fences/Fences.ts",
+    file: "src/durable/actors/internal/fences/Fences.ts",
     at: "=> «key.startsWith(fencePrefix)»",
     bug: "false",
     feature: "fences",
@@ -711,105 +711,105 @@ export const bugs = [
   // These are faults that the engine of workflows could have.
   {
     name: "signal-takes-no-turn",
-    file: "src/durable/internal/workflows/run/operations.ts",
+    file: "src/durable/workflows/internal/run/operations.ts",
     at: "const [key, turn] = [keys.deferred(given.name), «run.turnOf(scene, instance)»]",
     bug: "null",
     feature: "workflows"
   },
   {
     name: "activities-share-their-keys",
-    file: "src/durable/internal/workflows/run/calls.ts",
+    file: "src/durable/workflows/internal/run/calls.ts",
     at: "() => ({ name: «`${actorKey}/${incarnation}/${name}`» })",
     bug: "`${actorKey}/${incarnation}`",
     feature: "workflows"
   },
   {
     name: "each-run-has-new-keys",
-    file: "src/durable/internal/workflows/run/calls.ts",
+    file: "src/durable/workflows/internal/run/calls.ts",
     at: "const { history, setup: { incarnation, origin: { actorKey, epoch, job }, place } } = «run»",
     bug: "{ ...run, setup: { ...run.setup, incarnation: String(run.setup.link.run) } }",
     feature: "workflows"
   },
   {
     name: "abandoned-run-compensates",
-    file: "src/durable/internal/workflows/run/Body.ts",
+    file: "src/durable/workflows/internal/run/Body.ts",
     at: "«abandon(instance)»\n  }",
     bug: "void Effect.runFork(Scope.close(instance.scope, Exit.failCause(interruption)))",
     feature: "workflows"
   },
   {
     name: "rest-ignores-newer-entries",
-    file: "src/durable/internal/workflows/execution/handlers.ts",
+    file: "src/durable/workflows/internal/execution/handlers.ts",
     at: "if («state.length !== seen») return false",
     bug: "false",
     feature: "workflows"
   },
   {
     name: "former-run-may-write",
-    file: "src/durable/internal/workflows/execution/handlers.ts",
+    file: "src/durable/workflows/internal/execution/handlers.ts",
     at: "if («state.run !== run») return null\n  if (number <= state.write)",
     bug: "(state.write = state.run === run ? state.write : 0, false)",
     feature: "workflows"
   },
   {
     name: "result-that-went-ahead-is-not-stored",
-    file: "src/durable/internal/workflows/run/Link.ts",
+    file: "src/durable/workflows/internal/run/Link.ts",
     at: "this.history.anticipate(entry)\n    this.add(«entry»,",
     bug: "{ ...entry, kind: \"cut\" }",
     feature: "workflows"
   },
   {
     name: "ending-is-not-stored",
-    file: "src/durable/internal/workflows/run/Body.ts",
+    file: "src/durable/workflows/internal/run/Body.ts",
     at: "«isSuccess(value)» ? Effect.void",
     bug: "true",
     feature: "workflows"
   },
   {
     name: "interruption-forgets-begun-activities",
-    file: "src/durable/internal/workflows/run/History.ts",
+    file: "src/durable/workflows/internal/run/History.ts",
     at: "awaitsActivities: «number === 1»",
     bug: "false",
     feature: "workflows"
   },
   {
     name: "arrival-wakes-nobody",
-    file: "src/durable/internal/workflows/execution/Step.ts",
+    file: "src/durable/workflows/internal/execution/Step.ts",
     at: "if («this.awaits(key)») this.wake()",
     bug: "this.state.job !== 0 && this.awaits(key)",
     feature: "workflows"
   },
   {
     name: "finished-execution-keeps-its-timers",
-    file: "src/durable/internal/workflows/execution/Step.ts",
+    file: "src/durable/workflows/internal/execution/Step.ts",
     at: "«self.cancel(timerName(hash))»",
     bug: "undefined",
     feature: "workflows"
   },
   {
     name: "permits-ignore-their-limit",
-    file: "src/durable/internal/workflows/permits/handlers.ts",
+    file: "src/durable/workflows/internal/permits/handlers.ts",
     at: "?? Infinity) - «held»",
     bug: "held - 1",
     feature: "workflows"
   },
   {
     name: "last-execution-gets-the-permit",
-    file: "src/durable/internal/workflows/permits/handlers.ts",
+    file: "src/durable/workflows/internal/permits/handlers.ts",
     at: "backlog.set(«tickets», {",
     bug: "1_000 - tickets",
     feature: "workflows"
   },
   {
     name: "ended-execution-keeps-its-grant",
-    file: "src/durable/internal/workflows/permits/handlers.ts",
+    file: "src/durable/workflows/internal/permits/handlers.ts",
     at: "«self.send(Execution, keeperOf(workflow), new Release({ execution: self.id, claim }))»",
     bug: "undefined",
     feature: "workflows"
   },
   {
     name: "lease-never-ends",
-    file: "src/durable/internal/queues/Step.ts",
+    file: "src/durable/workflows/internal/queues/Step.ts",
     at: "status: \"leased\" }, «this.settings.lease»)",
     bug: "86_400_000",
     feature: "workflows",
@@ -817,112 +817,112 @@ export const bugs = [
   },
   {
     name: "failing-item-tells-nobody",
-    file: "src/durable/internal/queues/Step.ts",
+    file: "src/durable/workflows/internal/queues/Step.ts",
     at: "if («waiter !== null»)",
     bug: "false",
     feature: "workflows"
   },
   {
     name: "replay-offers-a-second-item",
-    file: "src/durable/internal/queues/Step.ts",
+    file: "src/durable/workflows/internal/queues/Step.ts",
     at: "const known = «yield* this.load(key, true)»\n      if (known !== undefined && !(reopens",
     bug: "undefined",
     feature: "workflows"
   },
   {
     name: "known-range-misses-a-new-row",
-    file: "src/durable/internal/collections/KnownRanges.ts",
+    file: "src/durable/actors/internal/collections/KnownRanges.ts",
     at: "range.write(key, «value !== undefined»)",
     bug: "value !== undefined && range.removals < 5",
     scenario: "queues"
   },
   {
     name: "item-taken-ahead-goes-to-two-workers",
-    file: "src/durable/internal/queues/Loop.ts",
+    file: "src/durable/workflows/internal/queues/Loop.ts",
     at: "«this.open.shift()»",
     bug: "this.open[0]?.next ? this.open[0] : this.open.shift()",
     scenario: "queues"
   },
   {
     name: "restart-reuses-its-item",
-    file: "src/durable/internal/queues/offers.ts",
+    file: "src/durable/workflows/internal/queues/offers.ts",
     at: "incarnation, «history.repairs»)",
     bug: "0",
     feature: "workflows"
   },
   {
     name: "retry-takes-no-token",
-    file: "src/durable/internal/rate-limits/store.ts",
+    file: "src/durable/workflows/internal/rate-limits/store.ts",
     at: "messageOf(«scene?.within?.key ?? \"\"»)",
     bug: "\"\"",
     feature: "workflows"
   },
   {
     name: "retry-repeats-no-activity",
-    file: "src/durable/internal/workflows/execution/repairs.ts",
+    file: "src/durable/workflows/internal/execution/repairs.ts",
     at: "of «message.replaced») history",
     bug: "message.replaced.filter(({ entry }) => !message.needsAttention || entry.aside?.kind !== \"activity\")",
     feature: "workflows"
   },
   {
     name: "failed-compensation-expires",
-    file: "src/durable/internal/workflows/execution/Step.ts",
+    file: "src/durable/workflows/internal/execution/Step.ts",
     at: "else if («this.state.needsAttention !== true»)",
     bug: "true",
     feature: "workflows"
   },
   {
     name: "dismissed-execution-never-expires",
-    file: "src/durable/internal/workflows/execution/repairs.ts",
+    file: "src/durable/workflows/internal/execution/repairs.ts",
     at: "«step.expireAfter(step.circumstances.settings.retention)»",
     bug: "undefined",
     feature: "workflows"
   },
   {
     name: "restart-keeps-the-keys-of-undone-calls",
-    file: "src/durable/internal/workflows/operations/restart.ts",
+    file: "src/durable/workflows/internal/operations/restart.ts",
     at: "number: «number + 1»",
     bug: "number",
     feature: "workflows"
   },
   {
     name: "started-execution-expires-with-its-early-signals",
-    file: "src/durable/internal/workflows/execution/handlers.ts",
+    file: "src/durable/workflows/internal/execution/handlers.ts",
     at: "if («status === \"early\"») self.cancel",
     bug: "false",
     feature: "workflows"
   },
   {
     name: "keys-outlast-the-retention",
-    file: "src/durable/internal/workflows/execution/handlers.ts",
+    file: "src/durable/workflows/internal/execution/handlers.ts",
     at: "step.set({ incarnation: «`${circumstances.now}/${env.unique()}`» })",
     bug: "\"first\"",
     feature: "workflows"
   },
   {
     name: "parent-ends-a-shared-child",
-    file: "src/durable/internal/workflows/execution/handlers.ts",
+    file: "src/durable/workflows/internal/execution/handlers.ts",
     at: "if («parent === undefined») return false",
     bug: "true",
     feature: "workflows"
   },
   {
     name: "repeated-write-is-stored-again",
-    file: "src/durable/internal/workflows/execution/handlers.ts",
+    file: "src/durable/workflows/internal/execution/handlers.ts",
     at: "if («number <= state.write») return",
     bug: "false",
     feature: "workflows"
   },
   {
     name: "operators-signal-is-not-sent",
-    file: "src/durable/internal/workflows/operations/signals.ts",
+    file: "src/durable/workflows/internal/operations/signals.ts",
     at: "const refusal = «yield* ask(stored, new Signal({ name, exit }))»",
     bug: "null",
     feature: "workflows"
   },
   {
     name: "repeated-batch-of-elements",
-    file: "src/durable/internal/jobs/LeasedElements.ts",
+    file: "src/durable/actors/internal/jobs/LeasedElements.ts",
     at: "this, «inheritedPosition(job.epoch, job) ?? after»)",
     bug: "after",
     scenario: "streams",
@@ -930,7 +930,7 @@ export const bugs = [
   },
   {
     name: "ended-attempt-keeps-its-elements",
-    file: "src/durable/internal/jobs/Intake.ts",
+    file: "src/durable/actors/internal/jobs/Intake.ts",
     at: "&& «producer.isCurrent()»",
     bug: "true",
     scenario: "streams",
@@ -938,7 +938,7 @@ export const bugs = [
   },
   {
     name: "waiting-element-passes-a-cancellation",
-    file: "src/durable/internal/jobs/Intake.ts",
+    file: "src/durable/actors/internal/jobs/Intake.ts",
     at: "if («this.intake.isOpen») return undefined",
     bug: "true",
     scenario: "streams",
@@ -946,7 +946,7 @@ export const bugs = [
   },
   {
     name: "dead-gateway-keeps-its-entries",
-    file: "src/durable/internal/presence/Roster.ts",
+    file: "src/durable/actors/internal/presence/Roster.ts",
     at: "if («now - group.polledAt < groupMillis») continue",
     bug: "true",
     scenario: "presence",
@@ -954,7 +954,7 @@ export const bugs = [
   },
   {
     name: "new-owner-empties-the-room",
-    file: "src/durable/internal/presence/Roster.ts",
+    file: "src/durable/actors/internal/presence/Roster.ts",
     at: "return «this.epoch.env.tasks.now() >= this.epoch.openedAt + settleMillis»",
     bug: "true",
     scenario: "presence",
@@ -962,7 +962,7 @@ export const bugs = [
   },
   {
     name: "reconnected-client-keeps-a-ghost",
-    file: "src/gateway/internal/client/Attendance.ts",
+    file: "src/durable/gateway/internal/client/Attendance.ts",
     at: "if («update.isComplete») {",
     bug: "false",
     scenario: "presence",
@@ -970,7 +970,7 @@ export const bugs = [
   },
   {
     name: "gateway-forgets-entries-at-a-move",
-    file: "src/gateway/internal/presence/Others.ts",
+    file: "src/durable/gateway/internal/presence/Others.ts",
     at: "if («isSettled») {",
     bug: "true",
     scenario: "presence",
@@ -978,7 +978,7 @@ export const bugs = [
   },
   {
     name: "renewed-token-ends-the-entry",
-    file: "src/gateway/internal/presence/Rooms.ts",
+    file: "src/durable/gateway/internal/presence/Rooms.ts",
     at: "if («seat.graceMillis === 0») remove()",
     bug: "true",
     scenario: "presence",
@@ -986,7 +986,7 @@ export const bugs = [
   },
   {
     name: "gateway-ignores-a-recheck",
-    file: "src/gateway/internal/server/Follower.ts",
+    file: "src/durable/gateway/internal/server/Follower.ts",
     at: "return «this.doubt.count > this.confirmed»",
     bug: "false",
     scenario: "presence",
@@ -994,7 +994,7 @@ export const bugs = [
   },
   {
     name: "recheck-waits-for-the-next-poll",
-    file: "src/durable/internal/rechecks/Ring.ts",
+    file: "src/durable/actors/internal/rechecks/Ring.ts",
     at: "for (const gateway of «this.polls.keys()») this.release(gateway)",
     bug: "[]",
     scenario: "presence",
@@ -1002,7 +1002,7 @@ export const bugs = [
   },
   {
     name: "lost-recheck-leaves-access-open",
-    file: "src/gateway/internal/links/Pump.ts",
+    file: "src/durable/gateway/internal/links/Pump.ts",
     at: "if («this.isReviewing» || this.follower.dueAt",
     bug: "true",
     scenario: "presence",
@@ -1010,7 +1010,7 @@ export const bugs = [
   },
   {
     name: "recheck-ends-the-streams-of-all",
-    file: "src/gateway/internal/server/Follower.ts",
+    file: "src/durable/gateway/internal/server/Follower.ts",
     at: "Effect.map(«this.check()», ",
     bug: "Effect.fail({ _tag: 'GatewayRefused', reason: 'Forbidden', detail: '' })",
     scenario: "presence",
@@ -1018,7 +1018,7 @@ export const bugs = [
   },
   {
     name: "apply-opens-all-events",
-    file: "src/gateway/internal/server/Server.ts",
+    file: "src/durable/gateway/internal/server/Server.ts",
     at: "if («exposed?.event» === undefined) return notExposed",
     bug: "exposed?.appliedEvent",
     scenario: "presence",
@@ -1026,7 +1026,7 @@ export const bugs = [
   },
   {
     name: "watcher-gets-earlier-events",
-    file: "src/gateway/internal/feeds/readers.ts",
+    file: "src/durable/gateway/internal/feeds/readers.ts",
     at: "eventReader(feed, «position = view.number»)",
     bug: "position",
     scenario: "presence",
@@ -1034,7 +1034,7 @@ export const bugs = [
   },
   {
     name: "batch-removed-before-its-commit",
-    file: "src/durable/internal/inbox/relay.ts",
+    file: "src/durable/inbox/internal/relay.ts",
     at: "return «{ batch, unhandled }»",
     bug: "(yield* table.remove(batch), { batch, unhandled })",
     scenario: "inbox",
@@ -1042,7 +1042,7 @@ export const bugs = [
   },
   {
     name: "relay-forgets-its-listed-rows",
-    file: "src/durable/internal/inbox/relay.ts",
+    file: "src/durable/inbox/internal/relay.ts",
     at: "if («listed.length > 0» && ",
     bug: "false",
     scenario: "inbox",
@@ -1050,7 +1050,7 @@ export const bugs = [
   },
   {
     name: "paused-store-takes-rows",
-    file: "src/durable/internal/inbox/relay.ts",
+    file: "src/durable/inbox/internal/relay.ts",
     at: "«epoch.pauses.holdsAll» ||",
     bug: "false",
     scenario: "inbox",
@@ -1058,7 +1058,7 @@ export const bugs = [
   },
   {
     name: "receipt-outside-of-the-transaction",
-    file: "src/durable/internal/inbox/receipts.ts",
+    file: "src/durable/inbox/internal/receipts.ts",
     at: "= «table.transaction(body, isolation)»",
     bug: "body",
     scenario: "inbox",
@@ -1066,7 +1066,7 @@ export const bugs = [
   },
   {
     name: "replaced-attempt-changes-the-tables",
-    file: "src/durable/internal/inbox/receipts.ts",
+    file: "src/durable/inbox/internal/receipts.ts",
     at: "if («!(yield* ofStore(running.isCurrent))»)",
     bug: "false",
     scenario: "inbox",
@@ -1074,7 +1074,7 @@ export const bugs = [
   },
   {
     name: "sweep-deletes-receipts-of-open-jobs",
-    file: "src/durable/internal/inbox/work.ts",
+    file: "src/durable/inbox/internal/work.ts",
     at: "Effect.succeed(«!jobs.has(work.key)»)",
     bug: "true",
     scenario: "inbox",
@@ -1082,7 +1082,7 @@ export const bugs = [
   },
   {
     name: "stale-read-of-the-work",
-    file: "src/durable/internal/inbox/work.ts",
+    file: "src/durable/inbox/internal/work.ts",
     at: "Effect.zipRight(«Effect.suspend(() => store.coordinate([], []))», read)",
     bug: "Effect.void",
     scenario: "inbox",
@@ -1090,7 +1090,7 @@ export const bugs = [
   },
   {
     name: "description-overtakes-its-start",
-    file: "src/durable/internal/workflows/operations/stored.ts",
+    file: "src/durable/workflows/internal/operations/stored.ts",
     at: "if («!hadInbox»)",
     bug: "true",
     scenario: "inbox",
@@ -1098,7 +1098,7 @@ export const bugs = [
   },
   {
     name: "interruption-overtakes-its-start",
-    file: "src/durable/internal/workflows/client.ts",
+    file: "src/durable/workflows/internal/client.ts",
     at: "if («!isInDoubt(answer)»)",
     bug: "true",
     scenario: "inbox",
@@ -1106,7 +1106,7 @@ export const bugs = [
   },
   {
     name: "key-keeps-its-waiting-job",
-    file: "src/durable/internal/tasks/Step.ts",
+    file: "src/durable/tasks/internal/Step.ts",
     at: "if («slot === undefined || !this.isRunning(slot)»)",
     bug: "slot === undefined",
     scenario: "tasks",
@@ -1114,7 +1114,7 @@ export const bugs = [
   },
   {
     name: "followed-task-is-retried",
-    file: "src/durable/internal/tasks/Step.ts",
+    file: "src/durable/tasks/internal/Step.ts",
     at: "return «task.key !== \"\"» && (yield* this.stored(idOf(task)))",
     bug: "false",
     scenario: "tasks",
@@ -1122,7 +1122,7 @@ export const bugs = [
   },
   {
     name: "task-call-overtakes-the-inbox",
-    file: "src/durable/internal/tasks/calls.ts",
+    file: "src/durable/tasks/internal/calls.ts",
     at: "«deliverWaiting(node, type.name, shard.id)»,",
     bug: "Effect.void",
     scenario: "tasks",
@@ -1130,7 +1130,7 @@ export const bugs = [
   },
   {
     name: "failing-task-frees-its-serial-key",
-    file: "src/durable/internal/tasks/Step.ts",
+    file: "src/durable/tasks/internal/Step.ts",
     at: "if (this.leaveWindow(slot) && «hasLane(slot)»)",
     bug: "false",
     scenario: "tasks",
@@ -1138,7 +1138,7 @@ export const bugs = [
   },
   {
     name: "serial-key-takes-its-last-task",
-    file: "src/durable/internal/tasks/Step.ts",
+    file: "src/durable/tasks/internal/Step.ts",
     at: "parked.range(«{ prefix: [laneOf(task)], limit: 1 }»)",
     bug: "{ prefix: [laneOf(task)], limit: 1, reverse: true }",
     scenario: "tasks",
@@ -1146,7 +1146,7 @@ export const bugs = [
   },
   {
     name: "serial-key-has-no-local-lock",
-    file: "src/durable/internal/tasks/attempt.ts",
+    file: "src/durable/tasks/internal/attempt.ts",
     at: "if («earlier !== undefined»)",
     bug: "false",
     scenario: "tasks",
@@ -1154,7 +1154,7 @@ export const bugs = [
   },
   {
     name: "cancellation-frees-the-serial-key",
-    file: "src/durable/internal/tasks/Step.ts",
+    file: "src/durable/tasks/internal/Step.ts",
     at: "job !== undefined && «isUnderWay(job, slot)»)",
     bug: "false",
     scenario: "tasks",
@@ -1162,7 +1162,7 @@ export const bugs = [
   },
   {
     name: "cancellation-keeps-the-stored-task",
-    file: "src/durable/internal/tasks/Step.ts",
+    file: "src/durable/tasks/internal/Step.ts",
     at: "const wasStored = «yield* this.drop(task)»",
     bug: "(yield* this.stored(idOf(task))) !== undefined",
     scenario: "tasks",
@@ -1170,7 +1170,7 @@ export const bugs = [
   },
   {
     name: "cancellation-spares-a-running-task",
-    file: "src/durable/internal/tasks/Step.ts",
+    file: "src/durable/tasks/internal/Step.ts",
     at: "const { _tag, job } = this.phaseOf(task)\n    «this.cancelJob(task)»",
     bug: "_tag === \"running\" || this.cancelJob(task)",
     scenario: "tasks",
@@ -1178,7 +1178,7 @@ export const bugs = [
   },
   {
     name: "at-most-once-forgets-its-beginning",
-    file: "src/durable/internal/tasks/Step.ts",
+    file: "src/durable/tasks/internal/Step.ts",
     at: "if («slot.hasBegun && !attempt.isFirst»)",
     bug: "false",
     scenario: "tasks",
@@ -1186,7 +1186,7 @@ export const bugs = [
   },
   {
     name: "cron-replaces-a-running-attempt",
-    file: "src/durable/internal/cronTask.ts",
+    file: "src/durable/actors/internal/cronTask.ts",
     at: "if («earlier !== undefined && !awaitsRetry(earlier)»)",
     bug: "false",
     scenario: "tasks",

@@ -9,9 +9,9 @@
 import type * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
-import type { MessageClass, Reply } from "../declare/Actor.js"
-import type { AnyHandlers, Needs } from "../declare/internal/generators.js"
-import type { NotAState, StateOf } from "../declare/internal/state.js"
+import type { MessageClass, Reply } from "./declare/Actor.js"
+import type { AnyHandlers, Needs } from "./declare/internal/generators.js"
+import type { NotAState, StateOf } from "./declare/internal/state.js"
 import type { Reason } from "./DeathWatch.js"
 import { later as makeLater } from "./internal/Envelope.js"
 import { whileAsked } from "./internal/interruption.js"
@@ -26,9 +26,9 @@ export type { AnyRequest, Asked, Failure, Success, Tagged } from "./internal/typ
 export type { Streamed } from "./internal/types.js"
 
 /** @since 0.1.0 */
-export { Message, reply, Request } from "../declare/Actor.js"
+export { Message, reply, Request } from "./declare/Actor.js"
 /** @since 0.1.0 */
-export type { Handlers, MessageClass, Reply, Step } from "../declare/Actor.js"
+export type { Handlers, MessageClass, Reply, Step } from "./declare/Actor.js"
 
 /**
  * Creates the class of a request whose answer is a stream. `success` is the Schema of one element. The handler replies

@@ -16,7 +16,7 @@ import * as Layer from "effect/Layer"
 import * as Metric from "effect/Metric"
 import * as Schedule from "effect/Schedule"
 import * as Metrics from "../edition/Metrics.js"
-import * as Durations from "../time/Durations.js"
+import * as Durations from "../edition/time/Durations.js"
 import { ActorSystem, type Stats } from "./ActorSystem.js"
 
 const alive = Metric.gauge("synod_actors", { description: "Actors that are running." })

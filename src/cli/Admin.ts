@@ -5,7 +5,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import { settingOf } from "../input/settings.js"
+import { settingOf } from "../cluster/input/settings.js"
 import type { BadInput, CheckFailed, Undecided } from "./Errors.js"
 import * as Backups from "./internal/actors/backup.js"
 import * as Members from "./internal/actors/members.js"

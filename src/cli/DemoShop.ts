@@ -1,7 +1,7 @@
 /** `synod demo shop` serves examples/shop on three processes. With `--json` it kills one, and audits the sales. */
 import * as Effect from "effect/Effect"
-import { reasonOf } from "../input/systemErrors.js"
-import * as Durations from "../time/Durations.js"
+import { reasonOf } from "../cluster/input/systemErrors.js"
+import * as Durations from "../edition/time/Durations.js"
 import { CheckFailed } from "./Errors.js"
 import * as Command from "./internal/arguments/command.js"
 import * as Options from "./internal/arguments/inputs.js"

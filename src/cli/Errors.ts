@@ -9,7 +9,7 @@ import * as Data from "effect/Data"
 export class CheckFailed extends Data.TaggedError("CheckFailed")<{ readonly message: string }> {}
 
 /** Invalid input or usage: exit status 2. */
-export { BadInput } from "../input/BadInput.js"
+export { BadInput } from "../cluster/input/BadInput.js"
 
 /**
  * Nothing failed, but something could not be judged: exit status 3. The report is on standard output.

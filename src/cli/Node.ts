@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import process from "node:process"
-import { readText } from "../input/files.js"
+import { readText } from "../cluster/input/files.js"
 import { algorithms, parseFile, stores } from "../server/config.js"
 import * as Command from "./internal/arguments/command.js"
 import * as Options from "./internal/arguments/inputs.js"

@@ -26,11 +26,11 @@ import * as Stream from "effect/Stream"
 import type { ActorSystem } from "../actor/ActorSystem.js"
 import type { NodeId } from "../core/NodeId.js"
 import type { Network, NetworkListenError } from "../network/Network.js"
-import { BackupFailed } from "../services/internal/cluster-node/backup.js"
-import { ClusterNode, type Health } from "../services/internal/cluster-node/types.js"
-import type { ReplicaOptions } from "../services/ReplicaOptions.js"
-import type { Consensus, StartError } from "../services/ReplicatedStateMachine.js"
-import type { LogError } from "../services/SharedLogError.js"
+import { BackupFailed } from "../services/internal/backup.js"
+import { ClusterNode, type Health } from "../services/internal/types.js"
+import type { ReplicaOptions } from "../services/consensus/ReplicaOptions.js"
+import type { Consensus, StartError } from "../services/consensus/ReplicatedStateMachine.js"
+import type { LogError } from "../services/consensus/SharedLogError.js"
 import type { Storage } from "../storage/Storage.js"
 import * as Files from "./internal/backup/files.js"
 import { make } from "./internal/node.js"
@@ -39,13 +39,13 @@ import { type InvalidSettings, names, type Settings } from "./internal/settings/
 import { soleNode } from "./internal/soleNode.js"
 
 /** @since 0.5.0 */
-export { ClusterNode, type ClusterNodeService, type Health } from "../services/internal/cluster-node/types.js"
+export { ClusterNode, type ClusterNodeService, type Health } from "../services/internal/types.js"
 
 /** @since 0.5.0 */
 export { InvalidSettings, type Settings } from "./internal/settings/settings.js"
 
 /** @since 0.6.0 */
-export { BackupFailed } from "../services/internal/cluster-node/backup.js"
+export { BackupFailed } from "../services/internal/backup.js"
 
 /**
  * The services that a node provides.

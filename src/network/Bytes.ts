@@ -10,4 +10,4 @@
  */
 
 /** @since 0.1.0 */
-export { CodecError, maxDepth, Reader, Writer } from "../codec/bytes.js"
+export { CodecError, maxDepth, Reader, Writer } from "./codec/bytes.js"

@@ -6,11 +6,11 @@
  * @since 0.1.0
  */
 import type * as Schema from "effect/Schema"
-import { combinations, composed, derivations, original } from "../codec/derivations.js"
-import { mapCodec } from "../codec/pages/mapCodec.js"
-import { condensedBy } from "../codec/pages/shortForm.js"
-import { compile } from "../codec/schema/schemaCodec.js"
-import type { Codec } from "../codec/types.js"
+import { combinations, composed, derivations, original } from "./codec/derivations.js"
+import { mapCodec } from "./codec/pages/mapCodec.js"
+import { condensedBy } from "./codec/pages/shortForm.js"
+import { compile } from "./codec/schema/schemaCodec.js"
+import type { Codec } from "./codec/types.js"
 import type { PageName, PageReader } from "../core/Pages.js"
 import type { PersistentMap } from "../core/PersistentMap.js"
 import { astOf } from "../edition/Schemas.js"
@@ -18,13 +18,13 @@ import { CodecError, Reader, Writer } from "./Bytes.js"
 import { pagedBy } from "./Paging.js"
 
 /** @since 0.1.0 */
-export { AnnotationId } from "../codec/schema/declaredCodec.js"
+export { AnnotationId } from "./codec/schema/declaredCodec.js"
 
 /** @since 0.1.0 */
 export { CodecError, Reader, Writer } from "./Bytes.js"
 
 /** @since 0.1.0 */
-export type { Carried, Codec, Elements, Paged } from "../codec/types.js"
+export type { Carried, Codec, Elements, Paged } from "./codec/types.js"
 
 /**
  * Derives the codec for the values of a Schema (its Type side). Decoding checks refinements, and encoding trusts the

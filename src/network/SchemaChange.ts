@@ -19,12 +19,12 @@
 import * as Data from "effect/Data"
 import * as Either from "effect/Either"
 import type * as Schema from "effect/Schema"
-import * as composition from "../codec/description/composition.js"
-import type * as description from "../codec/description/description.js"
-import { describeEdited, editedSideOf, readEdited } from "../codec/translation/declared.js"
-import { type Difference, differenceOf, isUnsafe, refusalOf } from "../codec/translation/differences.js"
-import { type Finding, findingsOf, has, pathOf, Refusal, some } from "../codec/translation/relation.js"
-import { codecErrorOf, isSameSide, relateSides, runOf, translatedBy } from "../codec/translation/sides.js"
+import * as composition from "./codec/description/composition.js"
+import type * as description from "./codec/description/description.js"
+import { describeEdited, editedSideOf, readEdited } from "./codec/translation/declared.js"
+import { type Difference, differenceOf, isUnsafe, refusalOf } from "./codec/translation/differences.js"
+import { type Finding, findingsOf, has, pathOf, Refusal, some } from "./codec/translation/relation.js"
+import { codecErrorOf, isSameSide, relateSides, runOf, translatedBy } from "./codec/translation/sides.js"
 import { type Reader, Writer } from "./Bytes.js"
 import type { Codec } from "./Codec.js"
 import { fromSchema } from "./Codec.js"
@@ -48,7 +48,7 @@ export interface Description extends description.Description {}
 export type Shape<A, I> = Schema.Schema<A, I> | Codec<A>
 
 /** @since 0.2.0 */
-export type { Difference } from "../codec/translation/differences.js"
+export type { Difference } from "./codec/translation/differences.js"
 
 /**
  * The result of `check`.

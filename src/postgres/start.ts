@@ -8,7 +8,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { sqlError } from "../edition/Postgres.js"
-import * as Durations from "../time/Durations.js"
+import * as Durations from "../edition/time/Durations.js"
 import { detailOf, mayPass } from "./refusal.js"
 
 const longestPauseMillis = 1_000

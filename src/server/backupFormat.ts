@@ -15,7 +15,7 @@ import * as Schema from "effect/Schema"
 import { createHash } from "node:crypto"
 import * as Sides from "../edition/Sides.js"
 import type { Entry } from "../protocols/key-value/Entries.js"
-import type { KeySnapshot, LeaseEntry } from "../services/internal/key-value/snapshot.js"
+import type { KeySnapshot, LeaseEntry } from "../services/key-value/internal/snapshot.js"
 
 /** The first line. */
 export const Head = Schema.Struct({

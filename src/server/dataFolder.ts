@@ -2,8 +2,8 @@
 import * as Effect from "effect/Effect"
 import { existsSync } from "node:fs"
 import { join } from "node:path"
-import type { StoredIdentity } from "../services/internal/key-value/identityFile.js"
-import { journal, readIdentity, writeIdentity } from "../services/internal/key-value/identityFile.js"
+import type { StoredIdentity } from "../services/key-value/internal/identityFile.js"
+import { journal, readIdentity, writeIdentity } from "../services/key-value/internal/identityFile.js"
 import type { StorageCorrupt, StorageFailed } from "../storage/StorageError.js"
 
 export interface DataFolder {

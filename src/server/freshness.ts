@@ -5,9 +5,9 @@
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
-import type { NotExecuted } from "../contract/api.js"
-import { briefly } from "../services/internal/replica/client/Reads.js"
-import type { KeyValueService } from "../services/KeyValue.js"
+import type { NotExecuted } from "../cluster/contract/api.js"
+import { briefly } from "../services/consensus/internal/replica/client/Reads.js"
+import type { KeyValueService } from "../services/key-value/KeyValue.js"
 import { notExecuted } from "./http/refusals.js"
 
 export interface Freshness {

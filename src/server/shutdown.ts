@@ -1,6 +1,6 @@
 /** The orderly end of a member with its HTTP server. */
 import * as Effect from "effect/Effect"
-import type { KeyValueService } from "../services/KeyValue.js"
+import type { KeyValueService } from "../services/key-value/KeyValue.js"
 import type { Server } from "./http/server.js"
 
 /** Answers the requests in flight, and hands the leadership on. `closeMember` stops the store. */

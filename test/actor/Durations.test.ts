@@ -9,7 +9,7 @@ import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import type { Timers } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
-import { type Machine, machine } from "../time/machine.js"
+import { type Machine, machine } from "../edition/time/machine.js"
 import { settle } from "./support.js"
 
 const hour = 3_600_000

@@ -1,7 +1,7 @@
 import { DurableActors } from "synod/durable"
 import { expect, it } from "vitest"
-import { addresses, folder, start } from "../actor-node/live.js"
-import { add } from "../actor-node/support.js"
+import { addresses, folder, start } from "../durable/actors/actor-node/live.js"
+import { add } from "../durable/actors/actor-node/support.js"
 import { call, operating } from "./support.js"
 
 it("synod actors lists, adds, replaces and removes members, for an admin only", async () => {

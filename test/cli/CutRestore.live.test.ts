@@ -3,8 +3,8 @@ import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { ClusterNode, KeyValue } from "synod/cluster"
 import { expect, it } from "vitest"
-import { folder } from "../actor-node/live.js"
-import { backUp, countWith, withVariables } from "../actor-node/written.js"
+import { folder } from "../durable/actors/actor-node/live.js"
+import { backUp, countWith, withVariables } from "../durable/actors/actor-node/written.js"
 import { call } from "./support.js"
 
 const forbidden = { SYNOD_CREATE: "false" }

@@ -1,7 +1,7 @@
 /** The help texts of the commands. */
 import { describe, expect, it } from "@effect/vitest"
 import { readFileSync } from "node:fs"
-import { entries } from "synod/catalogue/Catalog"
+import { entries } from "synod/lab/catalogue/Catalog"
 import { adminOf } from "synod/cli/Admin"
 import { benchCommand } from "synod/cli/Bench"
 import { checkOf } from "synod/cli/Check"

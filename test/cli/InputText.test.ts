@@ -1,6 +1,6 @@
 /** Text files with different encodings and line ends. */
 import { assert, describe, it } from "@effect/vitest"
-import { Utf8 } from "../../src/input/Utf8.js"
+import { Utf8 } from "../../src/cluster/input/Utf8.js"
 
 const text = "source,target\n1,2\n3,ä€😀\n"
 const utf16 = (text: string, isBigEndian: boolean): Uint8Array => {

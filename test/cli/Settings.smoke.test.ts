@@ -5,12 +5,12 @@ import { join } from "node:path"
 import { urlsOf } from "synod/cli/internal/admin/connection"
 import { configure } from "synod/cli/internal/node/settings"
 import * as NodeId from "synod/core/NodeId"
-import { readSetting } from "synod/input/settings"
+import { readSetting } from "synod/cluster/input/settings"
 import type { Given } from "synod/server/config"
 import * as Storage from "synod/storage/Storage"
 import { describe, expect, it } from "vitest"
-import { folder } from "../actor-node/live.js"
-import { type Environment, withVariables } from "../actor-node/written.js"
+import { folder } from "../durable/actors/actor-node/live.js"
+import { type Environment, withVariables } from "../durable/actors/actor-node/written.js"
 
 const flags = { id: "a", listen: "127.0.0.1:1", peers: "a=127.0.0.1:1,b=127.0.0.1:2", http: "127.0.0.1:0" }
 

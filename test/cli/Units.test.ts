@@ -7,7 +7,7 @@ import type { Seen } from "synod/cli/internal/demo/story"
 import { complaint } from "synod/cli/internal/demo/story"
 import { percentile } from "synod/cli/internal/demo/workload"
 import { oneLine } from "synod/cli/Output"
-import { ofEffect, render, single } from "synod/http/prometheus"
+import { ofEffect, render, single } from "synod/cluster/http/prometheus"
 import { makeRecorder } from "synod/lab/consistency/History"
 
 describe("a failure of the demo", () => {

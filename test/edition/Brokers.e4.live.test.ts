@@ -6,11 +6,11 @@ import { spawnSync } from "node:child_process"
 import * as Codec from "synod/network/Codec"
 import * as Network from "synod/network/Network"
 import * as EtcdLog from "synod/services/EtcdLog"
-import { SharedLog } from "synod/services/SharedLog"
+import { SharedLog } from "synod/services/consensus/SharedLog"
 import { nats, natsServer } from "../network/natsServer.js"
 import { a, b } from "../network/support.js"
-import { type EtcdServer, etcdServer, isInstalled } from "../services/shared-log/etcdServer.js"
-import { laws } from "../services/shared-log/laws.js"
+import { type EtcdServer, etcdServer, isInstalled } from "../services/consensus/shared-log/etcdServer.js"
+import { laws } from "../services/consensus/shared-log/laws.js"
 
 const quiet = Effect.provideService(References.MinimumLogLevel, "None")
 

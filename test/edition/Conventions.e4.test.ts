@@ -4,7 +4,7 @@ import { Cron, Effect, Layer, Metric } from "effect"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { ActorSystem, DistributedLock, KeyValue, Network, Raft, Storage } from "synod"
-import { scheduleOf } from "../../src/durable/internal/reminders/schedules.js"
+import { scheduleOf } from "../../src/durable/actors/internal/reminders/schedules.js"
 
 const node = (directory: string) =>
   DistributedLock.layer({ lease: "1 minute" }).pipe(

@@ -20,7 +20,7 @@ import * as Canonical from "synod/core/Canonical"
 import * as Clocks from "../../src/edition/Clocks.js"
 import * as Fibers from "../../src/edition/Fibers.js"
 import * as Metrics from "../../src/edition/Metrics.js"
-import * as Durations from "../../src/time/Durations.js"
+import * as Durations from "../../src/edition/time/Durations.js"
 import { settle } from "../virtualTime.js"
 
 class Get extends Actor.Request("Get", { success: Schema.Number }) {}

@@ -4,7 +4,7 @@ import * as Schema from "effect/Schema"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import { classOf, schemaOf, write } from "../../src/actor/internal/remote/messageCodec.js"
-import { typeOf } from "../../src/durable/internal/schemas/ActorType.js"
+import { typeOf } from "../../src/durable/actors/internal/schemas/ActorType.js"
 import { fields, leaves, make, wrappers } from "./formats/vocabulary.js"
 
 class Refused extends Schema.TaggedError<Refused>()("Refused", { until: leaves.utc }) {}

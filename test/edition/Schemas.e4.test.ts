@@ -2,8 +2,8 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Chunk, Duration, Effect, HashMap, Option, Redacted, Result, Schema, SchemaGetter } from "effect"
 import { Actor, ActorRef, ActorSystem, Codec, SchemaChange } from "synod"
-import { conform } from "../../src/codec/conformance/conformance.js"
-import { nothing, Walk } from "../../src/codec/conformance/Walk.js"
+import { conform } from "../../src/network/codec/conformance/conformance.js"
+import { nothing, Walk } from "../../src/network/codec/conformance/Walk.js"
 import { leaves } from "./formats/vocabulary.js"
 
 const bytesOf = <A, I>(schema: Schema.Codec<A, I>, value: A) => Codec.encodeSync(Codec.fromSchema(schema), value)

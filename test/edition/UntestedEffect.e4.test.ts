@@ -4,7 +4,7 @@ import { Effect, Exit, Logger } from "effect"
 import { installCommand, testedMinor } from "synod/actor/internal/effectParts"
 import { findDifferences, questions } from "synod/actor/internal/knownAnswers"
 import { makeCheck } from "synod/actor/internal/untestedEffect"
-import { executionIdOf } from "synod/durable/internal/workflows/execution/ids"
+import { executionIdOf } from "synod/durable/workflows/internal/execution/ids"
 
 /** Runs one check for three stores at once, and then for a fourth. */
 const open = async (version: string, find: () => Promise<ReadonlyArray<string>>) => {

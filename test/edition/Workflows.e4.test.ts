@@ -1,8 +1,8 @@
-/** What only the workflows of Effect 4 have. The folder `test/workflows` has the laws of both editions. */
+/** What only the workflows of Effect 4 have. The folder `test/durable/workflows` has the laws of both editions. */
 import { Clock, Effect, Exit, Fiber, Schedule, Schema } from "effect"
 import { Activity, Workflow, WorkflowEngine } from "effect/workflow"
 import { expect } from "vitest"
-import { body, declare, finish, interrupt, Job, signal, start, stateOf, story, wait } from "../workflows/office.js"
+import { body, declare, finish, interrupt, Job, signal, start, stateOf, story, wait } from "../durable/workflows/office.js"
 
 const Child = declare("Child")
 

@@ -2,8 +2,8 @@ import { it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import * as ActorClient from "synod/gateway/ActorClient"
 import { WebSocket } from "ws"
-import { Add, TillLive, Tills } from "../gateway/pages.js"
-import { served } from "../gateway/served.js"
+import { Add, TillLive, Tills } from "../durable/gateway/pages.js"
+import { served } from "../durable/gateway/served.js"
 import { expectOwnContexts } from "./requests.js"
 
 it.live("callers that share the socket of a client continue in their own async contexts, after calls and events", () =>

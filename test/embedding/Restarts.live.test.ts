@@ -25,7 +25,7 @@ import * as Raft from "synod/services/Raft"
 import * as TransactionalStore from "synod/services/TransactionalStore"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import * as Storage from "synod/storage/Storage"
-import { add, Counter } from "../actor-node/support.js"
+import { add, Counter } from "../durable/actors/actor-node/support.js"
 import { freePort, tcp } from "../network/support.js"
 import { id } from "../services/support.js"
 

@@ -17,7 +17,7 @@ import * as Raft from "synod/services/Raft"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import * as Storage from "synod/storage/Storage"
 import { Nodes } from "synod/testing"
-import { add, Counter } from "../actor-node/support.js"
+import { add, Counter } from "../durable/actors/actor-node/support.js"
 import { going, id } from "../services/support.js"
 import { it as simulated } from "../simulated.js"
 

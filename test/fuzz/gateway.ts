@@ -6,7 +6,7 @@ import { text } from "node:stream/consumers"
 import { Actor, DurableActor } from "synod"
 import { WebSocket } from "ws"
 import type { Choice } from "../../src/core/Choice.js"
-import { served } from "../gateway/served.js"
+import { served } from "../durable/gateway/served.js"
 import { bent, type Judge, oneIn, pick } from "./inputs.js"
 import { oddTexts, oddValues } from "./requests.js"
 

@@ -10,8 +10,8 @@ import * as SortedSet from "effect/SortedSet"
 import { PersistentMap } from "synod/core/PersistentMap"
 import * as Prng from "synod/core/Prng"
 import * as Codec from "synod/network/Codec"
-import { conform, misfitIn } from "../../src/codec/conformance/conformance.js"
-import { nothing, Walk } from "../../src/codec/conformance/Walk.js"
+import { conform, misfitIn } from "../../src/network/codec/conformance/conformance.js"
+import { nothing, Walk } from "../../src/network/codec/conformance/Walk.js"
 
 const { Int, Struct } = Schema
 

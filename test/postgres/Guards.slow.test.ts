@@ -1,5 +1,5 @@
 /** Seeded histories of several guards on model servers. The data of a server are the set of writes that it has confirmed. */
-import { Guard } from "synod/services/internal/timelines/Guard"
+import { Guard } from "synod/services/consensus/internal/timelines/Guard"
 import { expect, it } from "vitest"
 import { scaled } from "../scale.js"
 

@@ -1,7 +1,7 @@
 /** A reply that cannot be understood is an error, and never an absent row. */
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { callsOf } from "synod/durable/internal/stores/postgres/store"
+import { callsOf } from "synod/durable/actors/internal/stores/postgres/store"
 import { TimelineWatch } from "synod/postgres/timeline"
 import { integer } from "../../src/postgres/columns.js"
 

@@ -4,8 +4,8 @@ import { Actor, ActorNode, ClusterNode } from "synod/cluster"
 import { DurableActor, DurableActors } from "synod/durable"
 import { describe, expect, it } from "vitest"
 import { binaries } from "../../benchmarks/suites/commit/postgres.js"
-import { patient, start } from "../cluster-node/live.js"
-import { add, greeter, isReady, on, portableInRealTime, soon, usePortable } from "../cluster-node/support.js"
+import { patient, start } from "../cluster/live.js"
+import { add, greeter, isReady, on, portableInRealTime, soon, usePortable } from "../cluster/support.js"
 import { database, eventually, networks } from "./guest.js"
 
 /** Answers with the text, and with the names of all callers so far. */

@@ -2,7 +2,7 @@
 import { Effect, Schema, Stream } from "effect"
 import { DurableActor, DurableActors } from "synod/durable"
 import { expect } from "vitest"
-import { keysOf, story } from "../durable-actors/stage.js"
+import { keysOf, story } from "../durable/actors/stage.js"
 import { accounts, counters } from "./frozenPrograms.js"
 import { thaw } from "./frozenStores.js"
 

@@ -2,9 +2,9 @@
 import { Effect } from "effect"
 import * as synod from "synod/durable"
 import { expect } from "vitest"
-import { mentions, shopOf } from "../durable-actors/remains.js"
-import { range, together } from "../durable-actors/stage.js"
-import { body, story } from "../workflows/office.js"
+import { mentions, shopOf } from "../durable/actors/remains.js"
+import { range, together } from "../durable/actors/stage.js"
+import { body, story } from "../durable/workflows/office.js"
 import { thaw } from "./frozenStores.js"
 
 const { close, Order } = shopOf(synod)

@@ -1,7 +1,7 @@
 /** The jobs, retries and dead letters that hosts of 0.4.0 and 0.8.0 have left. Some stores have gone from 0.8.0 back to 0.4.0. */
 import { Effect } from "effect"
 import { describe, expect } from "vitest"
-import { story } from "../durable-actors/stage.js"
+import { story } from "../durable/actors/stage.js"
 import { seats } from "./frozenPrograms.js"
 import { thaw } from "./frozenStores.js"
 

@@ -2,9 +2,9 @@
 import { Workflow } from "@effect/workflow"
 import { Effect, Schema } from "effect"
 import { Actor, DurableActor, DurableActors } from "synod/durable"
-import { range, together } from "../durable-actors/stage.js"
-import { all } from "../durable-actors/worker.js"
-import { body, wait } from "../workflows/office.js"
+import { range, together } from "../durable/actors/stage.js"
+import { all } from "../durable/actors/worker.js"
+import { body, wait } from "../durable/workflows/office.js"
 
 /**
  * `Need` first tells the actor "log", and then crashes while the service is down. The job `Bill` runs `service.bill`, which gets a

@@ -3,7 +3,7 @@ import fs from "node:fs"
 import { migration } from "synod/durable/SqlInbox"
 import { describe, expect, onTestFinished } from "vitest"
 import * as Postgres from "../../benchmarks/suites/commit/postgres.js"
-import type { DuePage } from "../../src/contract/actors/data.js"
+import type { DuePage } from "../../src/cluster/contract/actors/data.js"
 import { type Site, until } from "./site.js"
 import { buildFirst, settled, startDatabase, story } from "./story.js"
 

@@ -1,7 +1,7 @@
 /** The procedures of the runbook for a cluster that serves. */
 import fs from "node:fs"
 import { describe, expect } from "vitest"
-import type { Overview } from "../../src/contract/actors/data.js"
+import type { Overview } from "../../src/cluster/contract/actors/data.js"
 import { until } from "./site.js"
 import { buildFirst, expectVoters, settled, story } from "./story.js"
 

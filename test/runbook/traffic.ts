@@ -1,7 +1,7 @@
 /** Customers who repeat each transfer with its key until a node acknowledges it, and the audit of their accounts. */
 import { Effect } from "effect"
 import { expect } from "vitest"
-import type { ActorPage } from "../../src/contract/actors/data.js"
+import type { ActorPage } from "../../src/cluster/contract/actors/data.js"
 import { type Site, until } from "./site.js"
 
 const accounts = ["ann", "bob", ...Array.from({ length: 15 }, (_, i) => `customer-${i}`)]

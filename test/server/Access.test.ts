@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Either, Fiber, Option, TestClock } from "effect"
-import { Tokens } from "synod/http/tokens"
+import { Tokens } from "synod/cluster/http/tokens"
 import { whilePermitted } from "synod/server/security/access"
 
 it.effect("a claim whose client has left ends, and stops watching the tokens", () =>

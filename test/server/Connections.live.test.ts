@@ -4,8 +4,8 @@ import { once } from "node:events"
 import type * as Http from "node:http"
 import * as Net from "node:net"
 import * as Tls from "node:tls"
-import type { Timeouts } from "synod/http/connections"
-import { createServer } from "synod/http/connections"
+import type { Timeouts } from "synod/cluster/http/connections"
+import { createServer } from "synod/cluster/http/connections"
 import { member } from "../network/certificates.js"
 
 /** Longer than a test may take. Only the timeout under test is short. */

@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Http from "node:http"
 import { Socket } from "node:net"
-import { Answer } from "synod/http/answer"
+import { Answer } from "synod/cluster/http/answer"
 import { RequestGate } from "synod/server/http/requestGate"
 import * as Direct from "synod/server/routes/direct"
 import { fakeStore } from "./fakeStore.js"

@@ -2,7 +2,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Either } from "effect"
 import { certificatesIn } from "synod/core/internal/certificates"
-import { Tokens } from "synod/http/tokens"
+import { Tokens } from "synod/cluster/http/tokens"
 import { parseFile } from "synod/server/config"
 import { quiet } from "../services/support.js"
 import { serveStore } from "./realStore.js"

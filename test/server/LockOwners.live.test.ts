@@ -1,7 +1,7 @@
 /** Locks leave ordinary keys alone, and leases belong to the tokens that requested them. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Either, Fiber, Option, Random } from "effect"
-import { Tokens } from "synod/http/tokens"
+import { Tokens } from "synod/cluster/http/tokens"
 import { seedsTo } from "../scale.js"
 import { quiet } from "../services/support.js"
 import { serveStore } from "./realStore.js"

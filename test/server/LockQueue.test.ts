@@ -5,7 +5,7 @@ import { PersistentMap } from "synod/core/PersistentMap"
 import { CountingStore } from "synod/protocols/key-value/Entries"
 import { guardClaims } from "synod/server/routes/claimGuard"
 import { LockQueue } from "synod/server/routes/lockQueue"
-import { sole } from "synod/services/internal/replica/soleReplica"
+import { sole } from "synod/services/consensus/internal/replica/soleReplica"
 import * as KeyValue from "synod/services/KeyValue"
 
 /** The queues of a store in this process. */

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import { shortType } from "synod/contract/batch"
+import { shortType } from "synod/cluster/contract/batch"
 import { OutcomeUnknown } from "synod/services/ReplicatedStateMachine"
 import { quiet } from "../services/support.js"
 import { serveStore } from "./realStore.js"

@@ -3,7 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as NodeId from "synod/core/NodeId"
-import { formatAddress, isLoopback, parseAddress } from "synod/input/address"
+import { formatAddress, isLoopback, parseAddress } from "synod/cluster/input/address"
 import type { Given } from "synod/server/config"
 import { complete, parseFile } from "synod/server/config"
 

@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { readFileSync } from "node:fs"
 import * as Http from "node:http"
-import { maxKeyBytes } from "synod/contract/api"
+import { maxKeyBytes } from "synod/cluster/contract/api"
 import { maxValueBytes, serve } from "./serverSupport.js"
 
 describe("the HTTP side of a node", () => {

@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { Buffer } from "node:buffer"
-import { maxKeyBytes } from "synod/contract/api"
+import { maxKeyBytes } from "synod/cluster/contract/api"
 import * as Choice from "synod/core/Choice"
 import { askExactly, converse, serve } from "./serverSupport.js"
 

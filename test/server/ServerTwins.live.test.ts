@@ -1,7 +1,7 @@
 /** The fast routes of the HTTP server give the same answers as the general ones. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import { shortType, store } from "synod/contract/api"
+import { shortType, store } from "synod/cluster/contract/api"
 import { converse, maxValueBytes, serve } from "./serverSupport.js"
 
 const keys = ["a", "user;42", "a%2Fb%20%C3%BC", "", "%ff", "a#b", "k".repeat(1_025)]

@@ -5,8 +5,8 @@ import { ledgerOf } from "synod/protocols/key-value/Entries"
 import type { Command } from "synod/protocols/key-value/KeyValue"
 import { apply, initial } from "synod/protocols/key-value/KeyValue"
 import { readLine } from "synod/server/backupFormat"
-import { definition } from "synod/services/internal/key-value/machine"
-import { snapshotOf } from "synod/services/internal/key-value/snapshot"
+import { definition } from "synod/services/key-value/internal/machine"
+import { snapshotOf } from "synod/services/key-value/internal/snapshot"
 
 describe("the owner of a lease", () => {
   it.each([undefined, "shop", "ü".repeat(300)])("is kept by the log, a snapshot and a backup: %#", (owner) => {

@@ -5,7 +5,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Buffer } from "node:buffer"
 import { readFileSync } from "node:fs"
-import { union, varint } from "../../src/codec/combinators.js"
+import { union, varint } from "../../src/network/codec/combinators.js"
 import * as Prng from "../../src/core/Prng.js"
 import { CodecError, decodeSync, encodeSync } from "../../src/network/Codec.js"
 import { scaled } from "../scale.js"

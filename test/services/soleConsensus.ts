@@ -7,7 +7,7 @@ import * as Exit from "effect/Exit"
 import * as Stream from "effect/Stream"
 import * as NodeId from "synod/core/NodeId"
 import { decodeSync, encodeSync } from "synod/network/Codec"
-import { sole } from "synod/services/internal/replica/soleReplica"
+import { sole } from "synod/services/consensus/internal/replica/soleReplica"
 import type { ConsensusService, Machine, Outcome, Replica, Status } from "synod/services/ReplicatedStateMachine"
 
 const status: Status = { role: "leader", node: NodeId.make("a"), leader: NodeId.make("a") } as Status

@@ -10,10 +10,10 @@ import * as Network from "synod/network/Network"
 import * as LogConsensus from "synod/services/LogConsensus"
 import * as MultiPaxos from "synod/services/MultiPaxos"
 import * as Raft from "synod/services/Raft"
-import type { ReplicaOptions } from "synod/services/ReplicaOptions"
+import type { ReplicaOptions } from "synod/services/consensus/ReplicaOptions"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
-import * as SharedLog from "synod/services/SharedLog"
-import type { LogError } from "synod/services/SharedLogError"
+import * as SharedLog from "synod/services/consensus/SharedLog"
+import type { LogError } from "synod/services/consensus/SharedLogError"
 import * as Storage from "synod/storage/Storage"
 
 export const names = ["Raft", "Multi-Paxos"] as const

@@ -1,7 +1,7 @@
 /** The system simulation draws `ClusterNode.layer`, and the cases that only this layer has. */
 import * as Effect from "effect/Effect"
 import { expect, it } from "vitest"
-import { isDrawnBy, runRange } from "../../src/swarm/run.js"
+import { isDrawnBy, runRange } from "./run.js"
 
 const seeds = Array.from({ length: 200 }, (_, i) => i + 1)
 

@@ -2,9 +2,9 @@ import { Effect, Exit, Layer, Scope } from "effect"
 import { KeyValue, Raft } from "synod"
 import { Nodes } from "synod/testing"
 import { expect, it } from "vitest"
-import { Consensus } from "../../src/services/ReplicatedStateMachine.js"
-import { health } from "../../src/swarm/convergence.js"
-import { Deployment } from "../../src/swarm/Deployment.js"
+import { Consensus } from "../../src/services/consensus/ReplicatedStateMachine.js"
+import { health } from "./convergence.js"
+import { Deployment } from "./Deployment.js"
 import { simulate } from "../lab/testing/nodesSupport.js"
 
 it("a node is not healthy while one of its replicas is closed", () =>

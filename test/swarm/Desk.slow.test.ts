@@ -5,8 +5,8 @@ import * as ActorRef from "../../src/actor/ActorRef.js"
 import * as ActorSystem from "../../src/actor/ActorSystem.js"
 import * as Supervision from "../../src/actor/Supervision.js"
 import * as Deterministic from "../../src/lab/testing/Deterministic.js"
-import { desk, Hire } from "../../src/swarm/workloads/actors/cast.js"
-import { Witness } from "../../src/swarm/workloads/actors/Witness.js"
+import { desk, Hire } from "./workloads/actors/cast.js"
+import { Witness } from "./workloads/actors/Witness.js"
 
 it("a desk that is stopped while it hires a worker does not crash", async () => {
   const witness = new Witness({ count: () => {}, violation: () => {} })

@@ -1,9 +1,9 @@
 import * as Effect from "effect/Effect"
 import { describe, expect, it } from "vitest"
-import { rareEvents as ofInbox } from "../../src/swarm/durable/inbox/inbox.js"
-import { rareEvents as ofTasks } from "../../src/swarm/durable/tasks/tasks.js"
-import { rareEvents } from "../../src/swarm/durable/work/work.js"
-import { runRange } from "../../src/swarm/run.js"
+import { rareEvents as ofInbox } from "./durable/inbox/inbox.js"
+import { rareEvents as ofTasks } from "./durable/tasks/tasks.js"
+import { rareEvents } from "./durable/work/work.js"
+import { runRange } from "./run.js"
 import { scaled } from "../scale.js"
 
 const run = (scenario, from: number, to: number, trace = false) =>

@@ -1,8 +1,8 @@
 import * as Effect from "effect/Effect"
 import { describe, expect, it } from "vitest"
-import { designOf } from "../../src/swarm/durable/joints/setting.js"
-import { drawsOf, profiles, runRange } from "../../src/swarm/run.js"
-import { Summary } from "../../src/swarm/Summary.js"
+import { designOf } from "./durable/joints/setting.js"
+import { drawsOf, profiles, runRange } from "./run.js"
+import { Summary } from "./Summary.js"
 import { isSoak, scaled } from "../scale.js"
 
 const run = async (seed: number, options = {}) => {

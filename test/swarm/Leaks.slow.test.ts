@@ -2,12 +2,12 @@
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { expect, it } from "vitest"
-import * as Raft from "../../src/services/Raft.js"
+import * as Raft from "../../src/services/consensus/Raft.js"
 import { Storage } from "../../src/storage/Storage.js"
-import { raft } from "../../src/swarm/foundations/algorithms.js"
-import { runRange } from "../../src/swarm/run.js"
-import type { Foundation, Workload } from "../../src/swarm/Workload.js"
-import { store } from "../../src/swarm/workloads/store.js"
+import { raft } from "./foundations/algorithms.js"
+import { runRange } from "./run.js"
+import type { Foundation, Workload } from "./Workload.js"
+import { store } from "./workloads/store.js"
 
 /** Returns the first violation of a store whose state is in pages, on a layer that may replace the storage. */
 const violationOn = async (below: Layer.Layer<never, never, Storage>) => {

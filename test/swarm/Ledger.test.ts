@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest"
-import { Ledger } from "../../src/swarm/judges/Ledger.js"
+import { Ledger } from "./judges/Ledger.js"
 
 /** The ledger of a counter, and the properties that it finds violated. */
 const counter = () => {

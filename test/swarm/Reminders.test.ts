@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest"
-import { earlyPulse } from "../../src/swarm/durable/Reminders.js"
-import { day } from "../../src/swarm/durable/Setting.js"
+import { earlyPulse } from "./durable/Reminders.js"
+import { day } from "./durable/Setting.js"
 
 const isEarly = (...times) => earlyPulse({ kind: "cron", millis: day }, times.map(Date.parse), 0) !== undefined
 

@@ -3,7 +3,7 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
-import { requestMark } from "../../declare/internal/messageClass.js"
+import { requestMark } from "../declare/internal/messageClass.js"
 
 /** A declared failure of a request's handler. */
 export class Declared {

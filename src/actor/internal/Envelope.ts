@@ -4,7 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import { Answered } from "../../declare/internal/Answered.js"
+import { Answered } from "../declare/internal/Answered.js"
 import type { Address, Terminated } from "../DeathWatch.js"
 import type { Deadlines } from "./Deadlines.js"
 import { isRequest } from "./DeclaredFailures.js"

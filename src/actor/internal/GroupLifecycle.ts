@@ -8,7 +8,7 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Durations from "../../time/Durations.js"
+import * as Durations from "../../edition/time/Durations.js"
 import type { SpawnError } from "../ActorError.js"
 import type { Reason } from "../DeathWatch.js"
 import * as Mailbox from "../Mailbox.js"

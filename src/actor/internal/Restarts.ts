@@ -2,7 +2,7 @@
 import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
-import * as Durations from "../../time/Durations.js"
+import * as Durations from "../../edition/time/Durations.js"
 import { Ring } from "./Ring.js"
 import type { Supervision } from "./types.js"
 

@@ -3,7 +3,7 @@
  * message, and V8 gives each such function a prototype of its own. That costs several times as much as the rest of a message.
  */
 import * as Effect from "effect/Effect"
-import type { Program } from "../../declare/internal/generators.js"
+import type { Program } from "../declare/internal/generators.js"
 import { running } from "./fiber.js"
 
 /** `instanceof` only follows prototypes, whereas a lookup of `Symbol.toStringTag` is slow among states of many shapes. */

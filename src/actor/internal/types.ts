@@ -11,15 +11,15 @@ import type * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
 import type * as Stream from "effect/Stream"
 import type * as NodeId from "../../core/NodeId.js"
-import type { AnyClass, AnyRequest, Failure, Streamed, Success, Tagged } from "../../declare/internal/messages.js"
-import type { Backoff, Supervision } from "../../declare/internal/supervision.js"
+import type { AnyClass, AnyRequest, Failure, Streamed, Success, Tagged } from "../declare/internal/messages.js"
+import type { Backoff, Supervision } from "../declare/internal/supervision.js"
 import type { SpawnError, StashFull } from "../ActorError.js"
 import type { DeadLetter } from "../DeadLetters.js"
 import type { Address, Reason, Terminated } from "../DeathWatch.js"
 import type { Mailbox } from "../Mailbox.js"
 
-export type * from "../../declare/internal/messages.js"
-export type * from "../../declare/internal/supervision.js"
+export type * from "../declare/internal/messages.js"
+export type * from "../declare/internal/supervision.js"
 
 /**
  * A named behaviour. It handles messages `M`, may fail to start with `E`, and requires the services `R`.

@@ -1,6 +1,6 @@
 /** Compares the data of a replica with the settings of its node, and words each contradiction in those settings. */
 import { shown } from "../../core/internal/settingText.js"
-import type { StartError, Status } from "../../services/ReplicatedStateMachine.js"
+import type { StartError, Status } from "../../services/consensus/ReplicatedStateMachine.js"
 import { isJoining, listedIn } from "./consensus.js"
 import type { Plan } from "./settings/plan.js"
 

@@ -8,11 +8,11 @@ import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { join } from "node:path"
 import * as Network from "../../network/Network.js"
-import { usualLostAfter } from "../../services/internal/cluster-node/lostAfter.js"
-import type { ConsensusService } from "../../services/ReplicatedStateMachine.js"
+import { usualLostAfter } from "../../services/internal/lostAfter.js"
+import type { ConsensusService } from "../../services/consensus/ReplicatedStateMachine.js"
 import type * as Storage from "../../storage/Storage.js"
 import { StorageFailed } from "../../storage/StorageError.js"
-import * as Durations from "../../time/Durations.js"
+import * as Durations from "../../edition/time/Durations.js"
 import type { Operated } from "./admin/handlers.js"
 import { tolerateFullLog } from "./fullLog.js"
 import { harnessedNode } from "./harnessed.js"
@@ -75,7 +75,7 @@ export const networkOf = (
     if (connections?.network !== undefined) return yield* connections.network(limits)
     if (tcp === undefined) return yield* built(Network.Network, Network.layerMemory())
     const { listen, memberTls, peers, secret } = tcp
-    const Secrets = yield* Effect.promise(() => import("../../http/secrets.js"))
+    const Secrets = yield* Effect.promise(() => import("../http/secrets.js"))
     const secrets = yield* Effect.mapError(Secrets.read({ memberTls }), ({ message }) => refusal(message))
     const renewed = yield* Queue.sliding<Network.TlsOptions>(1)
     yield* Secrets.follow({ memberTls }, secrets, {

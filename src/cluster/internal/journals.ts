@@ -1,7 +1,7 @@
 /** What a node knows of the journals in its folder, also of those whose services this release does not run. */
 import * as Effect from "effect/Effect"
 import * as NodeId from "../../core/NodeId.js"
-import { keptJournalOf } from "../../services/internal/replica/upgrade/KeptStates.js"
+import { keptJournalOf } from "../../services/consensus/internal/replica/upgrade/KeptStates.js"
 import type { StorageService } from "../../storage/Storage.js"
 import type { OpenError } from "../../storage/StorageError.js"
 import { listedIn } from "./consensus.js"

@@ -21,7 +21,7 @@ import {
   Generations,
   type NodeDeclaration,
   type NodeDeclarations
-} from "../../services/internal/replica/members/nodeDeclaration.js"
+} from "../../services/consensus/internal/replica/members/nodeDeclaration.js"
 import type { OpenError } from "../../storage/StorageError.js"
 import type { Foundation } from "./foundation.js"
 import { type Journals, pastDataJournal } from "./journals.js"

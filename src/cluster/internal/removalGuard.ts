@@ -3,8 +3,8 @@
  * machine would keep its former members, and when a release brings it back, they may all be gone. So the removal is
  * refused if a member has such a machine, and also if this node cannot tell.
  */
-import type { MemberChange } from "../../services/internal/replica/members/machines.js"
-import type { Heard, NodeDeclaration } from "../../services/internal/replica/members/nodeDeclaration.js"
+import type { MemberChange } from "../../services/consensus/internal/replica/members/machines.js"
+import type { Heard, NodeDeclaration } from "../../services/consensus/internal/replica/members/nodeDeclaration.js"
 
 export type Removal = Extract<MemberChange, { readonly _tag: "Remove" }>
 

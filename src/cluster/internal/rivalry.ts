@@ -21,7 +21,7 @@
  */
 import { acceptance, foreignData } from "../../node/internal/identity/policy.js"
 import { areApart, type History } from "../../node/internal/identity/rules.js"
-import type { Meeting, Rivals, Standing } from "../../services/internal/replica/members/nodeDeclaration.js"
+import type { Meeting, Rivals, Standing } from "../../services/consensus/internal/replica/members/nodeDeclaration.js"
 
 /** What a node that is connected says of itself. */
 export interface Peer {

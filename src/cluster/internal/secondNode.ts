@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { resolve } from "node:path"
-import { formatAddress } from "../../input/address.js"
+import { formatAddress } from "../input/address.js"
 import { describeDatabase, type Plan } from "./settings/plan.js"
 
 /** What a node uses alone, in the words of a message. */

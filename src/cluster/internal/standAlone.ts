@@ -4,7 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
-import type { Listing, MemberChange } from "../../services/internal/replica/members/machines.js"
+import type { Listing, MemberChange } from "../../services/consensus/internal/replica/members/machines.js"
 import type { OpenError } from "../../storage/StorageError.js"
 import type { Algorithm } from "./Algorithm.js"
 import { consensusOf } from "./consensus.js"

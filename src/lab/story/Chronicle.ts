@@ -2,7 +2,7 @@
  * The journal of all nodes of one run, in bounded memory. It knows what no single node does: who has sent a message, and
  * what has become of a step whose node has died.
  */
-import type { JournalRecord, JournalService, StepRecord } from "../../durable/internal/journal/Journal.js"
+import type { JournalRecord, JournalService, StepRecord } from "../../durable/actors/internal/journal/Journal.js"
 import { nameOf } from "./scenes.js"
 import { changesOf, show } from "./values.js"
 import { lockIn, withVerdicts } from "./verdicts.js"

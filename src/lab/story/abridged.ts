@@ -2,7 +2,7 @@
  * Shortens a story to what probably matters, and says what it has left out. Nothing here knows what a failed assertion
  * depends on. So it follows the actors that the failure names, and those to which something unusual has happened.
  */
-import type { JournalRecord } from "../../durable/internal/journal/Journal.js"
+import type { JournalRecord } from "../../durable/actors/internal/journal/Journal.js"
 import type { Scene } from "./scenes.js"
 import { atMost, counted, plain } from "./values.js"
 

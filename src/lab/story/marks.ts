@@ -2,7 +2,7 @@
  * The part of a story that tells of plain actors and their callers. Their states may change in place, so their records
  * are notes that were put into words at once.
  */
-import type { JournalRecord, NoteRecord } from "../../durable/internal/journal/Journal.js"
+import type { JournalRecord, NoteRecord } from "../../durable/actors/internal/journal/Journal.js"
 import type { Kind } from "../explorer/Trace.js"
 
 /** How the page draws a note. */

@@ -1,5 +1,5 @@
 /** Draws a story with the explorer's diagram: a lane for each actor, and the faults across them. It needs no script. */
-import type { JournalRecord } from "../../durable/internal/journal/Journal.js"
+import type { JournalRecord } from "../../durable/actors/internal/journal/Journal.js"
 import { documentOf, timeline } from "../explorer/internal/page/frame.js"
 import { geometryOf, wrapped } from "../explorer/internal/page/geometry.js"
 import { cut, element, escape } from "../explorer/internal/page/markup.js"

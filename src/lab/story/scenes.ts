@@ -1,5 +1,5 @@
 /** Puts records into words. Both the text and the page show these scenes. */
-import type { JobRecord, JournalRecord, NoteRecord, StepRecord } from "../../durable/internal/journal/Journal.js"
+import type { JobRecord, JournalRecord, NoteRecord, StepRecord } from "../../durable/actors/internal/journal/Journal.js"
 import { markOf } from "./marks.js"
 import { atMost, changesOf, plain, show } from "./values.js"
 

@@ -1,5 +1,5 @@
 /** Tells records as numbered lines. */
-import type { JournalRecord } from "../../durable/internal/journal/Journal.js"
+import type { JournalRecord } from "../../durable/actors/internal/journal/Journal.js"
 import { type Scene, scenesOf } from "./scenes.js"
 
 export { show } from "./values.js"

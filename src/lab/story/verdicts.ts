@@ -1,5 +1,5 @@
 /** A prepared step is recorded before anybody knows whether it takes effect. A later note of its actor says that. */
-import type { JournalRecord, NoteRecord, StepRecord } from "../../durable/internal/journal/Journal.js"
+import type { JournalRecord, NoteRecord, StepRecord } from "../../durable/actors/internal/journal/Journal.js"
 
 const isPrepared = ({ outcome, part }: StepRecord): boolean => part?.isLast === false && outcome === "succeeded"
 

@@ -21,7 +21,7 @@ import { Note } from "../../actor/internal/Envelope.js"
 import * as Mailbox from "../../actor/Mailbox.js"
 import type { Self } from "../../actor/Self.js"
 import * as Clocks from "../../edition/Clocks.js"
-import * as Durations from "../../time/Durations.js"
+import * as Durations from "../../edition/time/Durations.js"
 
 /**
  * Actors count as idle after this number of turns of the event loop without a ready actor. A fiber that passes on work

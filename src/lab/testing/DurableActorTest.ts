@@ -12,8 +12,8 @@ import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import type { AnyRequest, Failure, Success, Tagged } from "../../actor/Actor.js"
 import { Purpose } from "../../cluster/internal/purpose.js"
-import type { JobWork, Needs as NeedsOfAll } from "../../declare/internal/generators.js"
-import type { NeedsOf } from "../../declare/internal/types.js"
+import type { JobWork, Needs as NeedsOfAll } from "../../actor/declare/internal/generators.js"
+import type { NeedsOf } from "../../actor/declare/internal/types.js"
 import type {
   Behavior,
   CallOptions,
@@ -22,9 +22,9 @@ import type {
   OutcomeUnknown,
   Refused,
   Type
-} from "../../durable/DurableActor.js"
-import type * as DurableActors from "../../durable/DurableActors.js"
-import type { Provided } from "../../durable/internal/attachments.js"
+} from "../../durable/actors/DurableActor.js"
+import type * as DurableActors from "../../durable/actors/DurableActors.js"
+import type { Provided } from "../../durable/actors/internal/attachments.js"
 import { advanceTestClock } from "./internal/durable/advance.js"
 import * as internal from "./internal/durable/run.js"
 

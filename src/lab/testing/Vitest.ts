@@ -6,7 +6,7 @@
 import { it as effectIt } from "@effect/vitest"
 import type * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
-import { shellWord } from "../../input/shellWord.js"
+import { shellWord } from "../../cluster/input/shellWord.js"
 import type * as ActorCheck from "../applications/ActorCheck.js"
 import { checkAsPromise } from "../applications/internal/check.js"
 import type { WithServices } from "../applications/internal/types.js"

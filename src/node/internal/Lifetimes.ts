@@ -7,7 +7,7 @@
 import * as Effect from "effect/Effect"
 import * as Scope from "effect/Scope"
 import { shielded } from "../../edition/Waits.js"
-import * as Standstill from "../../time/Standstill.js"
+import * as Standstill from "../../edition/time/Standstill.js"
 
 /** It follows the 5 seconds that the actor gives its finalizers. */
 const closingMillis = 20_000

@@ -5,7 +5,7 @@
  * @since 0.1.0
  */
 export * as Ballot from "./Ballot.js"
-export * as Invariants from "./Invariants.js"
+export * as Invariants from "../../lab/catalogue/invariants/paxos/Invariants.js"
 export * as Paxos from "./Paxos.js"
 export * as Rules from "./Rules.js"
 export type * as Types from "./Types.js"

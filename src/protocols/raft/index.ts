@@ -5,12 +5,12 @@
  * @since 0.1.0
  */
 export * as Admission from "./Admission.js"
-export * as ClientInvariants from "./ClientInvariants.js"
+export * as ClientInvariants from "../../lab/catalogue/invariants/raft/ClientInvariants.js"
 export * as Config from "./Config.js"
-export * as Invariants from "./Invariants.js"
+export * as Invariants from "../../lab/catalogue/invariants/raft/Invariants.js"
 export type * as Members from "./Members.js"
-export { Monitor } from "./Monitor.js"
+export { Monitor } from "../../lab/catalogue/invariants/raft/Monitor.js"
 export * as Raft from "./Raft.js"
 export * as Rules from "./Rules.js"
-export * as StepInvariants from "./StepInvariants.js"
+export * as StepInvariants from "../../lab/catalogue/invariants/raft/StepInvariants.js"
 export type * as Types from "./Types.js"

@@ -3,7 +3,7 @@
  * `Protocol`.
  *
  * The checker and the simulator use it, so they see the whole system. In production the application encodes and
- * restores images outside the protocol step (`services/internal/replica/snapshot/writer` and `restoring`).
+ * restores images outside the protocol step (`services/consensus/internal/replica/snapshot/writer` and `restoring`).
  *
  * The application answers every question, at any later time, unless the node crashes first. It may answer twice, and
  * for an index that the protocol did not ask about. It may be unable to restore an image. It may also request a

@@ -6,7 +6,7 @@
  * was restarted with another list.
  * Model: that of the protocol. Membership changes are entries of the log and override the origin.
  * Non-goals: to judge a list that contradicts the data. The code that starts the node does this
- * (`services/internal/replica/origin`).
+ * (`services/consensus/internal/replica/origin`).
  *
  * @since 0.2.0
  */

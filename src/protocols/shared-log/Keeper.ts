@@ -1,6 +1,6 @@
 /**
  * The log as one more node, so that the simulator and the checker see the whole system. In production, a database or
- * another engine keeps the log with the same guarantees (`services/SharedLog`).
+ * another engine keeps the log with the same guarantees (`services/consensus/SharedLog`).
  *
  * If the network repeats an append, this node writes it twice. Engines do not, but sessions must not depend on that.
  * Random choices decide whether positions have gaps, and whether the answer to an append has the position before it.

@@ -3,7 +3,7 @@
  *
  * Guarantee: all nodes apply the same operations in the order of the log, and execute each command of a session exactly
  * once. A read sees every command that was answered before the read began. Both hold if the log keeps its guarantees
- * (`services/SharedLog`). The log may be slow or unreachable, and may leave the outcome of an append unknown.
+ * (`services/consensus/SharedLog`). The log may be slow or unreachable, and may leave the outcome of an append unknown.
  * Model: asynchronous. Messages may be lost, repeated and reordered. Nodes crash and restart. The log survives.
  *
  * ```

@@ -4,10 +4,10 @@ import * as ParseResult from "effect/ParseResult"
 import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
-import * as Api from "../../contract/api.js"
+import * as Api from "../../cluster/contract/api.js"
 import * as Sides from "../../edition/Sides.js"
-import { parseJson } from "../../http/json.js"
-import type { OutcomeUnknown, Unavailable } from "../../services/ReplicatedStateMachine.js"
+import { parseJson } from "../../cluster/http/json.js"
+import type { OutcomeUnknown, Unavailable } from "../../services/consensus/ReplicatedStateMachine.js"
 import type { Unreadable } from "./requestBody.js"
 
 export const badRequest = (message: string): Api.BadRequest => new Api.BadRequest({ executed: false, message })

@@ -1,7 +1,7 @@
 /** Reads the body of a request, with a maximum size. */
 import { Buffer, isUtf8 } from "node:buffer"
 import type * as Http from "node:http"
-import { arriving } from "../../http/budget.js"
+import { arriving } from "../../cluster/http/budget.js"
 
 /** Why a body is not text. */
 export type Unreadable = "TooLarge" | "NotUtf8" | "Incomplete" | "Overloaded"

@@ -7,9 +7,9 @@
 import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
 import type * as Http from "node:http"
-import { NotExecuted } from "../../contract/api.js"
-import type { Answer } from "../../http/answer.js"
-import type { Family } from "../../http/prometheus.js"
+import { NotExecuted } from "../../cluster/contract/api.js"
+import type { Answer } from "../../cluster/http/answer.js"
+import type { Family } from "../../cluster/http/prometheus.js"
 import type { Request, Response } from "./routing.js"
 
 /** How long streams may take for their last events. */

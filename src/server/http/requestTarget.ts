@@ -6,7 +6,7 @@
  */
 import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
-import { type Group, groups, type Route } from "../../contract/api.js"
+import { type Group, groups, type Route } from "../../cluster/contract/api.js"
 import type { Objection } from "./requestTerms.js"
 import { hasBody, isBlank, isWrite, needlessBody, objectionTo, queryOf } from "./requestTerms.js"
 import { text } from "./requestText.js"

@@ -1,6 +1,6 @@
 /** The body of a request, as an Effect. */
 import * as Effect from "effect/Effect"
-import type * as Api from "../../contract/api.js"
+import type * as Api from "../../cluster/contract/api.js"
 import { unreadable } from "./refusals.js"
 import { readBytes, readText } from "./requestBody.js"
 import type { Request } from "./routing.js"

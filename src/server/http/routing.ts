@@ -10,9 +10,9 @@ import * as Runtime from "effect/Runtime"
 import * as Schema from "effect/Schema"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
-import * as Api from "../../contract/api.js"
+import * as Api from "../../cluster/contract/api.js"
 import { statusOf } from "../../edition/Annotations.js"
-import type { Answer } from "../../http/answer.js"
+import type { Answer } from "../../cluster/http/answer.js"
 import { badRequest } from "./refusals.js"
 
 export type Headers = { readonly [name: string]: string | undefined }

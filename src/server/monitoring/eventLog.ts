@@ -1,5 +1,5 @@
 /** The last events of a member, for people: who leads, and who takes part. */
-import type { Status } from "../../services/ReplicatedStateMachine.js"
+import type { Status } from "../../services/consensus/ReplicatedStateMachine.js"
 
 export interface Event {
   /** In UTC. */

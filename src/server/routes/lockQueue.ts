@@ -19,16 +19,16 @@ import { claimKey } from "../../protocols/key-value/Claims.js"
 import type { Entry } from "../../protocols/key-value/Entries.js"
 import { entryOf, EntryStore } from "../../protocols/key-value/Entries.js"
 import type { Store } from "../../protocols/key-value/KeyValue.js"
-import { claimType, isClaim } from "../../services/internal/key-value/claimMarks.js"
-import type { KeyValueService } from "../../services/KeyValue.js"
-import { LeaseNotFound } from "../../services/KeyValue.js"
+import { claimType, isClaim } from "../../services/key-value/internal/claimMarks.js"
+import type { KeyValueService } from "../../services/key-value/KeyValue.js"
+import { LeaseNotFound } from "../../services/key-value/KeyValue.js"
 import type {
   OutcomeUnknown,
   ProposeOptions,
   ReadLevel,
   ReadOptions,
   Unavailable
-} from "../../services/ReplicatedStateMachine.js"
+} from "../../services/consensus/ReplicatedStateMachine.js"
 
 /** A claim to a lock. */
 export interface Claim {

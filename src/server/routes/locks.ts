@@ -1,9 +1,9 @@
 /** The routes for locks and elections. */
 import * as Effect from "effect/Effect"
-import * as Api from "../../contract/api.js"
+import * as Api from "../../cluster/contract/api.js"
 import * as Sides from "../../edition/Sides.js"
-import type { KeyValueService, LeaseNotFound } from "../../services/KeyValue.js"
-import type { OutcomeUnknown, ProposeOptions, Unavailable } from "../../services/ReplicatedStateMachine.js"
+import type { KeyValueService, LeaseNotFound } from "../../services/key-value/KeyValue.js"
+import type { OutcomeUnknown, ProposeOptions, Unavailable } from "../../services/consensus/ReplicatedStateMachine.js"
 import { claimOf, failure, notExecuted } from "../http/refusals.js"
 import { text } from "../http/requestText.js"
 import type { Handlers, Headers, Request } from "../http/routing.js"

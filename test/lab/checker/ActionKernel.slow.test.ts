@@ -1,6 +1,6 @@
 /** A search that expands many states together gives the same result as one that expands them one at a time. */
 import { describe, expect, it, vi } from "@effect/vitest"
-import { twoPhaseCommit } from "synod/catalogue/published/TwoPhaseCommit"
+import { twoPhaseCommit } from "synod/lab/catalogue/published/TwoPhaseCommit"
 import * as Choice from "synod/core/Choice"
 import type { Options } from "synod/lab/checker/Checker"
 import { check, start } from "synod/lab/checker/Checker"

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as FastCheck from "effect/FastCheck"
-import { twoPhaseCommit } from "synod/catalogue/published/TwoPhaseCommit"
+import { twoPhaseCommit } from "synod/lab/catalogue/published/TwoPhaseCommit"
 import { check } from "synod/lab/checker/Checker"
 import { Entry, Frontier } from "synod/lab/checker/internal/search/Frontier"
 import { Grid } from "synod/lab/checker/internal/tables/Grid"

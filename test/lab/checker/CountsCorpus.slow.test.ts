@@ -1,9 +1,9 @@
 /** Searches that check properties visit the published numbers of states. */
 import { describe, expect, it } from "@effect/vitest"
-import { singleDecreePaxos } from "synod/catalogue/published/SingleDecreePaxos"
-import { twoPhaseCommit } from "synod/catalogue/published/TwoPhaseCommit"
+import { singleDecreePaxos } from "synod/lab/catalogue/published/SingleDecreePaxos"
+import { twoPhaseCommit } from "synod/lab/catalogue/published/TwoPhaseCommit"
 import { check, checkSystem } from "synod/lab/checker/Checker"
-import { openCounts } from "../../catalogue/models/corpus.js"
+import { openCounts } from "../catalogue/models/corpus.js"
 import { networks } from "./networks.js"
 
 const rowsOf = (model: string) =>

@@ -1,6 +1,6 @@
 /** The checker reports steps that never happen, and claims that were never tested. */
 import { expect, it } from "@effect/vitest"
-import { twoPhaseCommit } from "synod/catalogue/published/TwoPhaseCommit"
+import { twoPhaseCommit } from "synod/lab/catalogue/published/TwoPhaseCommit"
 import { check, checkSystem } from "synod/lab/checker/Checker"
 import * as ActionModel from "synod/lab/model/ActionModel"
 import * as F from "synod/lab/model/Formula"

@@ -4,8 +4,8 @@
  */
 import { describe, expect, it } from "@effect/vitest"
 import * as FastCheck from "effect/FastCheck"
-import { alternatingBit } from "synod/catalogue/published/AlternatingBit"
-import { twoPhaseCommit } from "synod/catalogue/published/TwoPhaseCommit"
+import { alternatingBit } from "synod/lab/catalogue/published/AlternatingBit"
+import { twoPhaseCommit } from "synod/lab/catalogue/published/TwoPhaseCommit"
 import { check, start } from "synod/lab/checker/Checker"
 import { Narrow, Wide } from "synod/lab/checker/internal/tables/Columns"
 import type { Property } from "synod/lab/model/ActionModel"

@@ -1,8 +1,8 @@
 /** A search with little memory: the same states and verdicts, and traces that are runs of the model. */
 import { expect, it } from "@effect/vitest"
 import * as FastCheck from "effect/FastCheck"
-import { peterson } from "synod/catalogue/published/Peterson"
-import { singleDecreePaxos } from "synod/catalogue/published/SingleDecreePaxos"
+import { peterson } from "synod/lab/catalogue/published/Peterson"
+import { singleDecreePaxos } from "synod/lab/catalogue/published/SingleDecreePaxos"
 import type { Options } from "synod/lab/checker/Checker"
 import { check, checkSystem, start } from "synod/lab/checker/Checker"
 import * as ActionModel from "synod/lab/model/ActionModel"

@@ -1,9 +1,9 @@
 /** Symmetry reduction for systems of nodes. */
 import { describe, expect, it } from "@effect/vitest"
-import * as Catalog from "synod/catalogue/Catalog"
-import { raft } from "synod/catalogue/checked/Raft"
-import { singleCopyRegister } from "synod/catalogue/published/SingleCopyRegister"
-import { singleDecreePaxos } from "synod/catalogue/published/SingleDecreePaxos"
+import * as Catalog from "synod/lab/catalogue/Catalog"
+import { raft } from "synod/lab/catalogue/checked/Raft"
+import { singleCopyRegister } from "synod/lab/catalogue/published/SingleCopyRegister"
+import { singleDecreePaxos } from "synod/lab/catalogue/published/SingleDecreePaxos"
 import * as NodeId from "synod/core/NodeId"
 import type * as Protocol from "synod/core/Protocol"
 import type { Report } from "synod/lab/checker/Checker"

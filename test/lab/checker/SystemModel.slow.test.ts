@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import { singleDecreePaxos } from "synod/catalogue/published/SingleDecreePaxos"
+import { singleDecreePaxos } from "synod/lab/catalogue/published/SingleDecreePaxos"
 import * as NodeId from "synod/core/NodeId"
 import type * as Protocol from "synod/core/Protocol"
 import { checkSystem } from "synod/lab/checker/Checker"

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as Rows from "synod/catalogue/packs/Rows"
+import * as Rows from "synod/lab/catalogue/packs/Rows"
 import * as NodeId from "synod/core/NodeId"
 import type * as Protocol from "synod/core/Protocol"
 import { begin, isAsDocumented, verify } from "synod/lab/checker/Verifier"

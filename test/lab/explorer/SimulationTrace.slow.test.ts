@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as RaftKeyValue from "synod/catalogue/scenarios/RaftKeyValue"
+import * as RaftKeyValue from "synod/lab/catalogue/scenarios/RaftKeyValue"
 import { toHtml } from "synod/lab/explorer/Html"
 import * as SimulationTrace from "synod/lab/explorer/SimulationTrace"
 import type { Trace } from "synod/lab/explorer/Trace"

@@ -1,7 +1,7 @@
-/** The search of a partitioned graph, to exhaustion. Its planted bugs are found by `test/catalogue/mutants`. */
+/** The search of a partitioned graph, to exhaustion. Its planted bugs are found by `test/lab/catalogue/mutants`. */
 import { describe, expect, it } from "@effect/vitest"
 import { checkSystem } from "synod/lab/checker/Checker"
-import { breadthFirstSearch } from "../../../src/catalogue/checked/BreadthFirstSearch.js"
+import { breadthFirstSearch } from "../../../src/lab/catalogue/checked/BreadthFirstSearch.js"
 import { isSoak } from "../../scale.js"
 
 const bounds = {

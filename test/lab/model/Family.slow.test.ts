@@ -2,7 +2,7 @@
  * The smaller algorithms, each checked to exhaustion with the bounds of `synod check NAME`. Every claim holds.
  */
 import { describe, expect, it } from "@effect/vitest"
-import * as Catalog from "synod/catalogue/Catalog"
+import * as Catalog from "synod/lab/catalogue/Catalog"
 import type { Report } from "synod/lab/checker/Checker"
 import { check, checkSystem } from "synod/lab/checker/Checker"
 import { inSoak, sized } from "../../scale.js"

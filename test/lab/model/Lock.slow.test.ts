@@ -1,9 +1,9 @@
-/** The lock machine and its leases, to exhaustion. Their planted bugs are found by `test/catalogue/mutants`. */
+/** The lock machine and its leases, to exhaustion. Their planted bugs are found by `test/lab/catalogue/mutants`. */
 import { describe, expect, it } from "@effect/vitest"
 import { check } from "synod/lab/checker/Checker"
-import { lock } from "../../../src/catalogue/checked/Lock.js"
-import { lockHandOver } from "../../../src/catalogue/checked/LockHandOver.js"
-import { lockLease } from "../../../src/catalogue/checked/LockLease.js"
+import { lock } from "../../../src/lab/catalogue/checked/Lock.js"
+import { lockHandOver } from "../../../src/lab/catalogue/checked/LockHandOver.js"
+import { lockLease } from "../../../src/lab/catalogue/checked/LockLease.js"
 import { isSoak, sized } from "../../scale.js"
 
 /** Checks that every claim holds in every state. */

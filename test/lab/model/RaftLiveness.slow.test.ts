@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as Catalog from "synod/catalogue/Catalog"
-import { raftLivenessEntry } from "synod/catalogue/checked/RaftLiveness"
+import * as Catalog from "synod/lab/catalogue/Catalog"
+import { raftLivenessEntry } from "synod/lab/catalogue/checked/RaftLiveness"
 import { checkSystem } from "synod/lab/checker/Checker"
 import { agree } from "./twin.js"
 

@@ -1,10 +1,10 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as Catalog from "synod/catalogue/Catalog"
-import type { Words } from "synod/catalogue/checked/Raft"
-import { raftMembers, raftMembersEntry } from "synod/catalogue/checked/RaftMembers"
+import * as Catalog from "synod/lab/catalogue/Catalog"
+import type { Words } from "synod/lab/catalogue/checked/Raft"
+import { raftMembers, raftMembersEntry } from "synod/lab/catalogue/checked/RaftMembers"
 import { checkSystem } from "synod/lab/checker/Checker"
 import type { Values } from "synod/lab/model/Entry"
-import { asOne } from "../../catalogue/mutants/finding.js"
+import { asOne } from "../catalogue/mutants/finding.js"
 import { inSoak, sized } from "../../scale.js"
 
 type Given = Parameters<typeof raftMembers>[0]

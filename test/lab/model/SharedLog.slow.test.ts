@@ -1,6 +1,6 @@
 import { expect, it } from "@effect/vitest"
-import type { Options } from "synod/catalogue/checked/SharedLog"
-import { sharedLog } from "synod/catalogue/checked/SharedLog"
+import type { Options } from "synod/lab/catalogue/checked/SharedLog"
+import { sharedLog } from "synod/lab/catalogue/checked/SharedLog"
 import { checkSystem } from "synod/lab/checker/Checker"
 
 const none = { nodes: 2, proposals: 0, reads: 0, beats: 0, crashes: 0, restarts: 0, rules: undefined }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as FastCheck from "effect/FastCheck"
-import { singleDecreePaxos } from "synod/catalogue/published/SingleDecreePaxos"
+import { singleDecreePaxos } from "synod/lab/catalogue/published/SingleDecreePaxos"
 import { encode } from "synod/core/Canonical"
 import { Entry } from "synod/lab/checker/internal/search/Frontier"
 import { SystemSpace } from "synod/lab/checker/internal/space/SystemSpace"

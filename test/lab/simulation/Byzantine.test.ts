@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as ConsistentBroadcast from "../../../src/catalogue/scenarios/ConsistentBroadcast.js"
-import * as RaftKeyValue from "../../../src/catalogue/scenarios/RaftKeyValue.js"
+import * as ConsistentBroadcast from "../../../src/lab/catalogue/scenarios/ConsistentBroadcast.js"
+import * as RaftKeyValue from "../../../src/lab/catalogue/scenarios/RaftKeyValue.js"
 import type { NodeId } from "../../../src/core/NodeId.js"
 import type * as Protocol from "../../../src/core/Protocol.js"
 import { Recorder } from "../../../src/core/Recorder.js"

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as Catalog from "synod/catalogue/scenarios/Catalog"
+import * as Catalog from "synod/lab/catalogue/scenarios/Catalog"
 import type { FaultKind, Strategy } from "synod/lab/simulation/Faults"
 import { ofSystem } from "synod/lab/simulation/ModelScenario"
 import * as Simulation from "synod/lab/simulation/Simulation"

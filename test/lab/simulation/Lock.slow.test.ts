@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as Catalog from "synod/catalogue/scenarios/Catalog"
-import * as Lock from "synod/catalogue/scenarios/Lock"
+import * as Catalog from "synod/lab/catalogue/scenarios/Catalog"
+import * as Lock from "synod/lab/catalogue/scenarios/Lock"
 import * as Simulation from "synod/lab/simulation/Simulation"
 import { scaled, sized } from "../../scale.js"
 

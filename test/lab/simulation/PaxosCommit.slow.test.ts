@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
-import type { Mutant } from "synod/catalogue/checked/PaxosCommitBugs"
-import * as PaxosCommit from "synod/catalogue/scenarios/PaxosCommit"
+import type { Mutant } from "synod/lab/catalogue/checked/PaxosCommitBugs"
+import * as PaxosCommit from "synod/lab/catalogue/scenarios/PaxosCommit"
 import * as Simulation from "synod/lab/simulation/Simulation"
 import { inSoak, scaled } from "../../scale.js"
 

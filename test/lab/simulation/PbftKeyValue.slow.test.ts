@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
-import { bugs } from "synod/catalogue/checked/PbftBugs"
-import * as PbftKeyValue from "synod/catalogue/scenarios/PbftKeyValue"
+import { bugs } from "synod/lab/catalogue/checked/PbftBugs"
+import * as PbftKeyValue from "synod/lab/catalogue/scenarios/PbftKeyValue"
 import * as Simulation from "synod/lab/simulation/Simulation"
 import { inSoak, isSoak, scaled, sized } from "../../scale.js"
 

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
-import { bugs } from "synod/catalogue/checked/SharedLog"
-import * as SharedLogKeyValue from "synod/catalogue/scenarios/SharedLogKeyValue"
+import { bugs } from "synod/lab/catalogue/checked/SharedLog"
+import * as SharedLogKeyValue from "synod/lab/catalogue/scenarios/SharedLogKeyValue"
 import * as Simulation from "synod/lab/simulation/Simulation"
 import { scaled, seedsTo } from "../../scale.js"
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
-import type { Mutant } from "synod/catalogue/checked/SortBugs"
-import * as Sort from "synod/catalogue/scenarios/Sort"
+import type { Mutant } from "synod/lab/catalogue/checked/SortBugs"
+import * as Sort from "synod/lab/catalogue/scenarios/Sort"
 import * as Simulation from "synod/lab/simulation/Simulation"
 import { inSoak } from "../../scale.js"
 

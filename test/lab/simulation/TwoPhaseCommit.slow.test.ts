@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
-import { bugs } from "synod/catalogue/checked/TwoPhaseCommitBugs"
-import * as TwoPhaseCommit from "synod/catalogue/scenarios/TwoPhaseCommit"
+import { bugs } from "synod/lab/catalogue/checked/TwoPhaseCommitBugs"
+import * as TwoPhaseCommit from "synod/lab/catalogue/scenarios/TwoPhaseCommit"
 import * as Simulation from "synod/lab/simulation/Simulation"
 import { inSoak, scaled } from "../../scale.js"
 

@@ -1,6 +1,6 @@
 import { Data, Duration, HashMap, Option, Redacted, Schema } from "effect"
 import { describe, expect, it } from "vitest"
-import type { JobRecord } from "../../../src/durable/internal/journal/Journal.js"
+import type { JobRecord } from "../../../src/durable/actors/internal/journal/Journal.js"
 import { abridged } from "../../../src/lab/story/abridged.js"
 import { Chronicle } from "../../../src/lab/story/Chronicle.js"
 import { pageOf } from "../../../src/lab/story/page.js"

@@ -3,7 +3,7 @@ import { Cause, Clock, Deferred, Effect, Fiber, Layer, Schema, Stream, TestClock
 import { execFile } from "node:child_process"
 import { Actor, ActorStore, DurableActor, DurableActors } from "synod/durable"
 import { type Handle, run } from "synod/lab/testing/DurableActorTest"
-import { Journal } from "../../../src/durable/internal/journal/Journal.js"
+import { Journal } from "../../../src/durable/actors/internal/journal/Journal.js"
 
 const day = 86_400_000
 const realDelay = (millis: number) => Effect.promise(() => new Promise<void>((done) => setTimeout(done, millis)))

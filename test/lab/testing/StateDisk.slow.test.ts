@@ -9,13 +9,13 @@ import * as Deterministic from "synod/lab/testing/Deterministic"
 import { StateDisk } from "synod/lab/testing/internal/states/StateDisk"
 import * as Network from "synod/network/Network"
 import * as DiskKeyValue from "synod/services/DiskKeyValue"
-import * as DiskMap from "synod/services/DiskMap"
-import { OtherDevice, type Root } from "synod/services/internal/replica/disk/lmdb/device"
+import * as DiskMap from "synod/services/consensus/DiskMap"
+import { OtherDevice, type Root } from "synod/services/consensus/internal/replica/disk/lmdb/device"
 import { KeyValue } from "synod/services/KeyValue"
 import * as Raft from "synod/services/Raft"
 import * as MemoryDisk from "synod/storage/MemoryDisk"
 import { Storage } from "synod/storage/Storage"
-import { mapLaws } from "../../services/replica/disk/mapLaws.js"
+import { mapLaws } from "../../services/consensus/replica/disk/mapLaws.js"
 
 const open = (disk: StateDisk, folder = "/state") =>
   Effect.suspend(() => Effect.provideService(DiskMap.engine.open(folder), OtherDevice, disk.device()))

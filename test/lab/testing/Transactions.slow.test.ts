@@ -2,7 +2,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Clock, Deferred, Effect, Fiber, Layer, Schema } from "effect"
 import { Actor, ActorNode, ActorStore, DurableActor, DurableActors, Network } from "synod"
-import { makeMemory } from "synod/durable/internal/stores/memory"
+import { makeMemory } from "synod/durable/actors/internal/stores/memory"
 import * as Deterministic from "synod/lab/testing/Deterministic"
 import { run } from "synod/lab/testing/DurableActorTest"
 import * as Nodes from "synod/lab/testing/Nodes"

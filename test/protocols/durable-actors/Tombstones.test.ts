@@ -1,7 +1,7 @@
 import { expect, it } from "@effect/vitest"
-import * as Catalog from "synod/catalogue/Catalog"
-import { production } from "../../../src/catalogue/checked/internal/DurableActors.js"
-import * as System from "../../../src/catalogue/checked/internal/DurableActorsSystem.js"
+import * as Catalog from "synod/lab/catalogue/Catalog"
+import { production } from "../../models/DurableActors.js"
+import * as System from "../../models/DurableActorsSystem.js"
 import { maxTombstones } from "../../../src/protocols/durable-actors/Sessions.js"
 
 const code = production(1)

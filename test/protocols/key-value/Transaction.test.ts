@@ -9,8 +9,8 @@ import { entryOf, EntryStore, ledgerOf } from "synod/protocols/key-value/Entries
 import type { Command, Result } from "synod/protocols/key-value/KeyValue"
 import * as KeyValue from "synod/protocols/key-value/KeyValue"
 import type { LeaseRequest } from "synod/protocols/key-value/Leases"
-import { definition } from "synod/services/internal/key-value/machine"
-import { MemoryPages } from "../../codec/memoryPages.js"
+import { definition } from "synod/services/key-value/internal/machine"
+import { MemoryPages } from "../../network/codec/memoryPages.js"
 import { scaled } from "../../scale.js"
 
 /** A store as plainly as possible: a record of each key, and whether it counts. */

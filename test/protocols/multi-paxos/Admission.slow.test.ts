@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as MultiPaxosKeyValue from "synod/catalogue/scenarios/MultiPaxosKeyValue"
+import * as MultiPaxosKeyValue from "synod/lab/catalogue/scenarios/MultiPaxosKeyValue"
 import type { FaultPlan } from "synod/lab/simulation/Faults"
 import * as Simulation from "synod/lab/simulation/Simulation"
 import { sized } from "../../scale.js"

@@ -1,6 +1,6 @@
 /** Which node takes over the log, and from which node it gets the missing entries. */
 import { describe, expect, it } from "@effect/vitest"
-import type { Vocabulary } from "synod/catalogue/scenarios/MultiPaxosKeyValue"
+import type { Vocabulary } from "synod/lab/catalogue/scenarios/MultiPaxosKeyValue"
 import * as NodeId from "synod/core/NodeId"
 import { machine } from "synod/protocols/key-value/KeyValue"
 import * as Config from "synod/protocols/multi-paxos/Config"

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as Catalog from "synod/catalogue/Catalog"
+import * as Catalog from "synod/lab/catalogue/Catalog"
 import { encode } from "synod/core/Canonical"
 import * as Prng from "synod/core/Prng"
 import type { Protocol } from "synod/core/Protocol"

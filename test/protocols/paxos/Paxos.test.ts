@@ -1,7 +1,7 @@
 /** Single-decree Paxos: its laws step by step, and every reachable state of small systems. */
 import { describe, expect, it } from "@effect/vitest"
-import type { Options } from "synod/catalogue/checked/Paxos"
-import { paxos } from "synod/catalogue/checked/Paxos"
+import type { Options } from "synod/lab/catalogue/checked/Paxos"
+import { paxos } from "synod/lab/catalogue/checked/Paxos"
 import * as NodeId from "synod/core/NodeId"
 import { requestId } from "synod/core/Protocol"
 import { Recorder } from "synod/core/Recorder"

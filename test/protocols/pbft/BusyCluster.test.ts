@@ -1,7 +1,7 @@
 /** A replica catches up although the others pass a checkpoint before each message of its transfer. */
 import { expect, it } from "@effect/vitest"
 import * as Pbft from "synod/protocols/pbft/Pbft"
-import { withBacklog } from "synod/services/internal/replica/algorithms/pbftBacklog"
+import { withBacklog } from "synod/services/consensus/internal/replica/algorithms/pbftBacklog"
 import type { Hears, Letter } from "./cluster.js"
 import { Cluster, names, put } from "./cluster.js"
 

@@ -1,6 +1,6 @@
 /** Checkpoints whose states the application encodes and restores, outside of the protocol. */
 import { describe, expect, it } from "@effect/vitest"
-import { planted } from "synod/catalogue/checked/PbftBugs"
+import { planted } from "synod/lab/catalogue/checked/PbftBugs"
 import * as Canonical from "synod/core/Canonical"
 import { machine } from "synod/protocols/key-value/KeyValue"
 import { symbolic } from "synod/protocols/pbft/Authenticator"

@@ -3,7 +3,7 @@
  * `PbftBugs` (`test/lab/simulation/PbftKeyValue.slow.test.ts`).
  */
 import { describe, expect, it } from "@effect/vitest"
-import { planted } from "synod/catalogue/checked/PbftBugs"
+import { planted } from "synod/lab/catalogue/checked/PbftBugs"
 import { machine } from "synod/protocols/key-value/KeyValue"
 import { symbolic } from "synod/protocols/pbft/Authenticator"
 import * as Certificates from "synod/protocols/pbft/Certificates"

@@ -1,5 +1,5 @@
 /** Replicas of PBFT without a clock. The test decides which messages arrive. Writes are durable at once. */
-import type { Words } from "synod/catalogue/checked/PbftBugs"
+import type { Words } from "synod/lab/catalogue/checked/PbftBugs"
 import type { NodeId } from "synod/core/NodeId"
 import * as NodeIds from "synod/core/NodeId"
 import type { Protocol } from "synod/core/Protocol"

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as RaftKeyValue from "synod/catalogue/scenarios/RaftKeyValue"
+import * as RaftKeyValue from "synod/lab/catalogue/scenarios/RaftKeyValue"
 import * as NodeId from "synod/core/NodeId"
 import type { FaultPlan } from "synod/lab/simulation/Faults"
 import * as Simulation from "synod/lab/simulation/Simulation"

@@ -3,7 +3,7 @@
  * the story says so.
  */
 import { describe, expect, it } from "@effect/vitest"
-import type { Vocabulary } from "synod/catalogue/scenarios/RaftKeyValue"
+import type { Vocabulary } from "synod/lab/catalogue/scenarios/RaftKeyValue"
 import * as NodeId from "synod/core/NodeId"
 import { emptyDurable } from "synod/core/Protocol"
 import { Recorder } from "synod/core/Recorder"

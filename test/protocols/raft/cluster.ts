@@ -1,5 +1,5 @@
 /** Raft's nodes without clocks. */
-import type { Vocabulary } from "synod/catalogue/scenarios/RaftKeyValue"
+import type { Vocabulary } from "synod/lab/catalogue/scenarios/RaftKeyValue"
 import type * as KeyValue from "synod/protocols/key-value/KeyValue"
 import { machine } from "synod/protocols/key-value/KeyValue"
 import { admitting } from "synod/protocols/raft/Admission"

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as Catalog from "synod/catalogue/Catalog"
+import * as Catalog from "synod/lab/catalogue/Catalog"
 import * as NodeId from "synod/core/NodeId"
 import type { Protocol, Types } from "synod/core/Protocol"
 import { requestId } from "synod/core/Protocol"

@@ -1,6 +1,6 @@
 /** Snapshots that arrive at a node whose application restores their images, over both replicated logs. */
 import { assert, describe, it } from "@effect/vitest"
-import { raft } from "synod/catalogue/checked/Raft"
+import { raft } from "synod/lab/catalogue/checked/Raft"
 import { checkSystem } from "synod/lab/checker/Checker"
 import * as NetworkModel from "synod/lab/model/NetworkModel"
 import type { State } from "synod/protocols/multi-paxos/Types"

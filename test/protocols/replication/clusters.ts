@@ -1,6 +1,6 @@
 /** Clusters of three, in which a leads, whose applications make and restore the images of snapshots. */
-import type { Vocabulary as Paxos } from "synod/catalogue/scenarios/MultiPaxosKeyValue"
-import type { Vocabulary } from "synod/catalogue/scenarios/RaftKeyValue"
+import type { Vocabulary as Paxos } from "synod/lab/catalogue/scenarios/MultiPaxosKeyValue"
+import type { Vocabulary } from "synod/lab/catalogue/scenarios/RaftKeyValue"
 import { machine } from "synod/protocols/key-value/KeyValue"
 import * as PaxosConfig from "synod/protocols/multi-paxos/Config"
 import * as MultiPaxos from "synod/protocols/multi-paxos/MultiPaxos"

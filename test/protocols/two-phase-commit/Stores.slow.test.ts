@@ -1,4 +1,4 @@
-import * as Catalog from "synod/catalogue/Catalog"
+import * as Catalog from "synod/lab/catalogue/Catalog"
 import * as Checker from "synod/lab/checker/Checker"
 import { expect, it } from "vitest"
 import { inSoak } from "../../scale.js"

@@ -11,7 +11,7 @@ import * as TransactionalStore from "synod/services/TransactionalStore"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import { Nodes } from "synod/testing"
 import { expect } from "vitest"
-import { hostOf } from "../../../src/services/internal/commit/node.js"
+import { hostOf } from "../../../src/services/commit/internal/node.js"
 import { scaled, sized } from "../../scale.js"
 import { it } from "../../simulated.js"
 

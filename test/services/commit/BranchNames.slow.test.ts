@@ -3,7 +3,7 @@ import { describe, expect, it } from "@effect/vitest"
 import { Buffer } from "node:buffer"
 import * as Prng from "synod/core/Prng"
 import * as TxId from "synod/protocols/two-phase-commit/TxId"
-import { make, maxBytes } from "synod/services/internal/commit/postgres/branchNames"
+import { make, maxBytes } from "synod/services/commit/internal/postgres/branchNames"
 import { sized } from "../../scale.js"
 
 const tx = (coordinator: string, epoch = 1, sequence = 1) => `${coordinator}:${epoch}:${sequence}` as TxId.TxId

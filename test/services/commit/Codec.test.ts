@@ -10,13 +10,13 @@ import type * as Store from "synod/protocols/two-phase-commit/Store"
 import * as Stores from "synod/protocols/two-phase-commit/Store"
 import * as TxId from "synod/protocols/two-phase-commit/TxId"
 import type { Message } from "synod/protocols/two-phase-commit/Types"
-import type { Work } from "../../../src/services/internal/commit/codec.js"
-import { durableCodec, messageCodec, recordCodec } from "../../../src/services/internal/commit/codec.js"
+import type { Work } from "../../../src/services/commit/internal/codec.js"
+import { durableCodec, messageCodec, recordCodec } from "../../../src/services/commit/internal/codec.js"
 import {
   operationsCodec,
   recordCodec as storeRecordCodec,
   storeCodec
-} from "../../../src/services/internal/commit/storeCodec.js"
+} from "../../../src/services/commit/internal/storeCodec.js"
 
 const count = f.nat({ max: 2 ** 40 })
 const text = f.string()

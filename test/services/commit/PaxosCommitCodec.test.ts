@@ -5,8 +5,8 @@ import { decodeSync, encodeSync } from "synod/network/Codec"
 import * as Durable from "synod/protocols/paxos-commit/Durable"
 import type { Message } from "synod/protocols/paxos-commit/Words"
 import * as TxId from "synod/protocols/two-phase-commit/TxId"
-import type { Work } from "synod/services/internal/commit/codec"
-import { durableCodec, messageCodec, recordCodec } from "synod/services/internal/commit/paxosCommitCodec"
+import type { Work } from "synod/services/commit/internal/codec"
+import { durableCodec, messageCodec, recordCodec } from "synod/services/commit/internal/paxosCommitCodec"
 
 const [a, b] = [NodeId.make("a"), NodeId.make("b")]
 const transaction = TxId.make(a, 1, 2)

@@ -5,7 +5,7 @@ import type { Command } from "synod/protocols/two-phase-commit/ReplicatedStore"
 import { apply, initial } from "synod/protocols/two-phase-commit/ReplicatedStore"
 import * as TxId from "synod/protocols/two-phase-commit/TxId"
 import { expect, it } from "vitest"
-import * as Codecs from "../../../src/services/internal/commit/replicatedStore.js"
+import * as Codecs from "../../../src/services/commit/internal/replicatedStore.js"
 
 const [a, b] = [NodeId.make("a"), NodeId.make("b")]
 const transaction = TxId.make(a, 1, 1)

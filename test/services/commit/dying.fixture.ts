@@ -4,8 +4,8 @@
  */
 import * as Effect from "effect/Effect"
 import process from "node:process"
-import type { Participant } from "synod/services/AtomicCommit"
-import { enlist } from "synod/services/AtomicCommit"
+import type { Participant } from "synod/services/commit/AtomicCommit"
+import { enlist } from "synod/services/commit/AtomicCommit"
 import { branches, node, open } from "./bank.js"
 
 const [port, directory, moment] = process.argv.slice(2)

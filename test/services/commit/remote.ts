@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema"
 import * as NodeId from "synod/core/NodeId"
 import { fromSchema } from "synod/network/Codec"
-import type { RemoteParticipant } from "synod/services/AtomicCommit"
+import type { RemoteParticipant } from "synod/services/commit/AtomicCommit"
 import type { Order } from "./support.js"
 
 export const order = fromSchema(

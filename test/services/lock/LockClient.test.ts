@@ -1,8 +1,8 @@
 /** The session of a node whose first request waits for an election. */
 import { expect, it } from "@effect/vitest"
 import * as Exit from "effect/Exit"
-import { LockClient } from "../../../src/services/internal/lock/client.js"
-import type { LockSession, Port } from "../../../src/services/internal/lock/session.js"
+import { LockClient } from "../../../src/services/lock/internal/client.js"
+import type { LockSession, Port } from "../../../src/services/lock/internal/session.js"
 
 /** Opens a session with a lease of two seconds, on a log whose answers take these times. */
 const opened = (...delays: ReadonlyArray<number>) => {

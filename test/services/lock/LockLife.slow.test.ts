@@ -8,8 +8,8 @@ import * as Choice from "synod/core/Choice"
 import type { Command, State } from "synod/protocols/lock/index"
 import { apply, exclusive, initial, shared, successorOf, tokenOf } from "synod/protocols/lock/index"
 import { OutcomeUnknown } from "synod/services/ReplicatedStateMachine"
-import type { Port, Request } from "../../../src/services/internal/lock/session.js"
-import { LockSession } from "../../../src/services/internal/lock/session.js"
+import type { Port, Request } from "../../../src/services/lock/internal/session.js"
+import { LockSession } from "../../../src/services/lock/internal/session.js"
 import { scaled, sized } from "../../scale.js"
 
 const sessions = 3

@@ -9,7 +9,7 @@ import { decodeSync, encodeSync } from "synod/network/Codec"
 import type { Command, Result, State } from "synod/protocols/lock/index"
 import { apply, exclusive, shared } from "synod/protocols/lock/index"
 import { machine } from "synod/services/ReplicatedStateMachine"
-import { definition } from "../../../src/services/internal/lock/machine.js"
+import { definition } from "../../../src/services/lock/internal/machine.js"
 import { scaled } from "../../scale.js"
 
 const { command, initial, result, state } = machine("locks", definition)

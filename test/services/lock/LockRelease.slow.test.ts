@@ -11,10 +11,10 @@ import * as Network from "synod/network/Network"
 import type { DistributedLockService } from "synod/services/DistributedLock"
 import { DistributedLock } from "synod/services/DistributedLock"
 import * as LogConsensus from "synod/services/LogConsensus"
-import * as MemoryLog from "synod/services/MemoryLog"
-import { SharedLog } from "synod/services/SharedLog"
+import * as MemoryLog from "synod/services/consensus/MemoryLog"
+import { SharedLog } from "synod/services/consensus/SharedLog"
 import { scaled } from "../../scale.js"
-import { story } from "../shared-log/cluster.js"
+import { story } from "../consensus/shared-log/cluster.js"
 
 interface Nodes {
   readonly engine: MemoryLog.MemoryLog

@@ -5,9 +5,9 @@ import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as TestClock from "effect/TestClock"
-import { hold } from "../../../src/client/internal/lease.js"
-import type { Members } from "../../../src/client/internal/members.js"
-import { campaign } from "../../../src/services/internal/shared-log/lease.js"
+import { hold } from "../../../src/server/client/internal/lease.js"
+import type { Members } from "../../../src/server/client/internal/members.js"
+import { campaign } from "../../../src/services/consensus/internal/shared-log/lease.js"
 
 /** Whether a lease of three seconds is lost within ten. */
 const isLost = (lease: Effect.Effect<{ readonly lost: Effect.Effect<void> }, unknown, Scope.Scope>) =>

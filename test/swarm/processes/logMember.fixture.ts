@@ -4,10 +4,10 @@ import { Effect, Layer, Redacted } from "effect"
 import process from "node:process"
 import * as Network from "../../../src/network/Network.js"
 import * as Server from "../../../src/server/http/server.js"
-import * as EtcdLog from "../../../src/services/EtcdLog.js"
-import { KeyValue } from "../../../src/services/KeyValue.js"
-import * as LogConsensus from "../../../src/services/LogConsensus.js"
-import * as PostgresLog from "../../../src/services/PostgresLog.js"
+import * as EtcdLog from "../../../src/services/consensus/EtcdLog.js"
+import { KeyValue } from "../../../src/services/key-value/KeyValue.js"
+import * as LogConsensus from "../../../src/services/consensus/LogConsensus.js"
+import * as PostgresLog from "../../../src/services/consensus/PostgresLog.js"
 
 const [node = "", port, url = "", maxValueBytes] = process.argv.slice(2)
 

@@ -12,8 +12,8 @@ import {
   isOfInbox,
   omittedKey,
   outlivedKey
-} from "../../../durable/internal/stores/archive/notes.js"
-import { omissionOf } from "../../../durable/internal/stores/archive/omitted.js"
+} from "../../../durable/actors/internal/stores/archive/notes.js"
+import { omissionOf } from "../../../durable/actors/internal/stores/archive/omitted.js"
 import { status } from "../../Output.js"
 import { safe } from "./text.js"
 

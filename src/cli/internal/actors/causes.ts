@@ -1,9 +1,9 @@
 /** The failures of a cluster by their causes, as `status` shows them. */
 import * as Effect from "effect/Effect"
-import type { CauseGroup } from "../../../contract/actors/data.js"
-import { isDeclared } from "../../../contract/actors/groups.js"
-import { type Causes, causesOf, filterOf, titleOf } from "../../../contract/actors/troubles.js"
-import * as Durations from "../../../time/Durations.js"
+import type { CauseGroup } from "../../../cluster/contract/actors/data.js"
+import { isDeclared } from "../../../cluster/contract/actors/groups.js"
+import { type Causes, causesOf, filterOf, titleOf } from "../../../cluster/contract/actors/troubles.js"
+import * as Durations from "../../../edition/time/Durations.js"
 import type { Api } from "./connection.js"
 import { safe, time, word } from "./text.js"
 

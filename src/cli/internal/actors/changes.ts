@@ -1,9 +1,9 @@
 /** The actions of `synod actors` that change actors. */
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
-import type { Input } from "../../../contract/actors/api.js"
-import { readText } from "../../../input/files.js"
-import { shellWord } from "../../../input/shellWord.js"
+import type { Input } from "../../../cluster/contract/actors/api.js"
+import { readText } from "../../../cluster/input/files.js"
+import { shellWord } from "../../../cluster/input/shellWord.js"
 import { BadInput, CheckFailed, Undecided } from "../../Errors.js"
 import * as Output from "../../Output.js"
 import * as Options from "../arguments/inputs.js"

@@ -1,6 +1,6 @@
 /** A line of `synod actors due`. */
-import type { DuePage, QueueItem } from "../../../contract/actors/data.js"
-import { shellWord } from "../../../input/shellWord.js"
+import type { DuePage, QueueItem } from "../../../cluster/contract/actors/data.js"
+import { shellWord } from "../../../cluster/input/shellWord.js"
 import { type Cell, nameOf, safe, time, word } from "./text.js"
 
 export type Due = DuePage["items"][number] | QueueItem & { readonly kind: "item" }

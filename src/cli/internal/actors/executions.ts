@@ -1,7 +1,7 @@
 /** How the command names an execution, and counts those that have a trouble. */
 import * as Effect from "effect/Effect"
-import type { ExecutionName, ExecutionTrouble } from "../../../contract/actors/executions.js"
-import { type Causes, countOf } from "../../../contract/actors/troubles.js"
+import type { ExecutionName, ExecutionTrouble } from "../../../cluster/contract/actors/executions.js"
+import { type Causes, countOf } from "../../../cluster/contract/actors/troubles.js"
 import { BadInput } from "../../Errors.js"
 import * as Options from "../arguments/inputs.js"
 import type { Api, Problem } from "./connection.js"

@@ -1,6 +1,6 @@
 /** The options that narrow the lists of executions and of dead letters. */
 import * as Either from "effect/Either"
-import { executionStatuses, executionTroubles } from "../../../contract/actors/executions.js"
+import { executionStatuses, executionTroubles } from "../../../cluster/contract/actors/executions.js"
 import * as Options from "../arguments/inputs.js"
 import { choice, integer } from "../arguments/options.js"
 import { endIn, startIn } from "../arguments/times.js"

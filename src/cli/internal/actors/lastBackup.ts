@@ -1,4 +1,4 @@
-import type { Overview } from "../../../contract/actors/data.js"
+import type { Overview } from "../../../cluster/contract/actors/data.js"
 import { time } from "./text.js"
 
 /** The line of `status` about backups. While the store is down, the node may not know of one. */

@@ -1,7 +1,7 @@
 /** `synod actors purge` erases an actor, or an execution that is named as in the other commands. */
 import * as Effect from "effect/Effect"
-import type { ExecutionName } from "../../../contract/actors/executions.js"
-import { actorIdOf, typeName } from "../../../durable/internal/workflows/execution/data.js"
+import type { ExecutionName } from "../../../cluster/contract/actors/executions.js"
+import { actorIdOf, typeName } from "../../../durable/workflows/internal/execution/data.js"
 import { BadInput } from "../../Errors.js"
 import { actor, flag, remote } from "./action.js"
 import type { Api } from "./connection.js"

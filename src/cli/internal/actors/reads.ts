@@ -1,8 +1,8 @@
 /** The actions that only look. */
 import * as Effect from "effect/Effect"
-import { maxPageSize } from "../../../contract/actors/api.js"
-import { hasDurableActors } from "../../../contract/actors/services.js"
-import { causesOf, countOf } from "../../../contract/actors/troubles.js"
+import { maxPageSize } from "../../../cluster/contract/actors/api.js"
+import { hasDurableActors } from "../../../cluster/contract/actors/services.js"
+import { causesOf, countOf } from "../../../cluster/contract/actors/troubles.js"
 import { CheckFailed } from "../../Errors.js"
 import * as Output from "../../Output.js"
 import * as Options from "../arguments/inputs.js"

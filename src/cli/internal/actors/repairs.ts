@@ -1,9 +1,9 @@
 /** The actions of `synod actors workflows` that steer or repair an execution, or all that match filters. */
 import * as Effect from "effect/Effect"
-import type { Input } from "../../../contract/actors/api.js"
-import type { ExecutionName, RestartPreview } from "../../../contract/actors/executions.js"
-import { actionOf, ifBlocked, restartCaution } from "../../../contract/actors/executionTexts.js"
-import { compensationText } from "../../../contract/actors/repairTexts.js"
+import type { Input } from "../../../cluster/contract/actors/api.js"
+import type { ExecutionName, RestartPreview } from "../../../cluster/contract/actors/executions.js"
+import { actionOf, ifBlocked, restartCaution } from "../../../cluster/contract/actors/executionTexts.js"
+import { compensationText } from "../../../cluster/contract/actors/repairTexts.js"
 import { BadInput, CheckFailed } from "../../Errors.js"
 import * as Options from "../arguments/inputs.js"
 import { flag, maybe, remote } from "./action.js"

@@ -16,7 +16,7 @@ import {
 } from "../../../cluster/internal/settings/written.js"
 import { nestingOf, otherOwnerOf } from "../../../cluster/internal/storeFolder.js"
 import { variableIn } from "../../../core/internal/settingText.js"
-import { nameOf } from "../../../input/files.js"
+import { nameOf } from "../../../cluster/input/files.js"
 import { BadInput, CheckFailed } from "../../Errors.js"
 import { fieldsOf, linesOf, summaryOf } from "./archives.js"
 import { report } from "./report.js"
@@ -100,7 +100,7 @@ export const recover = ({ json, ...given }: Pick<OfFile & Target, "json" | "post
     const { store } = yield* planFor({ ...given, data: undefined, id: undefined, cluster: undefined })
     if (store._tag !== "Postgres") return yield* unnamed
     const { recoverDatabase } = yield* Effect.tryPromise({
-      try: () => import("../../../durable/internal/actor-node/recovery.js"),
+      try: () => import("../../../durable/actors/internal/actor-node/recovery.js"),
       catch: (cause) => new CheckFailed({ message: `install the peer dependency @effect/sql-pg: ${String(cause)}` })
     })
     yield* recoverDatabase(store).pipe(

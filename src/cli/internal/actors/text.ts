@@ -3,7 +3,7 @@
  * control the terminal. People copy ids and keys into the next command, so a table cuts only its last column.
  */
 import process from "node:process"
-import type { TaskKeys } from "../../../contract/actors/data.js"
+import type { TaskKeys } from "../../../cluster/contract/actors/data.js"
 import { safe } from "../../../core/internal/safeText.js"
 
 export { safe }

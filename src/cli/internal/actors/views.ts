@@ -1,9 +1,9 @@
 /** The reports of `status` and `describe`, as lines for people. */
-import type { Description, Histogram, OpenTransaction, Overview, ServiceReport } from "../../../contract/actors/data.js"
-import { heldBackBy, joinBusiest, kindOf } from "../../../contract/actors/groups.js"
-import type { Members } from "../../../contract/actors/members.js"
-import { hasDurableActors } from "../../../contract/actors/services.js"
-import { joinTroubled, troublesOf } from "../../../contract/actors/troubles.js"
+import type { Description, Histogram, OpenTransaction, Overview, ServiceReport } from "../../../cluster/contract/actors/data.js"
+import { heldBackBy, joinBusiest, kindOf } from "../../../cluster/contract/actors/groups.js"
+import type { Members } from "../../../cluster/contract/actors/members.js"
+import { hasDurableActors } from "../../../cluster/contract/actors/services.js"
+import { joinTroubled, troublesOf } from "../../../cluster/contract/actors/troubles.js"
 import { lastBackupLines } from "./lastBackup.js"
 import { type Cell, duration, nameOf, safe, table, time, word } from "./text.js"
 

@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Option from "effect/Option"
-import { routes } from "../../../contract/actors/api.js"
+import { routes } from "../../../cluster/contract/actors/api.js"
 import { BadInput } from "../../Errors.js"
 import type { Action } from "../arguments/actions.js"
 import * as Options from "../arguments/inputs.js"

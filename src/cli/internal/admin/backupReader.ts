@@ -6,10 +6,10 @@ import { createHash } from "node:crypto"
 import type { ActorArchiveError } from "../../../cluster/internal/backup/error.js"
 import type { Pieces } from "../../../cluster/internal/backup/open.js"
 import * as Sides from "../../../edition/Sides.js"
-import { asUtf8, nameOf } from "../../../input/files.js"
+import { asUtf8, nameOf } from "../../../cluster/input/files.js"
 import type { Head } from "../../../server/backupFormat.js"
 import { foreign, readHead, readLine } from "../../../server/backupFormat.js"
-import type { Sink } from "../../../services/internal/key-value/bootstrap.js"
+import type { Sink } from "../../../services/key-value/internal/bootstrap.js"
 import { BadInput } from "../../Errors.js"
 
 const lineBreak = 0x0a

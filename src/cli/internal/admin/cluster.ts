@@ -1,8 +1,8 @@
 /** The actions of `synod admin` on a running cluster. */
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
-import type * as Api from "../../../contract/api.js"
-import { pathProblem } from "../../../contract/terms.js"
+import type * as Api from "../../../cluster/contract/api.js"
+import { pathProblem } from "../../../cluster/contract/terms.js"
 import * as Sides from "../../../edition/Sides.js"
 import { BadInput, CheckFailed } from "../../Errors.js"
 import { printJson, printLine } from "../../Output.js"

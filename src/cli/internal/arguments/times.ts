@@ -1,5 +1,5 @@
 /** Reads the times of options, as milliseconds since 1970. Each function returns undefined for a text that it cannot read. */
-import { dateIn } from "../../../codec/values/json.js"
+import { dateIn } from "../../../network/codec/values/json.js"
 import { millisIn } from "../../../core/internal/durationText.js"
 
 const dayMillis = 86_400_000

@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import type { Limits, Report } from "../../../lab/checker/Checker.js"
 import { Refusal } from "../../../lab/checker/Checker.js"
-import * as Durations from "../../../time/Durations.js"
+import * as Durations from "../../../edition/time/Durations.js"
 import type { CheckFailed } from "../../Errors.js"
 import { BadInput } from "../../Errors.js"
 import { printNote } from "../../Output.js"

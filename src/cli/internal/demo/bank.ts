@@ -5,7 +5,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Prng from "../../../core/Prng.js"
-import * as Durations from "../../../time/Durations.js"
+import * as Durations from "../../../edition/time/Durations.js"
 import { type BankProcess, type Order, pausedBy, type Setup, start as startProcess } from "./bankProcess.js"
 
 const opening = 100

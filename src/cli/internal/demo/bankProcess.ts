@@ -5,7 +5,7 @@ import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
 import process from "node:process"
 import type { Address } from "../../../network/Network.js"
-import * as Durations from "../../../time/Durations.js"
+import * as Durations from "../../../edition/time/Durations.js"
 import { CheckFailed } from "../../Errors.js"
 import { startChild } from "./child.js"
 

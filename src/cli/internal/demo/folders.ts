@@ -4,7 +4,7 @@ import type { Scope } from "effect/Scope"
 import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { reasonOf } from "../../../input/systemErrors.js"
+import { reasonOf } from "../../../cluster/input/systemErrors.js"
 import { BadInput } from "../../Errors.js"
 
 /** Makes a folder that outlasts the command. */

@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as Actor from "../../../actor/Actor.js"
-import * as DurableActor from "../../../durable/DurableActor.js"
+import * as DurableActor from "../../../durable/actors/DurableActor.js"
 
 const amount = Schema.Int.pipe(Schema.positive())
 

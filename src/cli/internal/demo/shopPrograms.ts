@@ -5,7 +5,7 @@
 import * as Effect from "effect/Effect"
 import { cp, writeFile } from "node:fs/promises"
 import { join } from "node:path"
-import { reasonOf } from "../../../input/systemErrors.js"
+import { reasonOf } from "../../../cluster/input/systemErrors.js"
 import { BadInput } from "../../Errors.js"
 import { exampleFile } from "../models/examples.js"
 import { compile, loadEsbuild, run } from "../models/userModule.js"

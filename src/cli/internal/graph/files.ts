@@ -6,7 +6,7 @@
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { constants, isUtf8 } from "node:buffer"
-import { nameOf, readPieces, readText } from "../../../input/files.js"
+import { nameOf, readPieces, readText } from "../../../cluster/input/files.js"
 import { EdgeTable } from "../../../protocols/graph/EdgeTable.js"
 import type { Options } from "../../../protocols/graph/Graph.js"
 import { expectedId, IdReader } from "../../../protocols/graph/Ids.js"

@@ -4,7 +4,7 @@ import * as Layer from "effect/Layer"
 import { workerData } from "node:worker_threads"
 import * as NodeId from "../../../core/NodeId.js"
 import * as Network from "../../../network/Network.js"
-import * as DistributedGraph from "../../../services/DistributedGraph.js"
+import * as DistributedGraph from "../../../services/algorithms/DistributedGraph.js"
 import * as Storage from "../../../storage/Storage.js"
 import type { Told } from "./nodes.js"
 

@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import { existsSync } from "node:fs"
 import * as path from "node:path"
-import { readText } from "../../../input/files.js"
+import { readText } from "../../../cluster/input/files.js"
 import { BadInput } from "../../Errors.js"
 
 /**

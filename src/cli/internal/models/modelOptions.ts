@@ -48,7 +48,7 @@ export const modelsAgain = (word: string, code: string | undefined): Effect.Effe
 
 /** Returns every model of the catalogue. */
 export const catalogue: Effect.Effect<ReadonlyArray<Entry>> = Effect.promise(() =>
-  import("../../../catalogue/Catalog.js").then(({ entries }) => entries)
+  import("../../../lab/catalogue/Catalog.js").then(({ entries }) => entries)
 )
 
 /**
@@ -56,7 +56,7 @@ export const catalogue: Effect.Effect<ReadonlyArray<Entry>> = Effect.promise(() 
  * this package, which take longer to load than a small model to check.
  */
 const published = (name: string | undefined): Effect.Effect<ReadonlyArray<Entry>> =>
-  Effect.flatMap(Effect.promise(() => import("../../../catalogue/published/index.js")), ({ models }) => {
+  Effect.flatMap(Effect.promise(() => import("../../../lab/catalogue/published/index.js")), ({ models }) => {
     const model = models.find((model) => model.name === name)
     return model === undefined ? catalogue : Effect.succeed([model])
   })

@@ -3,7 +3,7 @@
  * `Scenario` or a model of nodes.
  */
 import * as Effect from "effect/Effect"
-import type { Entry, Opened } from "../../../catalogue/scenarios/Catalog.js"
+import type { Entry, Opened } from "../../../lab/catalogue/scenarios/Catalog.js"
 import type { Vocabulary } from "../../../core/Protocol.js"
 import { Refusal } from "../../../lab/checker/Checker.js"
 import { validSystem } from "../../../lab/checker/internal/validation.js"
@@ -27,7 +27,7 @@ export interface Scenarios {
 }
 
 const catalogue: Effect.Effect<Scenarios> = Effect.promise(() =>
-  import("../../../catalogue/scenarios/Catalog.js").then(({ entries }) => ({ entries, own: undefined }))
+  import("../../../lab/catalogue/scenarios/Catalog.js").then(({ entries }) => ({ entries, own: undefined }))
 )
 
 /** Returns the scenarios for the words of a command: that of a file, if a word names one, or those of the catalogue. */

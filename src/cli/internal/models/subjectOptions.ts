@@ -27,7 +27,7 @@ export const subjectsFor = (words: ReadonlyArray<string>): Effect.Effect<Subject
   Effect.gen(function*() {
     const word = moduleIn(words)
     if (word === undefined) {
-      const { subjects } = yield* Effect.promise(() => import("../../../catalogue/verified/index.js"))
+      const { subjects } = yield* Effect.promise(() => import("../../../lab/catalogue/verified/index.js"))
       return { subjects, own: undefined }
     }
     const offer = yield* chosen(yield* read(word), ["Subject", "Model"])

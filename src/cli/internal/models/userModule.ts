@@ -14,7 +14,7 @@ import { tmpdir } from "node:os"
 import { basename, dirname, join, resolve } from "node:path"
 import process from "node:process"
 import { fileURLToPath, pathToFileURL } from "node:url"
-import { reasonOf } from "../../../input/systemErrors.js"
+import { reasonOf } from "../../../cluster/input/systemErrors.js"
 import { runnerName } from "../../../lab/applications/internal/portable.js"
 import { BadInput } from "../../Errors.js"
 

@@ -2,7 +2,7 @@
  * The files that commands write: results, traces, tapes, pages and histories. Every command writes them here.
  *
  * The content is first written to a folder next to the file, and then takes the file's name. So a run that fails or is
- * stopped leaves the old file unchanged. `services/internal/sort/replaceFile.ts` describes what is kept of the old file. `-`
+ * stopped leaves the old file unchanged. `services/algorithms/internal/sort/replaceFile.ts` describes what is kept of the old file. `-`
  * and `/dev/stdout` are standard output.
  */
 import * as Effect from "effect/Effect"
@@ -10,14 +10,14 @@ import { constants } from "node:fs"
 import * as fsp from "node:fs/promises"
 import { tmpdir } from "node:os"
 import * as path from "node:path"
-import { reasonOf } from "../../../input/systemErrors.js"
-import type { Place } from "../../../services/internal/sort/replaceFile.js"
+import { reasonOf } from "../../../cluster/input/systemErrors.js"
+import type { Place } from "../../../services/algorithms/internal/sort/replaceFile.js"
 import { BadInput, CheckFailed } from "../../Errors.js"
 import { reserveStandardOutput } from "../../Output.js"
 import { stopSignal } from "../process/signals.js"
 
 /** It shares a file of the package with the services, which a command without an output need not load. */
-const files = () => import("../../../services/internal/sort/replaceFile.js")
+const files = () => import("../../../services/algorithms/internal/sort/replaceFile.js")
 
 /** An output: the option that named the file, and its name. */
 export interface Output {

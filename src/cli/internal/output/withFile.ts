@@ -1,7 +1,7 @@
 /** Steps on an open file, whose errors name the file. */
 import * as Effect from "effect/Effect"
 import { type FileHandle, open } from "node:fs/promises"
-import { reasonOf } from "../../../input/systemErrors.js"
+import { reasonOf } from "../../../cluster/input/systemErrors.js"
 import { CheckFailed } from "../../Errors.js"
 
 /** Opens a file for steps that fail with its name, or with the one that the user knows. `mode` is that of a new file. */

@@ -7,7 +7,7 @@
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import process from "node:process"
-import { reasonOf } from "../../../input/systemErrors.js"
+import { reasonOf } from "../../../cluster/input/systemErrors.js"
 import { CheckFailed } from "../../Errors.js"
 
 /** The reader of standard output has closed the pipe, as `head` does. The command ends without a message. */

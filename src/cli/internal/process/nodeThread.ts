@@ -5,7 +5,7 @@
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { Worker } from "node:worker_threads"
-import { reasonOf } from "../../../input/systemErrors.js"
+import { reasonOf } from "../../../cluster/input/systemErrors.js"
 import type * as Network from "../../../network/Network.js"
 import { CheckFailed } from "../../Errors.js"
 import { endCommand } from "./exit.js"

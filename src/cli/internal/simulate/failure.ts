@@ -1,5 +1,5 @@
 /** Chooses the failure that `synod simulate` shows, shrinks it, and describes it. */
-import type { Opened } from "../../../catalogue/scenarios/Catalog.js"
+import type { Opened } from "../../../lab/catalogue/scenarios/Catalog.js"
 import * as SimulationTrace from "../../../lab/explorer/SimulationTrace.js"
 import type { Recording } from "../../../lab/simulation/Recording.js"
 import * as Shrink from "../../../lab/simulation/Shrink.js"

@@ -5,7 +5,7 @@
  */
 import * as Effect from "effect/Effect"
 import type { Worker } from "node:worker_threads"
-import { turn } from "../../../time/EventLoop.js"
+import { turn } from "../../../edition/time/EventLoop.js"
 import { CheckFailed } from "../../Errors.js"
 
 /** Consecutive seeds. */

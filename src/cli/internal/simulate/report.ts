@@ -1,7 +1,7 @@
 /** The end of `synod simulate`: it writes the tapes, prints the report, and fails if a seed has failed. */
 import * as Effect from "effect/Effect"
 import type * as Option from "effect/Option"
-import type { Opened } from "../../../catalogue/scenarios/Catalog.js"
+import type { Opened } from "../../../lab/catalogue/scenarios/Catalog.js"
 import type { FaultKind, Strategy } from "../../../lab/simulation/Faults.js"
 import * as Recording from "../../../lab/simulation/Recording.js"
 import type { Shrunk } from "../../../lab/simulation/Shrink.js"

@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import { setFlagsFromString } from "node:v8"
 import { Worker } from "node:worker_threads"
-import type { Opened } from "../../../catalogue/scenarios/Catalog.js"
+import type { Opened } from "../../../lab/catalogue/scenarios/Catalog.js"
 import { Digest } from "../../../core/Canonical.js"
 import type { FaultKind, Strategy } from "../../../lab/simulation/Faults.js"
 import type { Recording } from "../../../lab/simulation/Recording.js"

@@ -4,8 +4,8 @@
  */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { readBytes, readPieces } from "../../../input/files.js"
-import { Utf8 } from "../../../input/Utf8.js"
+import { readBytes, readPieces } from "../../../cluster/input/files.js"
+import { Utf8 } from "../../../cluster/input/Utf8.js"
 import type { RecordName } from "../../../protocols/sort/Kinds.js"
 import type { CheckFailed } from "../../Errors.js"
 import { BadInput } from "../../Errors.js"

@@ -16,10 +16,10 @@ import {
   type Route,
   routes,
   statuses
-} from "../../../contract/actors/api.js"
+} from "../../contract/actors/api.js"
 import type { App } from "../../../edition/Endpoints.js"
 import * as HttpApis from "../../../edition/HttpApis.js"
-import { permits, type Token, type Tokens } from "../../../http/tokens.js"
+import { permits, type Token, type Tokens } from "../../http/tokens.js"
 import { httpApi } from "./httpApi.js"
 import { page } from "./page.js"
 import { checkQuery, invalid, readBody } from "./requests.js"

@@ -6,7 +6,7 @@ import * as Option from "effect/Option"
 import * as Queue from "effect/Queue"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
-import type { Failure } from "../../../contract/actors/api.js"
+import type { Failure } from "../../contract/actors/api.js"
 
 /** `produce` waits for the client at each piece, and ends with the Scope of the request. */
 export const download = (

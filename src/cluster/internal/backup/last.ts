@@ -4,7 +4,7 @@
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import * as Durations from "../../../time/Durations.js"
+import * as Durations from "../../../edition/time/Durations.js"
 import type { BackupNote, Services } from "../Services.js"
 
 /** Nodes that only run durable actors can read their store, so it comes before the note of a `ClusterNode`. */

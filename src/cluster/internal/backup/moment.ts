@@ -19,7 +19,7 @@ import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import type * as Stream from "effect/Stream"
 import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
-import type { BackupFailed, BackupSource, Capture, Level } from "../../../services/internal/cluster-node/backup.js"
+import type { BackupFailed, BackupSource, Capture, Level } from "../../../services/internal/backup.js"
 import type { Frame } from "./format.js"
 
 export type Frames = Stream.Stream<Frame, BackupFailed>

@@ -14,11 +14,11 @@ import {
   captureState,
   type HasCapture,
   type Level
-} from "../../../services/internal/cluster-node/backup.js"
-import type { Listing } from "../../../services/internal/replica/members/machines.js"
-import type { Machine, Replica } from "../../../services/ReplicatedStateMachine.js"
-import * as Durations from "../../../time/Durations.js"
-import { turn } from "../../../time/EventLoop.js"
+} from "../../../services/internal/backup.js"
+import type { Listing } from "../../../services/consensus/internal/replica/members/machines.js"
+import type { Machine, Replica } from "../../../services/consensus/ReplicatedStateMachine.js"
+import * as Durations from "../../../edition/time/Durations.js"
+import { turn } from "../../../edition/time/EventLoop.js"
 import type { Foundation } from "../foundation.js"
 import type { Membership } from "../membership.js"
 import { type Frame, makeEncoder } from "./format.js"

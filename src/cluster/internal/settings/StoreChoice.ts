@@ -3,7 +3,7 @@
  * folder and for a schema. Nothing is written before they have passed.
  */
 import { visible } from "../../../core/internal/settingText.js"
-import { readSetting } from "../../../input/settings.js"
+import { readSetting } from "../../input/settings.js"
 import { byOption, type Reading } from "./written.js"
 
 /** The folders of a machine, or the schemas of a database. */

@@ -5,7 +5,7 @@ import { hostname } from "node:os"
 import { resolve } from "node:path"
 import process from "node:process"
 import { checkUntestedEffect } from "../../../actor/internal/untestedEffect.js"
-import { problemsOfEnvFiles } from "../../../input/envFiles.js"
+import { problemsOfEnvFiles } from "../../input/envFiles.js"
 import { harnessedNode, outsideOfBenchmark } from "../harnessed.js"
 import { simulatedNode } from "../simulated.js"
 import {

@@ -5,7 +5,7 @@ import * as Effect from "effect/Effect"
 import type * as Redacted from "effect/Redacted"
 import process from "node:process"
 import { plainName } from "../../../core/internal/settingText.js"
-import { InvalidSettings } from "../../../services/internal/cluster-node/types.js"
+import { InvalidSettings } from "../../../services/internal/types.js"
 
 export { InvalidSettings }
 

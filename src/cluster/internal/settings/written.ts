@@ -1,8 +1,8 @@
 /** The settings of a node as they were written in variables or flags, and what they mean. */
 import process from "node:process"
 import { hasOuterQuote, plainName, spellingIn, unwrapped, visible } from "../../../core/internal/settingText.js"
-import { isBlank } from "../../../input/peers.js"
-import { isReference, type Kind, readSetting, type Unreadable } from "../../../input/settings.js"
+import { isBlank } from "../../input/peers.js"
+import { isReference, type Kind, readSetting, type Unreadable } from "../../input/settings.js"
 import { defaults, type Name, names as allNames, variableOf, type Variables } from "./settings.js"
 
 const kinds: { readonly [name in Name]-?: Kind } = {

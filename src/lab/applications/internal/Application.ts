@@ -2,10 +2,10 @@
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import type { Code, Type } from "../../../declare/internal/types.js"
-import { attachmentOf, type Presentation } from "../../../durable/internal/attachments.js"
-import { type ActorType, typeOf } from "../../../durable/internal/schemas/ActorType.js"
-import { assertKnown } from "../../../durable/internal/stores/options.js"
+import type { Code, Type } from "../../../actor/declare/internal/types.js"
+import { attachmentOf, type Presentation } from "../../../durable/actors/internal/attachments.js"
+import { type ActorType, typeOf } from "../../../durable/actors/internal/schemas/ActorType.js"
+import { assertKnown } from "../../../durable/actors/internal/stores/options.js"
 import { type Options, type Problem, problems, type View } from "./types.js"
 
 const kinds = ["always", "atEnd", "eventually", "sometimes"] as const

@@ -2,9 +2,9 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { Tagged } from "../../../actor/internal/types.js"
-import type { Type } from "../../../declare/internal/types.js"
-import { Refused, StepFailed } from "../../../durable/internal/errors.js"
-import { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js"
+import type { Type } from "../../../actor/declare/internal/types.js"
+import { Refused, StepFailed } from "../../../durable/actors/internal/errors.js"
+import { OutcomeUnknown } from "../../../services/consensus/ReplicatedStateMachine.js"
 import * as Globals from "../../testing/internal/Globals.js"
 import { chainOf } from "../../testing/internal/story.js"
 

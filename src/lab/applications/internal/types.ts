@@ -2,9 +2,9 @@
 import type * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
-import type { CollectionSchema } from "../../../declare/internal/collections.js"
-import type { Behavior, Type } from "../../../declare/internal/types.js"
-import type { DurableActors } from "../../../durable/internal/node.js"
+import type { CollectionSchema } from "../../../actor/declare/internal/collections.js"
+import type { Behavior, Type } from "../../../actor/declare/internal/types.js"
+import type { DurableActors } from "../../../durable/actors/internal/node.js"
 
 /**
  * The state of an outside system. It is empty when a run begins, and its values are JSON. Each operation is atomic, and

@@ -1,7 +1,7 @@
 /** What claims see of a state. */
-import type { Type } from "../../../declare/internal/types.js"
-import { textOf } from "../../../durable/internal/errors.js"
-import { entryOf } from "../../../durable/internal/schemas/ActorType.js"
+import type { Type } from "../../../actor/declare/internal/types.js"
+import { textOf } from "../../../durable/actors/internal/errors.js"
+import { entryOf } from "../../../durable/actors/internal/schemas/ActorType.js"
 import { type Application, type Claim, needEvents, Restart } from "./Application.js"
 import { type Cells, keyOf, type Kind } from "./rules/cells.js"
 import { unpack } from "./tasks/Task.js"

@@ -1,7 +1,7 @@
 /** Datasets that all nodes of a benchmark share. A simulation allows no real files, and processes share no memory. */
 import * as Effect from "effect/Effect"
 import { resolve } from "node:path"
-import * as Datasets from "../../../services/Datasets.js"
+import * as Datasets from "../../../services/algorithms/Datasets.js"
 import * as Globals from "../../testing/internal/Globals.js"
 
 const memory = Datasets.memory()

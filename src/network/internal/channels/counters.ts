@@ -1,7 +1,7 @@
 /** The counters of a network, and its log, with one line for each peer and reason. */
 import * as Effect from "effect/Effect"
 import * as Runtime from "effect/Runtime"
-import { makeStopwatch } from "../../../time/Durations.js"
+import { makeStopwatch } from "../../../edition/time/Durations.js"
 import type { DropReason, NetworkStats } from "../types.js"
 
 /** Maximum number of peers in the log. Unknown peers must not fill the memory. */

@@ -5,8 +5,8 @@
  */
 import * as Either from "effect/Either"
 import { createHash } from "node:crypto"
-import { derivations } from "../../../codec/derivations.js"
-import { read as readDescription, withoutDetail } from "../../../codec/description/description.js"
+import { derivations } from "../../codec/derivations.js"
+import { read as readDescription, withoutDetail } from "../../codec/description/description.js"
 import * as Sides from "../../../edition/Sides.js"
 import type { Reader } from "../../Bytes.js"
 import { CodecError } from "../../Bytes.js"

@@ -6,7 +6,7 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { Heap } from "../../../core/Heap.js"
-import { makeStopwatch } from "../../../time/Durations.js"
+import { makeStopwatch } from "../../../edition/time/Durations.js"
 
 interface Entry {
   readonly due: number

@@ -14,7 +14,7 @@
  */
 import { Buffer } from "node:buffer"
 import { crc32 } from "node:zlib"
-import { final } from "../../../codec/slab.js"
+import { final } from "../../codec/slab.js"
 
 /** The received bytes are not a frame, and the position of the next frame is unknown. The connection must close. */
 export class FrameError extends Error {

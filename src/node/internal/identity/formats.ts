@@ -6,7 +6,7 @@
  *
  * @internal
  */
-import * as C from "../../../codec/combinators.js"
+import * as C from "../../../network/codec/combinators.js"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { Codec } from "../../../network/Codec.js"
 import { decodeSync, encodeSync } from "../../../network/Codec.js"

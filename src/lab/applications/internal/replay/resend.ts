@@ -1,8 +1,8 @@
 /** The operator of a replay. It makes the request of `DurableActors.resend`, so the real node decides whether that needs `force`. */
 import * as Effect from "effect/Effect"
-import { forcePrefix } from "../../../../durable/internal/rows/orderNotes.js"
-import * as records from "../../../../durable/internal/rows/records.js"
-import { allRows } from "../../../../durable/internal/runtime/Reads.js"
+import { forcePrefix } from "../../../../durable/actors/internal/rows/orderNotes.js"
+import * as records from "../../../../durable/actors/internal/rows/records.js"
+import { allRows } from "../../../../durable/actors/internal/runtime/Reads.js"
 import { keyOf, type Letter } from "../rules/cells.js"
 import { type Address, pack } from "../tasks/Task.js"
 import type { Stage } from "./Stage.js"

@@ -2,7 +2,7 @@
  * One way in which a state can change. A rule is plain code that reads and writes cells and makes choices. It runs once for
  * each combination of its choices.
  */
-import type { JournalRecord, NoteRecord } from "../../../../durable/internal/journal/Journal.js"
+import type { JournalRecord, NoteRecord } from "../../../../durable/actors/internal/journal/Journal.js"
 import type { Application } from "../Application.js"
 import type { Runner } from "../tasks/Runner.js"
 import type { Address, Entry, Input, JobInput, Output, Question, Run, Wait } from "../tasks/Task.js"

@@ -1,8 +1,8 @@
 /** The rules of calls: their keys, their cycles, and the faults of the network. */
-import { deadLetterOf } from "../../../../durable/internal/errors.js"
-import { digestOf, isSameMessage } from "../../../../durable/internal/keys/digest.js"
-import { reuseOf } from "../../../../durable/internal/keys/KeyTable.js"
-import type { Refusal } from "../../../../durable/internal/rows/records.js"
+import { deadLetterOf } from "../../../../durable/actors/internal/errors.js"
+import { digestOf, isSameMessage } from "../../../../durable/actors/internal/keys/digest.js"
+import { reuseOf } from "../../../../durable/actors/internal/keys/KeyTable.js"
+import type { Refusal } from "../../../../durable/actors/internal/rows/records.js"
 import { type Call, unpack } from "../tasks/Task.js"
 import { type Cells, keyOf, type Pending } from "./cells.js"
 import type { Move } from "./Move.js"

@@ -1,5 +1,5 @@
 /** The dead letters that an operator can still retry. One that would need `force` is forgotten, unless the check forces. */
-import { jobMarkOf } from "../../../../durable/internal/rows/origins.js"
+import { jobMarkOf } from "../../../../durable/actors/internal/rows/origins.js"
 import { type Address, runtimeMark, type StepEnd, type StepInput } from "../tasks/Task.js"
 import { keyOf, type Letter, type Source } from "./cells.js"
 import type { Move } from "./Move.js"

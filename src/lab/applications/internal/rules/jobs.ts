@@ -1,7 +1,7 @@
 /** The rules of jobs: their attempts, their retries, and the attempts that outlast their job. */
 import * as Duration from "effect/Duration"
-import type { JobRecord } from "../../../../durable/internal/journal/Journal.js"
-import { unescaped } from "../../../../durable/internal/rows/rowKeys.js"
+import type { JobRecord } from "../../../../durable/actors/internal/journal/Journal.js"
+import { unescaped } from "../../../../durable/actors/internal/rows/rowKeys.js"
 import { manyAttempts } from "../tasks/job.js"
 import { placeOf } from "../tasks/perform.js"
 import type { Address, End, JobInput, Packed, StepEnd } from "../tasks/Task.js"

@@ -3,11 +3,11 @@
  * have its guarantees and not its messages. The verdict reaches the locked actors and the record in the move that decides, unless
  * somebody could tell the difference.
  */
-import { digestOf, isSameMessage } from "../../../../durable/internal/keys/digest.js"
-import * as records from "../../../../durable/internal/rows/records.js"
-import { actorKey } from "../../../../durable/internal/rows/rowKeys.js"
-import type { Result } from "../../../../durable/internal/rows/transactions.js"
-import { reusedKey } from "../../../../durable/internal/transactions/parts.js"
+import { digestOf, isSameMessage } from "../../../../durable/actors/internal/keys/digest.js"
+import * as records from "../../../../durable/actors/internal/rows/records.js"
+import { actorKey } from "../../../../durable/actors/internal/rows/rowKeys.js"
+import type { Result } from "../../../../durable/actors/internal/rows/transactions.js"
+import { reusedKey } from "../../../../durable/actors/internal/transactions/parts.js"
 import { inOrder } from "../../../../protocols/transactions/Transactions.js"
 import { placeOf } from "../tasks/perform.js"
 import { type Address, bytesOf, type Call, type StepEnd, textOfBytes, type Vote } from "../tasks/Task.js"

@@ -1,5 +1,5 @@
 /** The rules for a reminder, a job's result or a strict send that has crashed, and runs again after other messages. */
-import { maxRetries, minRetries } from "../../../../durable/internal/reminders/retries.js"
+import { maxRetries, minRetries } from "../../../../durable/actors/internal/reminders/retries.js"
 import { placeOf } from "../tasks/perform.js"
 import type { StepEnd, StepInput } from "../tasks/Task.js"
 import type { Scheduled, Source } from "./cells.js"

@@ -1,5 +1,5 @@
 /** The rules of steps: an actor takes a message, and commits the result or loses it in a failover. */
-import * as records from "../../../../durable/internal/rows/records.js"
+import * as records from "../../../../durable/actors/internal/rows/records.js"
 import { placeOf } from "../tasks/perform.js"
 import {
   type Address,

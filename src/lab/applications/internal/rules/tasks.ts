@@ -1,6 +1,6 @@
 /** Continues a task until it waits or ends. All that it does in between concerns nobody else, so it is a part of one move. */
 import type { Tagged } from "../../../../actor/internal/types.js"
-import { lastingMark } from "../../../../durable/internal/runtime/Mode.js"
+import { lastingMark } from "../../../../durable/actors/internal/runtime/Mode.js"
 import { show } from "../../../story/text.js"
 import { Restart } from "../Application.js"
 import {

@@ -2,7 +2,7 @@
  * The states of an application, as the search of the `Checker` needs them. The fingerprint of a state is the sum of those of
  * its cells. With a symmetry it is the least such sum over all exchanges, so the search keeps the first state of each orbit.
  */
-import { cached } from "../../../../durable/internal/schemas/manifests.js"
+import { cached } from "../../../../durable/actors/internal/schemas/manifests.js"
 import type { Entry } from "../../../checker/internal/search/Frontier.js"
 import type { Sink, Space } from "../../../checker/internal/space/Space.js"
 import type { Equivalence } from "./Equivalence.js"

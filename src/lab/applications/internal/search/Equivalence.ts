@@ -3,9 +3,9 @@
  * The search goes on from the first such state that it finds, so each of its paths is a real run.
  */
 import { createHash } from "node:crypto"
-import type { Outline } from "../../../../durable/internal/attachments.js"
-import { entryOf } from "../../../../durable/internal/schemas/ActorType.js"
-import { cached } from "../../../../durable/internal/schemas/manifests.js"
+import type { Outline } from "../../../../durable/actors/internal/attachments.js"
+import { entryOf } from "../../../../durable/actors/internal/schemas/ActorType.js"
+import { cached } from "../../../../durable/actors/internal/schemas/manifests.js"
 import { type Cells, keyOf, type Pending, type Task } from "../rules/cells.js"
 import type { Bodies } from "../tasks/Bodies.js"
 import type { World, Worlds } from "./Worlds.js"

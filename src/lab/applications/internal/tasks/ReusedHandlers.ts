@@ -3,9 +3,9 @@
  * each step runs again with handlers that have seen all earlier steps of their actor, and must do the same.
  */
 import * as Effect from "effect/Effect"
-import type { Code, Handlers } from "../../../../declare/internal/types.js"
-import { actorKey } from "../../../../durable/internal/rows/rowKeys.js"
-import { cached } from "../../../../durable/internal/schemas/manifests.js"
+import type { Code, Handlers } from "../../../../actor/declare/internal/types.js"
+import { actorKey } from "../../../../durable/actors/internal/rows/rowKeys.js"
+import { cached } from "../../../../durable/actors/internal/schemas/manifests.js"
 import { opaque, type Variables } from "../variables/Variables.js"
 import type { Address } from "./Task.js"
 

@@ -1,7 +1,7 @@
 /** Runs the fibers of one task along its tape, in a fixed order and without the event loop. */
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import type { JournalRecord } from "../../../../durable/internal/journal/Journal.js"
+import type { JournalRecord } from "../../../../durable/actors/internal/journal/Journal.js"
 import type { Driver } from "../../../testing/internal/scheduling.js"
 import type { Cancellable } from "../../../testing/internal/Timers.js"
 import { type Findings, lineHere } from "./Findings.js"

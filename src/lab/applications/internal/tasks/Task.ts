@@ -5,11 +5,11 @@
  * Inputs and tapes are JSON. Bytes are Latin-1 text, so that a symmetry can replace the names in them.
  */
 import { Buffer } from "node:buffer"
-import type { JournalRecord } from "../../../../durable/internal/journal/Journal.js"
-import type { Repeat, Value } from "../../../../durable/internal/rows/records.js"
-import type { Address } from "../../../../durable/internal/rows/rowKeys.js"
-import { lastingMark } from "../../../../durable/internal/runtime/Mode.js"
-import type { ActorType } from "../../../../durable/internal/schemas/ActorType.js"
+import type { JournalRecord } from "../../../../durable/actors/internal/journal/Journal.js"
+import type { Repeat, Value } from "../../../../durable/actors/internal/rows/records.js"
+import type { Address } from "../../../../durable/actors/internal/rows/rowKeys.js"
+import { lastingMark } from "../../../../durable/actors/internal/runtime/Mode.js"
+import type { ActorType } from "../../../../durable/actors/internal/schemas/ActorType.js"
 
 export type { Address }
 

@@ -3,7 +3,7 @@ import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { interrupt } from "../../../../actor/internal/fiber.js"
-import { textOf } from "../../../../durable/internal/errors.js"
+import { textOf } from "../../../../durable/actors/internal/errors.js"
 import {
   attempt,
   type Attempted,
@@ -11,14 +11,14 @@ import {
   lastMessage,
   nextDelay,
   Parked
-} from "../../../../durable/internal/jobs/attempts.js"
-import { contentOf } from "../../../../durable/internal/keys/digest.js"
-import type { Epoch } from "../../../../durable/internal/partition/Epoch.js"
-import { actorKey } from "../../../../durable/internal/rows/rowKeys.js"
-import type { ActorType } from "../../../../durable/internal/schemas/ActorType.js"
-import { earlierSteps } from "../../../../durable/internal/step/gate.js"
-import { Origin } from "../../../../durable/internal/step/Origin.js"
-import { TimedOut } from "../../../../durable/internal/step/timeouts.js"
+} from "../../../../durable/actors/internal/jobs/attempts.js"
+import { contentOf } from "../../../../durable/actors/internal/keys/digest.js"
+import type { Epoch } from "../../../../durable/actors/internal/partition/Epoch.js"
+import { actorKey } from "../../../../durable/actors/internal/rows/rowKeys.js"
+import type { ActorType } from "../../../../durable/actors/internal/schemas/ActorType.js"
+import { earlierSteps } from "../../../../durable/actors/internal/step/gate.js"
+import { Origin } from "../../../../durable/actors/internal/step/Origin.js"
+import { TimedOut } from "../../../../durable/actors/internal/step/timeouts.js"
 import { isPassedOn } from "../Outside.js"
 import type { Sandbox } from "./Sandbox.js"
 import { sendOf } from "./step.js"

@@ -1,5 +1,5 @@
 /** The pages in which a task gets rows. A check has few rows, so it must choose what only a large store would show. */
-import type { Page, Range } from "../../../../durable/internal/stores/types.js"
+import type { Page, Range } from "../../../../durable/actors/internal/stores/types.js"
 import type { Sandbox } from "./Sandbox.js"
 
 export type Rows = ReadonlyArray<readonly [key: string, value: Uint8Array]>

@@ -5,12 +5,12 @@ import {
   entriesOf,
   statesFingerprint,
   versionFingerprints
-} from "../../../../durable/internal/indexes/derived.js"
-import type { Environment } from "../../../../durable/internal/partition/Environment.js"
-import * as records from "../../../../durable/internal/rows/records.js"
-import { actorKey, addressOf, entryKey } from "../../../../durable/internal/rows/rowKeys.js"
-import type { ActorType } from "../../../../durable/internal/schemas/ActorType.js"
-import { ActorStoreError, type Range, type RowKey } from "../../../../durable/internal/stores/types.js"
+} from "../../../../durable/actors/internal/indexes/derived.js"
+import type { Environment } from "../../../../durable/actors/internal/partition/Environment.js"
+import * as records from "../../../../durable/actors/internal/rows/records.js"
+import { actorKey, addressOf, entryKey } from "../../../../durable/actors/internal/rows/rowKeys.js"
+import type { ActorType } from "../../../../durable/actors/internal/schemas/ActorType.js"
+import { ActorStoreError, type Range, type RowKey } from "../../../../durable/actors/internal/stores/types.js"
 import { injected } from "../Outside.js"
 import { pageOfQuery, type Rows } from "./pages.js"
 import type { Sandbox } from "./Sandbox.js"

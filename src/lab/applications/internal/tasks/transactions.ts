@@ -1,11 +1,11 @@
 /** Translates between the transactions of production and those of the model, which have no hashes and no names of attempts. */
-import type { Features } from "../../../../durable/internal/features.js"
-import type { Delivery, Epoch, Row } from "../../../../durable/internal/partition/Epoch.js"
-import * as records from "../../../../durable/internal/rows/records.js"
-import { actorKey } from "../../../../durable/internal/rows/rowKeys.js"
-import { type ClientOf, type Part, transactionType } from "../../../../durable/internal/rows/transactions.js"
-import { ChainItem } from "../../../../durable/internal/transactions/chain/ChainItem.js"
-import { entriesIn } from "../../../../durable/internal/transactions/Ledger.js"
+import type { Features } from "../../../../durable/actors/internal/features.js"
+import type { Delivery, Epoch, Row } from "../../../../durable/actors/internal/partition/Epoch.js"
+import * as records from "../../../../durable/actors/internal/rows/records.js"
+import { actorKey } from "../../../../durable/actors/internal/rows/rowKeys.js"
+import { type ClientOf, type Part, transactionType } from "../../../../durable/actors/internal/rows/transactions.js"
+import { ChainItem } from "../../../../durable/actors/internal/transactions/chain/ChainItem.js"
+import { entriesIn } from "../../../../durable/actors/internal/transactions/Ledger.js"
 import { type Call, endOfKey, pack, type StepEnd, textOfBytes } from "./Task.js"
 
 const callOf = (parts: ReadonlyArray<Part>): Call => ({

@@ -5,7 +5,7 @@
  * will matter later.
  */
 import { inspect } from "node:util"
-import { cached } from "../../../../durable/internal/schemas/manifests.js"
+import { cached } from "../../../../durable/actors/internal/schemas/manifests.js"
 import { type Application, Restart, startTime } from "../Application.js"
 import { type Cases, codeOfDate } from "../tasks/Cases.js"
 import { type Performed, placeOf, type Setup } from "../tasks/perform.js"

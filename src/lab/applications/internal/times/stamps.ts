@@ -1,9 +1,9 @@
 /** Finds the timestamps in what a task or a claim is given, and makes copies in which some of them have moved. */
 import * as Record from "effect/Record"
 import { types as kinds } from "node:util"
-import { outcome, type Value } from "../../../../durable/internal/rows/records.js"
-import type { ActorType } from "../../../../durable/internal/schemas/ActorType.js"
-import type { Kind } from "../../../../durable/internal/schemas/manifests.js"
+import { outcome, type Value } from "../../../../durable/actors/internal/rows/records.js"
+import type { ActorType } from "../../../../durable/actors/internal/schemas/ActorType.js"
+import type { Kind } from "../../../../durable/actors/internal/schemas/manifests.js"
 import { type Application, startTime } from "../Application.js"
 import {
   bytesOf,

@@ -8,7 +8,7 @@ import * as Context from "effect/Context"
 import * as Option from "effect/Option"
 import { createHook } from "node:async_hooks"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
-import { CurrentOrigin } from "../../../../durable/internal/step/Origin.js"
+import { CurrentOrigin } from "../../../../durable/actors/internal/step/Origin.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 
 /** The types of resources that call back once. */

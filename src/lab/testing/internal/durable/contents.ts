@@ -1,12 +1,12 @@
 /** Writes and reads what the store has of an actor. Neither runs a handler, or counts as a wake. */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { TaskItem } from "../../../../durable/internal/activation/TaskItem.js"
-import type { Target } from "../../../../durable/internal/calls/calls.js"
-import { reminders } from "../../../../durable/internal/calls/inspection.js"
-import { nameOf } from "../../../../durable/internal/runtime/Waits.js"
-import { type Entry, entryOf } from "../../../../durable/internal/schemas/ActorType.js"
-import { contentsOf } from "../../../../durable/internal/stores/listings.js"
+import { TaskItem } from "../../../../durable/actors/internal/activation/TaskItem.js"
+import type { Target } from "../../../../durable/actors/internal/calls/calls.js"
+import { reminders } from "../../../../durable/actors/internal/calls/inspection.js"
+import { nameOf } from "../../../../durable/actors/internal/runtime/Waits.js"
+import { type Entry, entryOf } from "../../../../durable/actors/internal/schemas/ActorType.js"
+import { contentsOf } from "../../../../durable/actors/internal/stores/listings.js"
 
 export interface Contents {
   readonly state?: unknown

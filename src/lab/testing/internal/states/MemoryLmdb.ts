@@ -7,7 +7,7 @@
  * @internal
  */
 import { Buffer } from "node:buffer"
-import type { Root } from "../../../../services/internal/replica/disk/lmdb/device.js"
+import type { Root } from "../../../../services/consensus/internal/replica/disk/lmdb/device.js"
 
 /** LMDB has room for this number of readers of different commits. */
 const maxReaders = 126

@@ -1,0 +1,96 @@
+/** The tokens of clients, and what each of them permits. */
+import * as Either from "effect/Either"
+import * as ParseResult from "effect/ParseResult"
+import * as Schema from "effect/Schema"
+import { createHash } from "node:crypto"
+import * as Sides from "../../edition/Sides.js"
+import { repeatsField } from "./json.js"
+
+const roles = ["read", "write", "backup", "admin"] as const
+
+/** What a request needs for a key, or for all keys with a prefix. */
+export type Role = typeof roles[number]
+
+/** What each role permits. A backup has all data, so its role may also read them. */
+const included: Readonly<Record<Role, ReadonlyArray<Role>>> = {
+  read: ["read"],
+  write: ["read", "write"],
+  backup: ["read", "backup"],
+  admin: roles
+}
+
+const Token = Schema.Struct({
+  name: Schema.NonEmptyString,
+  token: Schema.String.pipe(
+    Schema.pattern(/^[\x21-\x7e]{16,1024}$/)
+  ),
+  /** Without a prefix, the role holds for all keys. */
+  grants: Schema.Array(Schema.Struct({ role: Schema.Literal(...roles), prefix: Schema.optional(Schema.String) }))
+})
+
+export type Grants = typeof Token.Type["grants"]
+
+/** A token without its secret. */
+export type Token = Omit<typeof Token.Type, "token">
+
+const decode = Schema.decodeEither(Schema.parseJson(Schema.Array(Token)), { onExcessProperty: "error" })
+
+/** The hash of a token. Looking it up takes a time that says nothing about the tokens. */
+const hashOf = (token: string): string => createHash("sha256").update(token).digest("hex")
+
+/** Returns the tokens by their hashes, or a sentence that names the mistake without the token. */
+const parse = (text: string): Either.Either<ReadonlyMap<string, Token>, string> =>
+  Either.flatMap(
+    Either.mapLeft(decode(text.replace(/^\ufeff/, "")), (error) => {
+      const [issue] = ParseResult.ArrayFormatter.formatIssueSync(error.issue)
+      const path = issue?.path.join(".") ?? ""
+      return path === ""
+        ? "is not a JSON array of tokens"
+        : `${path} ${path.endsWith("token") ? tokenRule : issue?.message}`
+    }),
+    (tokens) => {
+      const found = new Map(tokens.map(({ token, ...rest }) => [hashOf(token), rest]))
+      if (repeatsField(text, tokens)) return Either.left("has an object with two fields of the same name")
+      if (tokens.length === 0) return Either.left("has no token")
+      return found.size === tokens.length ? Either.right(found) : Either.left("has the same token twice")
+    }
+  )
+
+const tokenRule = "has 16 to 1024 printable characters, and no spaces"
+
+/** The present tokens. */
+export class Tokens {
+  /** Each of them is called after the tokens were replaced. */
+  readonly listeners = new Set<() => void>()
+
+  private constructor(private known: ReadonlyMap<string, Token>) {}
+
+  /** Reads the tokens, or returns what is wrong with the text. */
+  static parse(text: string): Either.Either<Tokens, string> {
+    return Either.map(parse(text), (known) => new Tokens(known))
+  }
+
+  /** Takes the place of the tokens so far. Returns what is wrong with the text; the tokens then stay. */
+  replace(text: string): string | undefined {
+    const found = parse(text)
+    if (Either.isLeft(found)) return Sides.left(found)
+    this.known = Sides.right(found)
+    for (const listener of this.listeners) listener()
+    return undefined
+  }
+
+  /** Returns the token in the header `Authorization`. `undefined` without a valid one. */
+  find(authorization: string | undefined): Token | undefined {
+    const token = /^Bearer +([\x21-\x7e]+) *$/i.exec(authorization ?? "")?.[1]
+    return token === undefined ? undefined : this.known.get(hashOf(token))
+  }
+
+  /** Returns what the token in the header `Authorization` permits. `undefined` without a valid one. */
+  grantsOf(authorization: string | undefined): Grants | undefined {
+    return this.find(authorization)?.grants
+  }
+}
+
+/** Whether the grants have a role for a key, or for all keys with a prefix. Without a key: for any key. */
+export const permits = (grants: Grants, role: Role, key?: string): boolean =>
+  grants.some((one) => included[one.role].includes(role) && (key === undefined || key.startsWith(one.prefix ?? "")))

@@ -1,0 +1,47 @@
+/** Opens a database for `synod actors recover`. Import this file dynamically, since it loads the driver. */
+import * as PgClients from "@effect/sql-pg/PgClient"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import { ActorArchiveError } from "../../../../cluster/internal/backup/error.js"
+import { built } from "../../../../cluster/internal/foundation.js"
+import { defaultSchema, type Plan } from "../../../../cluster/internal/settings/plan.js"
+import * as Network from "../../../../network/Network.js"
+import { layerClient } from "../../../../postgres/connect.js"
+import { identifier } from "../../../../postgres/sql.js"
+import { isUnused } from "../../../../protocols/durable-actors/Imports.js"
+import * as PostgresActorStore from "../../PostgresActorStore.js"
+import { type Failure, viewOf } from "../stores/archive/access.js"
+import { recover } from "../stores/archive/recover.js"
+import { failure } from "../stores/postgres/store.js"
+import { exists, startFailure } from "../stores/postgres/tables.js"
+import { ActorStore } from "../stores/types.js"
+
+/** The state machines of a `ClusterNode` have their own notes about the server. Those of its accepted runs refuse nothing. */
+const liftRefusalOfMachines = (schema: string) =>
+  Effect.gen(function*() {
+    const sql = (yield* PgClients.PgClient).withoutTransforms()
+    const found = yield* sql.unsafe("SELECT 1 FROM pg_tables WHERE schemaname = $1 AND tablename = 'piece'", [schema])
+    if (found.length === 0) return
+    yield* sql.unsafe(`DELETE FROM ${identifier(schema)}.piece WHERE log = 0 AND data NOT LIKE '#server/%'`)
+  })
+
+/** It creates no store, because the operator would then believe that the real one is paused. */
+export const recoverDatabase = (
+  { schema = defaultSchema, url }: Extract<Plan["store"], { _tag: "Postgres" }>
+): Effect.Effect<void, Failure> =>
+  Effect.gen(function*() {
+    const sql = (yield* PgClients.PgClient).withoutTransforms()
+    if (!(yield* Effect.mapError(exists(sql, schema), startFailure))) {
+      const detail = "it has no store of durable actors; check the database and the schema"
+      return yield* new ActorArchiveError({ reason: "Unused", detail })
+    }
+    const layer = PostgresActorStore.layer({ node: "recovery", schema, startTimeout: 0 })
+    const store = yield* built(ActorStore, Layer.provide(layer, Network.layerMemory()))
+    // after a recovery, it would pass for a store that has been served
+    if (isUnused((yield* viewOf(store)).partitions)) {
+      const detail = "no host has served its store, and no restore has filled it; check the database and the schema"
+      return yield* new ActorArchiveError({ reason: "Unused", detail })
+    }
+    yield* recover(store)
+    yield* Effect.mapError(liftRefusalOfMachines(schema), failure)
+  }).pipe(Effect.scoped, Effect.provide(Layer.mapError(layerClient({ url }, 0), failure)))

@@ -1,0 +1,100 @@
+/** Checks that a starting release can handle the stored sends, reminders and jobs. */
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import { isUnsafe } from "../../../../network/codec/translation/differences.js"
+import { adviceOn } from "../../../../network/codec/translation/edits.js"
+import type { Environment } from "../partition/Environment.js"
+import type * as records from "../rows/records.js"
+import { nameOf as actorName } from "../runtime/Waits.js"
+import type { ActorType } from "../schemas/ActorType.js"
+import type { Start } from "../schemas/Formats.js"
+import {
+  canRead,
+  type Chain,
+  findingsBetween,
+  kindOf,
+  partOf,
+  prefixOf,
+  readerIn,
+  tagIn
+} from "../schemas/manifests.js"
+import { hasClass, moveAdvice, movedTags } from "../schemas/roles.js"
+import type { ActorStoreError } from "../stores/types.js"
+import { pendingMessages } from "./pending.js"
+import { type Failure, refuse, versionAdvice } from "./refusals.js"
+
+export class MessageChecks {
+  constructor(private readonly env: Environment, private readonly type: ActorType) {}
+
+  /** A message that has only lost its class or a field becomes a dead letter, and refuses no start. */
+  admitMessages(
+    others: ReadonlyArray<Chain>,
+    formats: ReadonlyArray<records.Manifest>
+  ): Effect.Effect<void, Failure> {
+    const { env, type, type: { chain, name } } = this
+    const adviceOf = (reading: Chain, written: records.Manifest, part: string): ReadonlyArray<string> => {
+      const reader = readerIn(reading, "message", written)
+      if (reader === undefined) return written.version < type.manifest.version ? [versionAdvice(type, written)] : []
+      const findings = findingsBetween(written, reader, part)
+      return findings.filter(isUnsafe).map((one) => adviceOn(one, findings, prefixOf(part)))
+    }
+    const isSuspect = (written: records.Manifest) =>
+      written.parts.some(([part]) =>
+        kindOf(part) === "message" &&
+        adviceOf(chain, written, part).some((text) =>
+          others.some((other) => readerIn(other, "message", written) && !adviceOf(other, written, part).includes(text))
+        )
+      )
+    if (!formats.some(isSuspect)) return Effect.void
+    const messages = Stream.filter(pendingMessages(env.reads.patient), (one) => one.type === name)
+    return Stream.runForEach(
+      messages,
+      ({ id, kind, message }) =>
+        Effect.flatMap(env.formats.manifestOf(message.format), (written) => {
+          const isLost = !canRead(chain, "message", written, message) &&
+            others.some((other) => canRead(other, "message", written, message))
+          const advice = isLost ? adviceOf(chain, written, partOf("message", message.tag)) : []
+          const subject = `The ${kind} ${message.tag} for ${
+            actorName(name, id)
+          } has version ${written.version}, and cannot be read.`
+          return advice.length === 0 ? Effect.void : refuse(this.type, [subject, ...advice])
+        })
+    )
+  }
+
+  /** Returns the classes that may be stored in another role, because the last release that had them differs. */
+  private movedSince(starts: ReadonlyArray<Start>): Effect.Effect<ReadonlySet<string>, ActorStoreError> {
+    const { env: { formats }, type } = this
+    return Effect.gen(function*() {
+      const moved = new Set<string>()
+      let open = type.manifest.parts.flatMap(([part]) => kindOf(part) === "message" ? [tagIn(part)] : [])
+      for (const { formats: [format], jobs, number } of starts.toReversed()) {
+        if (open.length === 0 || number === 0) break
+        const manifest = yield* formats.manifestOf(format!)
+        // A stored start may lack its jobs. With the same Schemas, this is taken to be the same program.
+        const tags = jobs === undefined && format !== type.format
+          ? open.filter((tag) => hasClass(manifest, tag))
+          : movedTags({ manifest, jobs }, type).filter((tag) => open.includes(tag))
+        for (const tag of tags) moved.add(tag)
+        open = open.filter((tag) => !hasClass(manifest, tag))
+      }
+      return moved
+    })
+  }
+
+  /** Fails if a stored job has the class of a message of this release, or the reverse. */
+  admitRoles(starts: ReadonlyArray<Start>): Effect.Effect<void, Failure> {
+    const { env: { reads }, type: { jobs, name } } = this
+    return Effect.flatMap(this.movedSince(starts), (moved) =>
+      moved.size === 0 ? Effect.void : Stream.runForEach(
+        pendingMessages(reads.patient),
+        ({ id, kind, message: { tag }, type }) =>
+          type === name && moved.has(tag) && jobs.includes(tag) !== (kind === "job")
+            ? refuse(this.type, [
+              `The ${kind} ${tag} for ${actorName(name, id)} is stored.`,
+              moveAdvice(tag, kind === "job")
+            ])
+            : Effect.void
+      ))
+  }
+}

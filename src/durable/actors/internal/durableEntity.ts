@@ -1,0 +1,49 @@
+/**
+ * The handlers of an entity whose state is a durable actor. Each request becomes a call whose key is the id of the
+ * request. So the actor executes it once, however often and at whichever runner the cluster delivers it.
+ *
+ * The cluster stores every outcome of a persisted request, and never delivers the request again. So a call is repeated
+ * until its outcome is final.
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import type { AnyRequest, Tagged } from "../../../actor/Actor.js"
+import { isRequest } from "../../../actor/internal/DeclaredFailures.js"
+import { safe } from "../../../core/internal/safeText.js"
+import * as Durations from "../../../edition/time/Durations.js"
+import * as DurableActor from "../DurableActor.js"
+
+const pauseMillis = 500
+
+const isPassing = (error: unknown): error is Error =>
+  error instanceof DurableActor.OutcomeUnknown ||
+  (error instanceof DurableActor.Refused && error.reason !== "TooLarge" && error.reason !== "KeyReused")
+
+/** These do not belong to the declared errors of a request. */
+const isUndeclared = (error: unknown): boolean =>
+  error instanceof DurableActor.Refused || error instanceof DurableActor.StepFailed
+
+export const execute = (
+  ref: DurableActor.Ref<Tagged>,
+  message: Tagged,
+  requestId: bigint
+): Effect.Effect<unknown, unknown> =>
+  Effect.gen(function*() {
+    const options = { key: `entity request ${requestId}` }
+    const call: Effect.Effect<unknown, unknown> = isRequest(message)
+      ? DurableActor.ask(ref, message as Tagged & AnyRequest, options)
+      : DurableActor.tell(ref, message, options)
+    for (let attempt = 1;; attempt++) {
+      const result = yield* Effect.either(call)
+      if (result._tag === "Right" || !isPassing(result.left)) {
+        return yield* Effect.catchIf(result, isUndeclared, Effect.die)
+      }
+      if (attempt === 1) {
+        yield* Effect.logWarning(
+          `ActorEntity: ${message._tag} for ${ref.type} is tried again: ${safe(result.left.message)}`
+        )
+      }
+      yield* Durations.sleep(pauseMillis)
+    }
+  })

@@ -1,0 +1,187 @@
+/** One running attempt of a job: its fiber, its timeout, and the context from which its calls get their keys. */
+import * as Cause from "effect/Cause"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import { type AnyFiber, interrupt } from "../../../../actor/internal/fiber.js"
+import { type Gate, surrounded } from "../../../../edition/Surroundings.js"
+import { briefOf, type Refused, textOf } from "../errors.js"
+import type { Host } from "../Feature.js"
+import type { SpentKeys } from "../keys/SpentKeys.js"
+import type { Send } from "../partition/Epoch.js"
+import type { Suspects } from "../quarantine/Suspects.js"
+import { jobNotePrefix } from "../rows/jobNotes.js"
+import type { Value, Work } from "../rows/records.js"
+import type { ActorType } from "../schemas/ActorType.js"
+import type { Gated } from "../step/gate.js"
+import { jobRecordOf } from "../step/journal.js"
+import { type Callee, Origin, type RunningJob } from "../step/Origin.js"
+import { isAbandoned, runWithin, TimedOut } from "../step/timeouts.js"
+import { attempt, Hopeless, Parked } from "./attempts.js"
+import { callsByContent, contentIn, gateAtOwner, type KeyUse } from "./callKeys.js"
+import { Elements, type Forward } from "./Elements.js"
+import { type Diagnosis, type Job, labelOf, subjectOf } from "./Job.js"
+import { formatsOfCall } from "./migrations.js"
+
+export type Outcome = Exit.Exit<ReadonlyArray<Send>, unknown>
+
+/** Stands in for the owner of a job whose partition has moved. */
+export interface Remote {
+  readonly gate: (
+    call: Pick<Gated, "callee" | "deadline">,
+    use: KeyUse
+  ) => Effect.Effect<void, Refused>
+  readonly forward: Forward
+  onEnd(outcome: Outcome): void
+}
+
+const remedy =
+  "It got the keys of its calls by their position, as in Synod 0.4.0, so no further attempt can succeed. " +
+  "Run it again as a new job, or give its calls keys of your own"
+
+export class Attempt implements RunningJob {
+  readonly origin: Origin
+  fiber: AnyFiber | undefined = undefined
+  /** True if the runtime has interrupted it for a reason that is not its fault. It then does not count as failed. */
+  isPreempted = false
+  /** Set when its partition moves without it. */
+  remote: Remote | undefined = undefined
+  /** The monotonic time of its start. */
+  readonly since: number
+  /** Why and since when nobody waits for its outcome. Its handler keeps its concurrency slot until it returns. */
+  disowned: { readonly reason: string; readonly at: number } | undefined = undefined
+  /** Called when the handover of its partition begins. A handler that can stop at a safe point sets it. */
+  onHandover: (() => void) | undefined = undefined
+  /** A handler that knows what fails or takes long inside it sets this. */
+  diagnose?: () => Diagnosis | undefined
+  private readonly isByContent: boolean
+  /** Set if its handler has returned a Stream. */
+  private elements: Elements | undefined = undefined
+
+  constructor(
+    readonly job: Job,
+    readonly services: { readonly host: Host; readonly suspects: Suspects; readonly spentKeys: SpentKeys },
+    private readonly onEnd: (outcome: Outcome) => void
+  ) {
+    this.since = job.epoch.env.tasks.now()
+    this.isByContent = callsByContent(job)
+    this.origin = new Origin(job.epoch, job.actorKey, () => ({ name: job.row.key }), undefined, this)
+  }
+
+  work(): Work {
+    return { partition: this.job.epoch.partition, job: jobNotePrefix + this.job.row.key }
+  }
+
+  contentOf(type: ActorType, message: Value): string | undefined {
+    return this.isByContent ? contentIn(this.job, type, message) : undefined
+  }
+
+  gate(callee: Callee, deadline: number, isByContent: boolean): Effect.Effect<void, Refused> {
+    const call = { callee, deadline }
+    const formats = isByContent ? formatsOfCall(this.job, callee.type) : []
+    const use = { formats, hasOwnKeys: this.origin.hasOwnKeys }
+    // the partition may move while the call waits
+    return Effect.suspend(() =>
+      this.remote?.gate(call, use) ??
+        Effect.catchAll(gateAtOwner(this.job, call, use), (error) => this.remote?.gate(call, use) ?? Effect.fail(error))
+    )
+  }
+
+  /** `gate` makes the fibers of all jobs share the node's time with its actors. */
+  start(gate: Gate | undefined): void {
+    const { job, job: { epoch, options, row }, origin } = this
+    const { env, env: { journal, settings, ticker, waits } } = epoch
+    const describe = () => subjectOf(job)
+    const isFlowing = () => env.tasks.now() - (this.elements?.emittedAt ?? -Infinity) < settings.warnAfter
+    // a job in a pool may run for any time, and reports itself what it waits for
+    const wait = job.slot === undefined ? waits.begin("job", describe, isFlowing) : undefined
+    const timeout = {
+      millis: Duration.toMillis(options?.timeout ?? settings.jobTimeout),
+      option: options?.timeout === undefined ? "jobTimeout" : "timeout",
+      describe
+    }
+    job.firstStartedAt ??= wait?.since ?? this.since
+    ticker.rouse()
+    journal?.add(jobRecordOf(env, row, "started"))
+    const handler = Effect.ensuring(
+      surrounded(attempt(job, origin, () => this.openElements()), { gate }),
+      Effect.sync(() => waits.end(wait))
+    )
+    this.fiber = runWithin(epoch, handler, timeout, (exit) => {
+      waits.end(wait)
+      this.end(exit)
+    })
+  }
+
+  private openElements(): Elements {
+    this.elements = new Elements(this.services.host, this.job, () => this.job.attempt === this)
+    if (this.remote !== undefined) this.elements.move(this.remote.forward)
+    return this.elements
+  }
+
+  /** Its partition moves without it. */
+  move(remote: Remote): void {
+    this.remote = remote
+    this.elements?.move(remote.forward)
+  }
+
+  disown(reason: string): void {
+    this.disowned ??= { reason, at: this.job.epoch.env.tasks.now() }
+  }
+
+  preempt(): void {
+    this.disown("was interrupted")
+    this.isPreempted = true
+    if (this.fiber !== undefined) interrupt(this.fiber)
+  }
+
+  /** Interrupts it, because the time of a handover is over. */
+  cutOff(): void {
+    this.noteCutOff()
+    if (!this.origin.isEnded) this.preempt()
+  }
+
+  noteCutOff(): void {
+    const { epoch, slot } = this.job
+    if (this.origin.isEnded || this.isPreempted) return
+    epoch.env.shutdown.noteInterrupted(slot === undefined ? "job" : "workflow execution")
+  }
+
+  private end(exit: Outcome): void {
+    const { job: { epoch: { env }, row, status }, origin } = this
+    origin.isEnded = true
+    origin.isCutOff = isAbandoned(exit)
+    if (origin.isCutOff) this.disown("has timed out")
+    const isLate = exit._tag === "Failure" && Cause.squash(exit.cause) instanceof TimedOut
+    this.isPreempted ||= isLate && this.elements?.wasPaused === true
+    const isCut = exit._tag === "Failure" && (this.isPreempted || Cause.squash(exit.cause) instanceof Parked)
+    env.journal?.add(
+      (status !== "running" && this.remote === undefined) || isCut
+        ? jobRecordOf(env, row, "interrupted")
+        : exit._tag === "Success"
+        ? jobRecordOf(env, row, "succeeded", { sends: exit.value })
+        : { ...jobRecordOf(env, row, "failed", { detail: briefOf(exit.cause) }), cause: exit.cause }
+    )
+    // each further attempt would put the same message into the same position
+    const isHopeless = exit._tag === "Failure" && !this.isByContent && origin.isLastKeyReused
+    this.onEnd(
+      isHopeless ? Exit.failCause(Cause.fail(new Hopeless({ message: `${briefOf(exit.cause)}. ${remedy}` }))) : exit
+    )
+  }
+
+  /** Calls a function when the handler has returned. One that was abandoned at its timeout may still use the other system. */
+  afterHandler(f: () => void): void {
+    if (this.origin.isCutOff) this.fiber!.addObserver(f)
+    else f()
+  }
+}
+
+/** Logs and counts a failed attempt. */
+export const noteFailure = (job: Job, cause: Cause.Cause<unknown>): void => {
+  const { counters, tasks } = job.epoch.env
+  const number = (job.failures?.count ?? 0) + 1
+  const { title = labelOf(job) } = job
+  counters.jobFailures++
+  if (Cause.isDie(cause)) tasks.crashed(job.actorKey, `${title} has crashed`, cause)
+  tasks.warn(`job ${job.className}`, `attempt ${number} of ${subjectOf(job)} has failed: ${textOf(cause)}`)
+}

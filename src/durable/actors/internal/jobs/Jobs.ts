@@ -1,0 +1,290 @@
+/** Jobs: work that a step starts, and that runs outside of the actor's mailbox until it has succeeded or is given up. */
+import type { Tagged } from "../../../../actor/internal/types.js"
+import { tagOf } from "../../../../edition/Schemas.js"
+import type { Caller } from "../calls/Caller.js"
+import { briefOf } from "../errors.js"
+import type { Feature, Host, Partition, RequestHandlers, Self, Trouble } from "../Feature.js"
+import type { Keys } from "../keys/Keys.js"
+import type { Epoch, Row } from "../partition/Epoch.js"
+import type { Quarantine } from "../quarantine/Quarantine.js"
+import { tripper } from "../rows/format4Tripwires.js"
+import { jobMarkOf } from "../rows/origins.js"
+import * as records from "../rows/records.js"
+import { part } from "../rows/rowKeys.js"
+import type { Intents } from "../rows/transactions.js"
+import { type Draft, rowIdOf, type StepPart } from "../step/Draft.js"
+import type { Input } from "../step/Input.js"
+import { assertName, encodeMessage, storedTrace } from "../step/messages.js"
+import type { Restored, RestoredPart } from "../step/prepared.js"
+import type { Result } from "../step/Result.js"
+import type { Subject } from "../step/Subject.js"
+import { timeIn } from "../step/UsedKeys.js"
+import { readable } from "../stores/listings.js"
+import { assertKnown } from "../stores/options.js"
+import { newJobKey } from "./callKeys.js"
+import { ElementItem } from "./Intake.js"
+import { chargeOf, nameIn, rowKeyOf } from "./Job.js"
+import { JobChanges } from "./JobChanges.js"
+import { JobRunner } from "./JobRunner.js"
+import { Leases } from "./Leases.js"
+import { acceptMigrations, migrationSince } from "./migrations.js"
+import { MovedAttempts } from "./MovedAttempts.js"
+import { blankNote, noteRow, notesOf } from "./notes.js"
+import { troublesOf } from "./troubles.js"
+
+/** A job of an earlier release is compared in the present format, so that a deploy alone does not make it another job. */
+const isSameJob = ({ epoch: { env: { formats } }, type }: Subject, earlier: records.Value, job: records.Value) => {
+  const isSame = ({ bytes, tag }: records.Value) => tag === job.tag && Buffer.compare(bytes, job.bytes) === 0
+  return isSame(earlier) ||
+    (formats.has(type, earlier) && readable(() => type.convert(earlier, formats.of(type, earlier))).some(isSame))
+}
+
+/** What one step does to the jobs of its actor. */
+class JobsPart implements StepPart {
+  readonly hasEffects = true
+  /** The escaped names of the earlier jobs that end with this step. */
+  cancelledNames: Array<string> = []
+  /** Those among them that the handler has cancelled, and not only replaced. */
+  readonly withdrawnNames: Array<string> = []
+  private added: Array<readonly [key: string, row: records.JobRow]> = []
+  /** Set in the stage `write`. */
+  private changes: JobChanges | undefined = undefined
+
+  constructor(private readonly draft: Draft, private readonly runner: JobRunner) {}
+
+  run(job: Tagged, options: { readonly name?: string | undefined } = {}): void {
+    const { draft, draft: { actor: { epoch, id, type } } } = this
+    if (type.declared.jobs?.some((Class) => tagOf(Class) === job._tag) !== true) {
+      throw new TypeError(`${type.name} has no job ${job._tag}; add its class to \`jobs\``)
+    }
+    // `jobs.forEach(self.run)` passes an index
+    const { name } = typeof options === "object" ? options : { name: undefined }
+    if (typeof options === "object") assertKnown("self.run", options, ["name"])
+    const key = newJobKey(epoch)
+    const row = { type: type.name, id, key, job: encodeMessage(epoch, type, job), ...storedTrace(draft) }
+    if (name !== undefined) this.replace(name)
+    this.added.push([rowKeyOf(epoch.epoch, row, name === undefined ? undefined : part(name)), row])
+  }
+
+  cancel(name: string): void {
+    this.replace(name)
+    this.withdrawnNames.push(part(name))
+  }
+
+  private replace(name: string): void {
+    assertName("the name of a job", name)
+    this.cancelledNames.push(part(name))
+    this.added = this.added.filter(([key]) => nameIn(key) !== part(name))
+  }
+
+  /**
+   * Takes back each `run` whose name has an equal job, or a result that waits. Call it after `onWake`. Otherwise each wake would
+   * begin the work again with new keys, and so would the wake that the result itself causes.
+   */
+  keepEarlier(hasWaitingResult: (name: string) => boolean): void {
+    const { draft: { actor }, runner } = this
+    for (const [key, { job }] of this.added) {
+      const name = nameIn(key)
+      if (name === undefined || this.withdrawnNames.includes(name)) continue
+      const earlier = runner.named(actor.key, name)?.row.job
+      // a new job would delete the dead letter that a migration has left to an operator, and repeat its calls
+      const migration = migrationSince(
+        actor.epoch.env,
+        runner.letters.get(actor.epoch)?.named(actor.key, name)?.formats
+      )
+      if (
+        earlier === undefined
+          ? migration === undefined && !hasWaitingResult(name)
+          : !isSameJob(actor, earlier, job)
+      ) continue
+      this.added = this.added.filter(([other]) => other !== key)
+      this.cancelledNames = this.cancelledNames.filter((other) => other !== name)
+    }
+  }
+
+  withdraws(kind: string, mark: string): boolean {
+    return kind === "job" && this.cancelledNames.some((name) => jobMarkOf(name) === mark)
+  }
+
+  removals(): ReadonlyArray<Row> {
+    return new JobChanges(this.runner, this.draft.actor, this.added, this.cancelledNames).removals
+  }
+
+  /** The names are looked up only now, because a job may have ended while the handler ran. */
+  write(): void {
+    const { added, cancelledNames, draft, runner } = this
+    for (const [key, row] of added) {
+      draft.rows.push({ table: "jobs", key, value: records.jobRow.encode(row) })
+      draft.charge(chargeOf(draft.actor.key, row))
+    }
+    const changes = this.changes = new JobChanges(runner, draft.actor, added, cancelledNames)
+    for (const row of changes.removals) draft.rows.push(row)
+    for (const job of changes.cancelled) draft.recording?.cancelJob(job.key)
+  }
+
+  intents(): Pick<Intents, "cancelledJobs"> {
+    return { cancelledJobs: this.cancelledNames }
+  }
+
+  apply(): void {
+    this.changes!.apply()
+  }
+
+  committed(): void {
+    this.changes!.committed()
+  }
+}
+
+export class Jobs implements Feature {
+  readonly runner: JobRunner
+  readonly moved: MovedAttempts
+  private readonly leases: Leases
+  private readonly env: Host["env"]
+
+  readonly requests: RequestHandlers = {
+    Attempt: ({ epoch }, delivery, body) => this.leases.onReport(epoch, delivery, body)
+  }
+
+  constructor(host: Host, { suspects }: Quarantine, { spentKeys }: Keys, caller: Caller) {
+    const { env, outbox } = host
+    // an attempt that begins during a handover must be able to have all its time at this node
+    const mayStart = (epoch: Epoch) => epoch.handover === undefined || !env.driver.isStopping
+    this.env = env
+    this.runner = new JobRunner(env, { host, mayStart, outbox, suspects, spentKeys })
+    this.moved = new MovedAttempts(env, caller, spentKeys)
+    this.leases = new Leases(host, this.runner)
+  }
+
+  open(partition: Partition): void {
+    for (const job of this.runner.inherit(partition)) {
+      if (job.lease === undefined) this.runner.start(job)
+      else this.leases.watch(job)
+    }
+  }
+
+  tick(): number {
+    return this.moved.tick()
+  }
+
+  onAttempt(_: Subject, item: Input, result: Result): void {
+    if (item instanceof ElementItem && result._tag === "Succeeded") item.intake.onHandled()
+  }
+
+  /** True if the dead letter with this key no longer counts, although its row has just been read. */
+  isVoid(epoch: Epoch, key: string): boolean {
+    const letters = this.runner.letters.get(epoch)!
+    const { actorKey, name } = letters.get(key) ?? {}
+    // a stored dead letter may stand beside a later job of the same name
+    return letters.isVoided(key) || (name !== undefined && this.runner.named(actorKey!, name) !== undefined)
+  }
+
+  /** Returns why the retry of a dead letter needs `force`, if it does. */
+  obstaclesToRetry(epoch: Epoch, key: string, { message }: records.DeadLetterRow): ReadonlyArray<string> {
+    const letters = this.runner.letters.get(epoch)!
+    const cancellation = letters.mayBeCancelled(key)
+      ? `the actor may have cancelled or replaced the job ${message.tag} at ${tripper}, which kept no ` +
+        "record of that. Discard it, or retry it with force if the actor still needs it"
+      : undefined
+    return [cancellation, migrationSince(epoch.env, letters.get(key)?.formats)].filter((one) => one !== undefined)
+  }
+
+  /**
+   * Call it when any dead letter is removed, with the job that it becomes again, if so. Returns the further writes of that step,
+   * and what must follow its commit. The job has its name and its keys again, and all its attempts.
+   */
+  revive(
+    epoch: Epoch,
+    key: string,
+    row: records.JobRow | undefined,
+    { cause, isForced }: { readonly cause: string; readonly isForced: boolean }
+  ) {
+    const { runner } = this
+    const letters = runner.letters.get(epoch)!
+    const letter = letters.get(key)
+    if (letter !== undefined) letters.delete(letter)
+    if (row === undefined) return { writes: letter === undefined ? [] : [noteRow(letter.jobKey, undefined)] }
+    const trustedUntil = timeIn(key)
+    const note = {
+      ...blankNote,
+      lastError: briefOf(cause),
+      formats: acceptMigrations(epoch.env, letter?.formats),
+      // with the earlier keys, a call that the migration has left as it was would be skipped, although an operator has undone it
+      generation: (letter?.generation ?? 0) + (migrationSince(epoch.env, letter?.formats) === undefined ? 0 : 1),
+      ownKeys: trustedUntil === undefined ? undefined : { trustedUntil, isEnforced: !isForced }
+    }
+    const job = runner.insert(epoch, [rowKeyOf(epoch.epoch, row, letter?.name), row], note)
+    const stored: Row = { table: "jobs", key: job.key, value: records.jobRow.encode(row) }
+    return { writes: [stored, ...notesOf(job)], start: () => runner.start(job) }
+  }
+
+  needsAge(epoch: Epoch): boolean {
+    return this.runner.hasDelays(epoch)
+  }
+
+  /**
+   * A partition stays for the attempts that could not continue without it. A host that stops first waits for a heartbeat of the
+   * others, because they may be stopping at the same moment, and nobody would then commit the outcomes.
+   */
+  delaysHandover(epoch: Epoch): boolean {
+    const { settings, shutdown, tasks } = epoch.env
+    const jobs = this.runner.all(epoch)
+    if (!epoch.env.driver.hasSuccessor) return jobs.some(({ status }) => status === "running")
+    const isInDoubt = shutdown.hasBegun && tasks.now() - epoch.handover!.since < settings.lostAfter / 4
+    return isInDoubt && jobs.some(({ attempt }) => attempt !== undefined)
+  }
+
+  onHandover(epoch: Epoch): void {
+    for (const attempt of this.runner.attempts) if (attempt.job.epoch === epoch) attempt.onHandover?.()
+  }
+
+  /** While a shutdown holds new work back, the attempts that can stop at a safe point do so. */
+  onShutdown(partitions: Iterable<Partition>): void {
+    const { env: { shutdown }, moved, runner } = this
+    moved.limit(shutdown.finalDeadline)
+    for (const { epoch } of partitions) {
+      if (!shutdown.holdsWork) runner.resume(epoch)
+      else if (runner.suspects.hasAny(epoch)) runner.all(epoch).forEach((job) => runner.suspects.excuse(job.suspect))
+    }
+    if (shutdown.holdsWork) { for (const attempt of runner.attempts) attempt.onHandover?.() }
+  }
+
+  /** The running attempts that still have time continue. The end of the epoch interrupts the others. */
+  drain({ epoch }: Partition): void {
+    const { shutdown, tasks } = epoch.env
+    const deadline = Math.max(epoch.handover!.deadline, shutdown.finalDeadline)
+    const canMove = epoch.env.driver.hasSuccessor
+    for (const attempt of this.runner.attempts) {
+      const { job } = attempt
+      if (job.epoch !== epoch || job.attempt !== attempt || job.status === "removed") continue
+      if (canMove && deadline > tasks.now()) this.moved.add(attempt, deadline)
+      else attempt.noteCutOff()
+    }
+  }
+
+  troubles({ epoch }: Partition): Iterable<Trouble> {
+    return troublesOf(this.runner, epoch)
+  }
+
+  self(_: Subject, current: () => Draft): Partial<Self> {
+    return {
+      run: (job: Tagged, options?: { readonly name?: string | undefined }) => current().part(this).run(job, options),
+      cancelJob: (name) => current().part(this).cancel(name)
+    }
+  }
+
+  /** While the actor was locked, a job that the step cancels may have ended, or an operator may have retried its dead letter. */
+  restore({ actor, rows, step: { intents: { cancelledJobs } } }: Restored): RestoredPart | undefined {
+    const added = rows.flatMap(({ key, table, value }) =>
+      table === "jobs" && value !== undefined ? [[key, records.jobRow.decode(value)] as const] : []
+    )
+    if (added.length + cancelledJobs.length === 0) return undefined
+    const changes = new JobChanges(this.runner, actor, added, cancelledJobs)
+    const written = new Set(rows.map(rowIdOf))
+    for (const row of changes.removals) if (!written.has(rowIdOf(row))) rows.push(row)
+    return changes
+  }
+
+  newPart(draft: Draft): JobsPart {
+    return new JobsPart(draft, this.runner)
+  }
+}

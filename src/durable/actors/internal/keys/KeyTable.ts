@@ -1,0 +1,422 @@
+/**
+ * The keys of messages in one partition. A message whose key has a row gets the answer in that row.
+ *
+ * A key has a row of `keys` under its hash, and a row of `expiry` that begins with the age of the partition when the key
+ * was made. So it expires by elapsed time, and by the present `keyLifetime`.
+ *
+ * A store may still have keys of Synod 0.3.0: a row of `keys` under the name, and a row of `expiry` that begins with a time of day.
+ * They cannot be converted, so they run out. They count as made at the age 0, which is when a later host first served the partition.
+ *
+ * A dead letter relies on the keys of its calls, so a lower `keyLifetime` does not apply to those that handlers and jobs have made.
+ */
+import * as Effect from "effect/Effect"
+import { Buffer } from "node:buffer"
+import { createHash } from "node:crypto"
+import type { Tagged } from "../../../../actor/internal/types.js"
+import { deadLetterOf, textOf } from "../errors.js"
+import type { Cursor, DueRows, Timeline } from "../partition/DueRows.js"
+import { type Delivery, type Epoch, removal, type Row } from "../partition/Epoch.js"
+import type { RowLocks } from "../partition/RowLocks.js"
+import { workIn } from "../rows/origins.js"
+import * as records from "../rows/records.js"
+import { endOfTimes, hashed, ordered, part, timeOf } from "../rows/rowKeys.js"
+import type { Expiry } from "../runtime/Reads.js"
+import type { ActorType } from "../schemas/ActorType.js"
+import { hasUnreadPayload } from "../schemas/taskMessages.js"
+import { noteRepeatedKey } from "../step/journal.js"
+import type { Identity } from "../step/Origin.js"
+import { readable } from "../stores/listings.js"
+import { digestOf, isSameMessage } from "./digest.js"
+import { expiryValueOf, Retention } from "./Retention.js"
+
+/** The right to execute a message with a key. Others with that key wait until it is released. */
+export interface Reservation {
+  /** Returns the name of the message, which is the same for each repetition. */
+  readonly identity: () => Identity
+  readonly isDerived: boolean
+  /** Call it before the handler, which may change the message. */
+  readonly identify: (message: Tagged) => void
+  readonly rowsFor: (outcome: Uint8Array, isDeadLetter: boolean) => ReadonlyArray<Row>
+  /** Call it when the rows are durable, or when the message is not executed. */
+  readonly release: () => void
+}
+
+/** A key, with the actor to which it belongs, and the `origin` of its call. */
+export interface Keyed {
+  readonly actorKey: string
+  readonly key: records.Key
+  readonly origin?: string | undefined
+}
+
+/** A message with a key, at the owner of its actor. */
+export interface KeyedCall extends Keyed {
+  readonly type: ActorType
+  readonly message: records.Value
+  readonly delivery: Delivery
+  readonly deadline: number
+  readonly isAsk: boolean
+}
+
+const nameOf = (actorKey: string, { isDerived, text }: Pick<records.Key, "isDerived" | "text">): string =>
+  `${actorKey}/${isDerived ? "d" : "k"}${part(text)}`
+
+/** Leads a purge to the answers of an actor. Its first character begins their keys, and the others are in their rows. */
+const markOf = (actorKey: string): string => hashed(actorKey).slice(0, 9)
+
+const hashOf = (mark: string, name: string): string => mark[0] + hashed(name).slice(1)
+
+export const hashOfDerived = (actorKey: string, text: string): string =>
+  hashOf(markOf(actorKey), nameOf(actorKey, { isDerived: true, text }))
+
+export const hashOfGiven = (actorKey: string, text: string): string =>
+  hashOf(markOf(actorKey), nameOf(actorKey, { isDerived: false, text }))
+
+/**
+ * A job or a send may repeat a key of the application that another caller has made, and that expires while it still needs it.
+ * So it gets a copy of its own, which it retains and renews like an automatic key.
+ */
+const hashOfCopy = (mark: string, name: string, origin: string | undefined): string | undefined => {
+  const { actor, job = actor, partition, send = job } = workIn(origin) ?? {}
+  return send === undefined ? undefined : hashOf(mark, `${name}/${partition}/${send}`)
+}
+
+const namesOf = ({ actorKey, key, origin }: Keyed) => {
+  const [name, mark] = [nameOf(actorKey, key), markOf(actorKey)]
+  const stable = key.stable === undefined ? name : nameOf(actorKey, { isDerived: key.isDerived, text: key.stable })
+  return { name, mark, hash: hashOf(mark, stable), copy: key.isDerived ? undefined : hashOfCopy(mark, name, origin) }
+}
+
+const digestOfBytes = ({ bytes }: records.Value): string =>
+  createHash("sha256").update(bytes).digest("base64url").slice(0, 16)
+
+const renewalSeconds = 600
+const secondDigits = 6
+/** With it each second begins with one of a to z, so it sorts behind the times of 0.3.0. */
+const firstSecond = 10 * 36 ** (secondDigits - 1)
+const boundOfSecond = (second: number): string => (firstSecond + Math.max(0, second)).toString(36)
+const secondIn = (key: string): number => Number.parseInt(key.slice(0, secondDigits), 36) - firstSecond
+const [never, always] = [-1e15, 8.64e15]
+/** The outcome in the row of a key whose message has become a dead letter. */
+const deadLettered = () => records.outcome.encode({ _tag: "Absent" })
+/** The outcome that a purge leaves in place of an answer. */
+const erased = () => records.outcome.encode({ _tag: "Refused", reason: "KeyReused", detail: "" })
+const nothing = new Uint8Array(0)
+
+/** Returns the writes that let a key count as made at a later second. `value` is its row of `keys`. */
+const postponementOf = (
+  expiryKey: string,
+  value: Uint8Array,
+  second: number,
+  terms: Uint8Array
+): ReadonlyArray<Row> => {
+  const hash = expiryKey.slice(secondDigits)
+  const expiry: Row = { table: "expiry", key: boundOfSecond(second) + hash, value: terms }
+  const [row] = readable(() => records.keyRow.decode(value))
+  if (row?.second === undefined) return [expiry]
+  // a call has renewed the key since its row of `expiry` was read
+  if (row.second !== secondIn(expiryKey)) return []
+  return [expiry, { table: "keys", key: hash, value: records.keyRow.encode({ ...row, second }) }]
+}
+
+export class KeyTable {
+  private readonly retention: Retention
+  private readonly byAge: Cursor
+  private readonly byTime: Cursor
+
+  constructor(private readonly epoch: Epoch, private readonly locks: RowLocks, expiry: DueRows) {
+    const { keyLifetime } = epoch.env.settings
+    /** `prolong` gets the row of the key. It returns the writes that replace its removal, or undefined. */
+    const expire = (
+      key: string,
+      row: string,
+      onEnd: (isDone: boolean) => void,
+      prolong?: (value: Uint8Array) => ReadonlyArray<Row> | undefined
+    ): void =>
+      // without the lock, a purge could write the row again, and it would never expire
+      locks.hold({ table: "keys", name: row, keys: () => prolong === undefined ? [] : [row] }, ([value], release) => {
+        const onCommitted = (): void => {
+          release()
+          onEnd(true)
+        }
+        const writes = (value && prolong?.(value)) ?? [removal("keys", row)]
+        epoch.step({ writes: [removal("expiry", key), ...writes], onCommitted })
+      })
+    epoch.dueWatchers.expiry = { add: (key) => (key > endOfTimes ? this.byAge : this.byTime).add(key) }
+    const retention = this.retention = new Retention(epoch)
+    const common = { table: "expiry", group: "keys" } satisfies Partial<Timeline>
+    this.byAge = expiry.open(epoch, {
+      ...common,
+      start: endOfTimes,
+      end: "~",
+      now: () => Math.max(never, epoch.age - keyLifetime),
+      timeOf: (key) => 1_000 * secondIn(key),
+      boundOf: (age) => boundOfSecond(Math.ceil(age / 1_000)),
+      onDue: ([key, value], onEnd) => {
+        const hash = key.slice(secondDigits)
+        const [terms] = value.length === 0 ? [] : readable(() => records.expiryTermsRow.decode(value))
+        if (terms === undefined) return expire(key, hash, onEnd)
+        const until = (second: number, next: records.ExpiryTerms) => (row: Uint8Array) =>
+          postponementOf(key, row, second, records.expiryTermsRow.encode({ ...next, keyLifetime }))
+        if (terms.keyLifetime > keyLifetime) {
+          const second = secondIn(key) + Math.ceil((terms.keyLifetime - keyLifetime) / 1_000)
+          return expire(key, hash, onEnd, until(second, terms))
+        }
+        retention.review(
+          terms,
+          (next) => expire(key, hash, onEnd, next && until(this.secondOf(next.minLifetime), next))
+        )
+      }
+    })
+    this.byTime = expiry.open(epoch, {
+      ...common,
+      start: "",
+      end: endOfTimes,
+      now: () => epoch.age < keyLifetime ? never : always,
+      timeOf,
+      boundOf: ordered,
+      onDue: (row, onEnd) => {
+        try {
+          expire(row[0], records.expiryRow.decode(row[1]), onEnd)
+        } catch (error) {
+          epoch.setAside("expiry", row, error, () => onEnd(true))
+        }
+      }
+    })
+  }
+
+  get hasAny(): boolean {
+    return Number.isFinite(this.byAge.due) || Number.isFinite(this.byTime.due)
+  }
+
+  /** Answers a message whose key is known, and otherwise passes it on. The read of the key ends at the deadline. */
+  admit(call: KeyedCall, onNew: (reservation: Reservation) => void, onExpired: () => void): void {
+    const { epoch } = this
+    const { copy, hash, mark, name } = namesOf(call)
+    const rows = () => [hash, this.byTime.isEmpty ? undefined : name, copy]
+    this.locks.hold(
+      { table: "keys", name: hash, keys: rows, expiry: { at: call.deadline, onExpired } },
+      ([original, namedRow, copiedRow], release) => {
+        const hashedRow = copiedRow ?? original
+        if (hashedRow === undefined && namedRow === undefined) {
+          return onNew(this.reserve(call, { name, mark, hash }, release))
+        }
+        this.renew(call, { copy, hash }, hashedRow, release)
+        const first = Effect.suspend(() =>
+          hashedRow === undefined ? Effect.succeed(firstByName(call, namedRow!)) : this.firstByHash(call, hashedRow)
+        )
+        epoch.env.reads.insist(
+          epoch,
+          Effect.catchAllDefect(first, (error) => Effect.succeed(textOf(error))),
+          (result) => {
+            if (typeof result === "string") {
+              epoch.decline(
+                call.delivery,
+                isUnknown(epoch, call) ? "Unknown" : "Unsupported",
+                `the message or the answer of this key cannot be read: ${result}`
+              )
+            } else if (!result.isSame) epoch.decline(call.delivery, "KeyReused", reuseOf(call))
+            else this.repeat(call, result.outcome)
+          }
+        )
+      }
+    )
+  }
+
+  /**
+   * Reads the outcome of a key whose request is no message for one actor, so that only its caller can compare it with the first one.
+   * `onNew` gets the name of the key's row, and must release the lock of that row. A key that `isNew` is not read.
+   */
+  lookUp(
+    call: Keyed,
+    { expiry, isNew }: { readonly expiry: Expiry; readonly isNew: boolean },
+    onKnown: (outcome: Uint8Array) => void,
+    onNew: (name: string, release: () => void) => void
+  ): void {
+    const { copy, hash } = namesOf(call)
+    const keys = () => isNew ? [] : [hash, copy]
+    this.locks.hold({ table: "keys", name: hash, keys, expiry }, ([original, copied], release) => {
+      const row = copied ?? original
+      if (row === undefined) return onNew(hash, release)
+      onKnown(records.keyRow.decode(row).outcome)
+      this.renew(call, { copy, hash }, row, release)
+    })
+  }
+
+  /** Returns the rows in which `lookUp` finds this outcome. */
+  rowsOf(call: Keyed, outcome: Uint8Array): ReadonlyArray<Row> {
+    return this.newRows(call, namesOf(call).hash, { digest: nothing, format: undefined, actor: undefined, outcome })
+  }
+
+  private newRows({ key, origin }: Keyed, hash: string, row: Omit<records.KeyRow, "second">): ReadonlyArray<Row> {
+    const { actor, digest, format, outcome } = row
+    this.retention.onNewKey(origin)
+    const second = this.secondOf(key.minLifetime)
+    const value = records.keyRow.encode({ digest, format, actor, second: key.isDerived ? second : undefined, outcome })
+    return [
+      { table: "keys", key: hash, value },
+      { table: "expiry", key: boundOfSecond(second) + hash, value: expiryValueOf(this.epoch, key, origin) }
+    ]
+  }
+
+  /** Gives a repeated key a new lifetime if its caller needs one, and then releases the lock of its row. */
+  private renew(
+    { key, key: { minLifetime }, origin }: Keyed,
+    { copy, hash }: Pick<ReturnType<typeof namesOf>, "copy" | "hash">,
+    row: Uint8Array | undefined,
+    release: () => void
+  ): void {
+    const { epoch } = this
+    const writes = row === undefined || minLifetime === undefined || (!key.isDerived && copy === undefined)
+      ? []
+      : this.renewalOf(copy ?? hash, row, minLifetime, expiryValueOf(epoch, key, origin))
+    if (writes.length === 0) release()
+    else epoch.step({ writes, onCommitted: release })
+  }
+
+  /** Returns the age of the partition at which a new key counts as made. A later one lets it outlast `keyLifetime`. */
+  private secondOf(minLifetime = 0): number {
+    return Math.ceil((this.epoch.age + Math.max(0, minLifetime - this.epoch.env.settings.keyLifetime)) / 1_000)
+  }
+
+  /**
+   * Returns the writes that give an automatic key a new lifetime, unless it got one a moment ago. A job or a strict send can be
+   * retried without end, and each attempt repeats its calls, which must still find their keys. A row without a `second`
+   * is the original of a copy.
+   */
+  private renewalOf(
+    hash: string,
+    value: Uint8Array,
+    minLifetime: number,
+    ofExpiry: Uint8Array
+  ): ReadonlyArray<Row> {
+    const [row] = readable(() => records.keyRow.decode(value))
+    const second = this.secondOf(minLifetime)
+    if (row === undefined || second - (row.second ?? -Infinity) < renewalSeconds) return []
+    if (row.second === undefined && !this.epoch.env.capacity.take(2 * value.length + ofExpiry.length)) return []
+    return [
+      ...row.second === undefined ? [] : [removal("expiry", boundOfSecond(row.second) + hash)],
+      { table: "keys", key: hash, value: records.keyRow.encode({ ...row, second }) },
+      { table: "expiry", key: boundOfSecond(second) + hash, value: ofExpiry }
+    ]
+  }
+
+  private repeat({ delivery, isAsk, message: { tag } }: KeyedCall, outcome: Uint8Array): void {
+    const loss = Buffer.compare(outcome, deadLettered()) === 0
+      ? deadLetterOf(tag)
+      : Buffer.compare(outcome, erased()) === 0
+      ? `the key belongs to an earlier ${tag}, which was executed. A purge has erased its answer`
+      : undefined
+    if (loss === undefined) noteRepeatedKey(this.epoch.env, delivery.call.body, outcome)
+    if (loss === undefined) this.epoch.step({ delivery, outcome })
+    else if (isAsk) this.epoch.decline(delivery, "KeyReused", loss)
+    else this.epoch.step({ delivery })
+  }
+
+  private firstByHash({ message, type }: KeyedCall, value: Uint8Array) {
+    const { formats } = this.epoch.env
+    return Effect.gen(function*() {
+      const { digest, format: name, outcome } = records.keyRow.decode(value)
+      const format = yield* formats.fetch(type, { ...message, format: name ?? formatOf(outcome)! })
+      if (digest.length === 0) return { outcome, isSame: true }
+      const decoded = type.read("message", message, yield* formats.fetch(type, message)) as Tagged // it is a message class
+      return { outcome, isSame: isSameMessage(type, decoded, { digest, format }) }
+    })
+  }
+
+  private reserve(
+    call: KeyedCall,
+    { hash, mark, name }: Record<"hash" | "mark" | "name", string>,
+    release: () => void
+  ): Reservation {
+    const { key, message, type } = call
+    let digest: Uint8Array = nothing
+    const rowsFor = (outcome: Uint8Array, isDeadLetter: boolean): ReadonlyArray<Row> => {
+      const format = formatOf(outcome) === undefined ? type.format : undefined
+      const actor = format === undefined ? mark.slice(1) : undefined
+      return this.newRows(call, hash, { digest, format, actor, outcome: isDeadLetter ? deadLettered() : outcome })
+    }
+    return {
+      identity: () => ({
+        name: `${name}/${digestOfBytes(message)}`,
+        stable: key.isDerived ? hash : `${hash}/${Buffer.from(digest).toString("base64url")}`
+      }),
+      isDerived: key.isDerived,
+      identify: (decoded) => digest = hasUnreadPayload(decoded) ? nothing : digestOf(type, decoded),
+      rowsFor,
+      release
+    }
+  }
+
+  /** Erases the answer in a row, if it is one of this actor. The key stays, so its message is never executed again. */
+  eraseAnswer(actorKey: string, key: string, seen: Uint8Array): Effect.Effect<void> {
+    const { epoch } = this
+    const rest = (value: Uint8Array | undefined) => readable(() => value && withoutAnswer(actorKey, key, value))[0]
+    return rest(seen) === undefined ? Effect.void : Effect.async((resume) => {
+      const onClose = () => resume(Effect.interrupt)
+      if (!epoch.isOpen) return onClose()
+      epoch.onClose.add(onClose)
+      this.locks.hold({ table: "keys", name: key, keys: () => [key] }, ([present], release) => {
+        const value = rest(present)
+        epoch.step({ writes: value === undefined ? [] : [{ table: "keys", key, value }], onCommitted: release })
+        epoch.onClose.delete(onClose)
+        resume(Effect.void)
+      })
+    })
+  }
+
+  /** Deletes automatic keys before they expire. */
+  forget(hashes: ReadonlyArray<string>, delivery: Delivery): void {
+    const { epoch } = this
+    for (const hash of hashes) {
+      this.locks.hold({ table: "keys", name: hash, keys: () => [hash] }, ([value], release) => {
+        const second = value?.[0] === 2 ? records.keyRow.decode(value!).second : undefined
+        if (second === undefined) return release()
+        const expiry = boundOfSecond(second) + hash
+        epoch.step({ writes: [removal("keys", hash), removal("expiry", expiry)], onCommitted: release })
+      })
+    }
+    epoch.step({ delivery })
+  }
+}
+
+/** Returns what the rows of an actor's keys begin with. Rows of other actors may begin so too. */
+export const keyPrefixesOf = (actorKey: string): ReadonlyArray<string> => [markOf(actorKey)[0]!, `${actorKey}/`]
+
+const withoutAnswer = (actorKey: string, key: string, value: Uint8Array): Uint8Array | undefined => {
+  if (value[0] === 1) {
+    const row = records.namedKeyRow.decode(value)
+    const isOwn = key.startsWith(`${actorKey}/`) && formatOf(row.outcome) !== undefined
+    return isOwn ? records.namedKeyRow.encode({ ...row, outcome: erased() }) : undefined
+  }
+  const { actor, ...row } = records.keyRow.decode(value)
+  return actor === markOf(actorKey).slice(1)
+    ? records.keyRow.encode({ ...row, format: formatOf(row.outcome), outcome: erased() })
+    : undefined
+}
+
+/** Whether the message itself is what this node cannot read. */
+const isUnknown = ({ env: { formats } }: Epoch, { message, type }: KeyedCall): boolean =>
+  formats.has(type, message) && readable(() => type.read("message", message, formats.of(type, message))).length === 0
+
+const formatOf = (bytes: Uint8Array): string | undefined => {
+  const outcome = records.outcome.decode(bytes)
+  return "value" in outcome ? outcome.value.format : undefined
+}
+
+const firstByName = ({ key, message }: KeyedCall, value: Uint8Array) => {
+  const { digest, layout, outcome, tag } = records.namedKeyRow.decode(value)
+  // the bytes of another Schema cannot be compared
+  return { outcome, isSame: tag === message.tag && (layout !== key.layout || digest === digestOfBytes(message)) }
+}
+
+export const reuseOf = (
+  { key, message }: {
+    readonly key: Pick<records.Key, "isDerived" | "text">
+    readonly message: Pick<records.Value, "tag">
+  }
+): string =>
+  key.isDerived
+    ? `an earlier run of the caller has made another ${message.tag} at this position among its calls, and ` +
+      "that one has taken effect. Give each call a key of its own, or use self.send, which takes effect only if " +
+      "the step commits"
+    : `the key ${JSON.stringify(key.text)} belongs to another message; give each new message a new key`

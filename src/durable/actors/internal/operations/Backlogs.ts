@@ -1,0 +1,145 @@
+/** The work of all kinds that waits for a slot or a worker: its entries in the report of a host, its gauges and its warnings. */
+import * as Effect from "effect/Effect"
+import { heldBackBy } from "../../../../cluster/contract/actors/groups.js"
+import type { Feature } from "../Feature.js"
+import { type Backlog, backlogReporter } from "../metrics.js"
+import type { Environment } from "../partition/Environment.js"
+import type { BacklogSource, WorkKind } from "../runtime/backlog.js"
+import { secondsOf } from "../runtime/Waits.js"
+import { cached } from "../schemas/manifests.js"
+
+const surveyMillis = 5_000
+
+/** The waiting work of one class, at one survey. Times are monotonic. */
+interface Sum {
+  readonly kind: WorkKind
+  readonly name: string
+  waiting: number
+  failing: number
+  since: number
+  /** Like `since`, without the intended waits. Infinity if there are no others. */
+  unintendedSince: number
+}
+
+/** A backlog, from its first survey until it has drained. */
+interface Episode {
+  hasWarned: boolean
+  /** Failing tasks get their own warning, also after one about slots. */
+  hasNamedFailing?: boolean
+  /** The time before this does not count for the warning. It is Infinity while all waits are intended. */
+  countsFrom: number
+}
+
+/** Work that is slow because of what it calls fills any number of slots, and then takes the connections of all else. */
+const unlessOverloaded = "If the running ones wait for a database or its pool, more at once make that worse. Otherwise"
+
+const warnings: Record<WorkKind, (name: string, figures: string) => string> = {
+  job: (name, figures) =>
+    `the jobs ${name} wait for a concurrency slot (${figures}). ${unlessOverloaded} raise maxRunningJobs, or add hosts`,
+  task: (name, figures) =>
+    `the tasks ${JSON.stringify(name)} wait for a concurrency slot (${figures}). ` +
+    `${unlessOverloaded} raise maxRunningJobs, or add hosts`,
+  workflow: (name, figures) =>
+    `executions of the workflow ${name} wait for a concurrency slot (${figures}). ` +
+    `${unlessOverloaded} raise maxRunning of the engine, or add hosts`,
+  queue: (name, figures) =>
+    `items of the queue ${
+      JSON.stringify(name)
+    } wait for a worker (${figures}). Start a worker, or raise its concurrency`
+}
+
+export class Backlogs implements Feature {
+  /** By the kinds and the names of their classes. */
+  private readonly episodes = new Map<string, Episode>()
+  private readonly export: (backlogs: ReadonlyArray<Backlog>) => void
+  private surveyedAt = -Infinity
+  private stepsAtSurvey = 0
+  private nextWarning = Infinity
+
+  constructor(private readonly env: Environment, private readonly sources: ReadonlyArray<BacklogSource>) {
+    this.export = backlogReporter(env.store.node)
+  }
+
+  tick(): number {
+    const { counters, settings, tasks } = this.env
+    if (this.episodes.size === 0 && !this.sources.some(({ hasBacklog }) => hasBacklog)) return Infinity
+
+    const now = tasks.now()
+    const interval = Math.min(surveyMillis, settings.warnAfter)
+    if (now >= Math.min(this.surveyedAt + interval, this.nextWarning)) this.survey()
+
+    // without a step only the ages change, for which a test that passes days need not stop
+    const isKnown = this.episodes.size > 0 && counters.steps === this.stepsAtSurvey
+    const rest = this.surveyedAt + interval - now
+    return Math.min(isKnown ? tasks.leisurely(rest) : rest, this.nextWarning - now)
+  }
+
+  /** Returns the backlogs, the oldest first. It also sets the gauges, and logs the warnings that are due. */
+  survey(): ReadonlyArray<Backlog> {
+    const { counters, tasks } = this.env
+    const now = tasks.now()
+    const sums = this.sums()
+    const hadBacklogs = this.episodes.size > 0
+    for (const key of this.episodes.keys()) {
+      // if all of its work is new, it has drained between two surveys
+      if ((sums.get(key)?.since ?? Infinity) > this.surveyedAt) this.episodes.delete(key)
+    }
+
+    this.surveyedAt = now
+    this.stepsAtSurvey = counters.steps
+    this.nextWarning = Infinity
+    for (const [key, sum] of sums) {
+      this.follow(cached(this.episodes, key, () => ({ hasWarned: false, countsFrom: -Infinity })), sum, now)
+    }
+
+    const backlogs = Array.from(
+      sums.values(),
+      ({ failing, kind, name, since, waiting }): Backlog => ({
+        ...kind === "task" ? { kind: "job", task: {} } : { kind },
+        name,
+        waiting,
+        ...failing > 0 && { failing },
+        oldestSeconds: (now - since) / 1_000
+      })
+    ).sort((a, b) => b.oldestSeconds - a.oldestSeconds)
+    // on Effect 4 only a fiber knows the registry of the metrics
+    if (hadBacklogs || backlogs.length > 0) tasks.run(Effect.sync(() => this.export(backlogs)))
+    return backlogs
+  }
+
+  private sums(): ReadonlyMap<string, Sum> {
+    const sums = new Map<string, Sum>()
+    for (const source of this.sources) {
+      for (const { count, failing = 0, isIntended, kind, name, since } of source.backlog()) {
+        const sum = cached(
+          sums,
+          `${kind} ${name}`,
+          () => ({ kind, name, waiting: 0, failing: 0, since, unintendedSince: Infinity })
+        )
+        sum.waiting += count
+        sum.failing += failing
+        sum.since = Math.min(sum.since, since)
+        if (!isIntended) sum.unintendedSince = Math.min(sum.unintendedSince, since)
+      }
+    }
+    return sums
+  }
+
+  /** After a pause the work is old at once, so it first gets `warnAfter` to drain. */
+  private follow(episode: Episode, { failing, kind, name, since, unintendedSince, waiting }: Sum, now: number): void {
+    const { settings, tasks } = this.env
+    episode.countsFrom = unintendedSince === Infinity ? Infinity : Math.min(episode.countsFrom, now)
+    if (failing > 0 ? episode.hasNamedFailing : episode.hasWarned) return
+
+    const dueAt = Math.max(unintendedSince, episode.countsFrom) + settings.warnAfter
+    if (now < dueAt) {
+      this.nextWarning = Math.min(this.nextWarning, dueAt)
+      return
+    }
+    episode.hasWarned = true
+    const figures = `${waiting} waiting, the oldest for ${secondsOf(now - since)}`
+    if (failing === 0) return tasks.log(warnings[kind](name, figures))
+    episode.hasNamedFailing = true
+    tasks.log(`the tasks ${JSON.stringify(name)} are held back (${figures}): ${heldBackBy(failing)}`)
+  }
+}

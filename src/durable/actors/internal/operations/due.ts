@@ -1,0 +1,100 @@
+/** Lists what a paused store runs when it is resumed: all jobs, the reminders that are due or wait for a retry, and queue items. */
+import * as Effect from "effect/Effect"
+import { Buffer } from "node:buffer"
+import type { DuePage } from "../../../../cluster/contract/actors/data.js"
+import { attachmentNamed, type ReadError } from "../attachments.js"
+import type { Node } from "../node.js"
+import type { Environment } from "../partition/Environment.js"
+import { retryOf } from "../reminders/retries.js"
+import * as records from "../rows/records.js"
+import { timeOfReminder } from "../rows/rowKeys.js"
+import { storedTaskOf } from "../schemas/taskNames.js"
+import { messageIn, readable, type Row, tableOf } from "../stores/listings.js"
+import type { Range } from "../stores/types.js"
+import { reminderIn, storedIn } from "./describe.js"
+import { dueTask } from "./dueTasks.js"
+import { allPartitions, limitOf, type Paging } from "./pages.js"
+import { invalid } from "./values.js"
+
+type Kind = "job" | "reminder"
+
+/** Two partitions can have the same key, so the list goes through one after the other, and its cursor names both. */
+const cursorOf = (kind: Kind | "item", partition: number, after: string): string =>
+  Buffer.from(`${kind}/${partition}/${after}`, "latin1").toString("base64url")
+
+const cursorPattern = /^(job|reminder|item)\/(\d{1,4})\/([ -~]{0,4096})$/
+
+/** Returns up to `limit` rows, and whether the table may have further ones. */
+const rowsFrom = (env: Environment, kind: Kind, first: number, after: string, limit: number) =>
+  Effect.gen(function*() {
+    const ranges = allPartitions(env).slice(first).map((partition): Range => (
+      { table: tableOf[kind], partition, after: partition === first ? after : "", before: undefined, limit: 1 }
+    ))
+    const firsts = yield* env.store.scan(ranges) // one call finds the partitions that have rows
+    const rows: Array<Row> = []
+    for (const range of ranges.filter((_, i) => firsts[i]!.rows.length > 0)) {
+      const [page] = yield* env.store.scan([{ ...range, limit: limit - rows.length }])
+      for (const [key, value] of page!.rows) rows.push([range.partition, key, value])
+      if (page!.hasMore || rows.length === limit) return { rows, hasMore: true }
+    }
+    return { rows, hasMore: false }
+  })
+
+/** A row that cannot be decoded is listed too, with an empty actor and tag. */
+const itemOf = (env: Environment, kind: Kind, row: Row) => {
+  const [{ id = "", type = "" } = {}] = messageIn(kind, row[2])
+  return kind === "job"
+    ? storedIn(env, kind, row, { kind, type, id, due: null })
+    : Effect.map(reminderIn(env, row), ({ due, json, key, tag }) => ({ key, tag, json, kind, type, id, due }))
+}
+
+/** A reminder without a message only removes the events of a deleted actor. */
+const isHousekeeping = (value: Uint8Array): boolean =>
+  readable(() => records.reminderRow.decode(value).message === undefined)[0] === true
+
+/** A page has the due ones among `limit` rows, so it may be empty before the list ends. */
+export const due = (node: Node, paging: Paging): Effect.Effect<DuePage, ReadError> =>
+  Effect.gen(function*() {
+    const { env } = node
+    const limit = yield* limitOf(paging)
+    const place = cursorPattern.exec(
+      Buffer.from(paging.cursor ?? cursorOf("job", 0, ""), "base64url").toString("latin1")
+    )
+    if (place === null || Number(place[2]) >= env.store.partitions) {
+      return yield* invalid("the cursor is not one of this list; begin without it")
+    }
+    const listItems = [...env.types.keys()].map((type) => attachmentNamed(node, type)?.listItems).find(Boolean)
+    const kind = place[1] as Kind | "item" // the pattern has these words
+    if (kind === "item") {
+      const page = listItems === undefined ? { items: [], cursor: null } : yield* listItems(node, place[3]!, limit)
+      return { items: [], queueItems: page.items, cursor: page.cursor && cursorOf(kind, 0, page.cursor) }
+    }
+
+    yield* env.store.coordinate([], [])
+    const { hasMore, rows } = yield* rowsFrom(env, kind, Number(place[2]), place[3]!, limit)
+    const now = env.time.now()
+    const listed = rows.filter(([, key, value]) =>
+      kind === "job" || retryOf(key) !== undefined || !(timeOfReminder(key) > now || isHousekeeping(value))
+    )
+    const items: Array<DuePage["items"][number]> = []
+    for (const row of listed) {
+      const item = yield* itemOf(env, kind, row)
+      const [stored] = messageIn(kind, row[2])
+      const task = stored && (yield* storedTaskOf(env, stored))
+      if (task !== undefined) {
+        const shown = yield* dueTask(env, { ...item, task }, row)
+        if (shown !== undefined) items.push(shown)
+        continue
+      }
+      const attachment = attachmentNamed(node, item.type)
+      // its reminders run no code of the application
+      if (attachment?.insteadOfDiscard !== undefined) continue
+      const execution = attachment?.operatorOf && (yield* attachment.operatorOf(node, "").identify(item.id))
+      items.push(execution ? { ...item, execution } : item)
+    }
+
+    const last = rows.at(-1)!
+    if (hasMore) return { items, cursor: cursorOf(kind, last[0], last[1]) }
+    if (kind === "job") return { items, cursor: cursorOf("reminder", 0, "") }
+    return { items, cursor: listItems === undefined ? null : cursorOf("item", 0, "") }
+  })

@@ -1,0 +1,147 @@
+/** The calls of an operator, with JSON for the values of the application. Each change is logged with the operator's name. */
+import * as Effect from "effect/Effect"
+import type { Tagged } from "../../../../actor/internal/types.js"
+import type { Answer } from "../../../../cluster/contract/actors/data.js"
+import { safe } from "../../../../core/internal/safeText.js"
+import { OutcomeUnknown } from "../../../../services/consensus/ReplicatedStateMachine.js"
+import { call } from "../calls/calls.js"
+import { deliverWaiting } from "../calls/deliverWaiting.js"
+import { removeDeadLetter } from "../calls/inspection.js"
+import { discard, isKeyOfDeploy } from "../deploys/operations.js"
+import { Refused, StepFailed, textOf } from "../errors.js"
+import type { Node } from "../node.js"
+import { actorKey, type Address, partitionOf, pauseKey } from "../rows/rowKeys.js"
+import { nameOf } from "../runtime/Waits.js"
+import { isTaskType, shardIds } from "../schemas/taskNames.js"
+import { describe } from "./describe.js"
+import { due } from "./due.js"
+import { messagesOf, overview } from "./overview.js"
+import { change, type Request } from "./owners.js"
+import * as pages from "./pages.js"
+import { purge } from "./purge.js"
+import { converted, invalid, isExpressible, oneOf, ownJson, parsed, typeNamed } from "./values.js"
+
+export { OperationRefused } from "../errors.js"
+
+type Message = Address & { readonly tag: string; readonly json: string; readonly key?: string | undefined }
+type Edit = Address & { readonly json: string; readonly revision: string }
+
+/** Refuses the key of a task in place of an id. No such actor exists, so each answer would mislead. */
+const checkShard = ({ env }: Node, { id, type }: Address) =>
+  !isTaskType(env, type) || shardIds.includes(id) ? Effect.void : Effect.fail(invalid(
+    `${JSON.stringify(type)} is a task, whose actors are the shards 0 to ${shardIds.at(-1)}. For one task, use ` +
+      "`synod actors task describe NAME KEY` or `task cancel NAME KEY`, and for all of them `task purge NAME`"
+  ))
+
+/** Lets a shard handle its committed rows of the SQL inbox, as `Task.cancel` does. A paused store holds them back. */
+const catchUp = (node: Node, { id, type }: Address, partition: number) =>
+  Effect.gen(function*() {
+    const [pause] = yield* node.env.store.get([{ table: "counters", partition, key: pauseKey }])
+    if (pause === undefined) yield* deliverWaiting(node, type, id)
+  })
+
+const ask = (node: Node, { id, json, key, tag, type: name }: Message) =>
+  Effect.gen(function*() {
+    const type = yield* typeNamed(node.env, name)
+    yield* oneOf("message", tag, messagesOf(type))
+    if (key === "") return yield* invalid("a key must not be empty")
+    const message = (yield* parsed(type, "message", tag, json)) as Tagged // it was read as one
+    const target = {
+      node,
+      type,
+      id,
+      key: actorKey(name, id),
+      partition: partitionOf(actorKey(name, id), node.env.store.partitions)
+    }
+    if (isTaskType(node.env, name)) yield* catchUp(node, { type: name, id }, target.partition)
+    const answer = (outcome: Answer["outcome"], kind: "success" | "failure", value: unknown) =>
+      Effect.succeed<Answer>({
+        outcome,
+        json: type.has(kind, tag) ? ownJson(type, kind, type.write(kind, tag, value)) : null
+      })
+    return yield* Effect.matchEffect(call(target, message, type.has("success", tag) ? "ask" : "execute", { key }), {
+      onSuccess: (value) => answer("succeeded", "success", value),
+      onFailure: (error) =>
+        error instanceof Refused || error instanceof OutcomeUnknown || error instanceof StepFailed
+          ? Effect.fail(error)
+          : answer("failed", "failure", error)
+    })
+  })
+
+const setState = (node: Node, { id, json, revision, type: name }: Edit, by: string) =>
+  Effect.gen(function*() {
+    const { env } = node
+    const type = yield* typeNamed(env, name)
+    const state = type.write("state", "", yield* parsed(type, "state", "", json))
+    const stored = (yield* pages.rowOf(env, { type: name, id }))?.state
+    const present = stored && (yield* converted(env, type, "state", stored, id))
+    if (typeof present === "object" && !isExpressible(type, present)) {
+      return yield* invalid(
+        `the state of ${nameOf(name, id)} has a value that JSON would change; repair it with a message`
+      )
+    }
+    yield* change(node, { action: "set", type: name, id, by, target: revision, state })
+  })
+
+const retry = (node: Node, key: string, isForced: boolean) =>
+  Effect.gen(function*() {
+    if (!isKeyOfDeploy(key)) return yield* removeDeadLetter(node, key, true, isForced)
+    const [kind, digits, ...rest] = key.split("/")
+    const partition = Number(digits)
+    if (kind !== "job") {
+      return yield* invalid("only a dead letter or a job can be retried. Sends and reminders come again by themselves")
+    }
+    return partition < node.env.store.partitions &&
+      (yield* change(node, { action: "retry", partition, target: rest.join("/") }))
+  })
+
+export const operatorOf = (node: Node, by: string) => {
+  const { env } = node
+  const logged = <A, E extends Error>(what: string, effect: Effect.Effect<A, E>): Effect.Effect<A, E> =>
+    Effect.onExit(effect, (exit) => {
+      const result = exit._tag === "Failure" ? textOf(exit.cause) : exit.value === false ? "nothing to do" : "done"
+      return Effect.sync(() => env.tasks.run(Effect.logInfo(safe(`durable actors: ${what}, by ${by}: ${result}`))))
+    })
+  const atActor = <A, E extends Error>(what: string, { id, type }: Address, effect: Effect.Effect<A, E>) =>
+    pages.storedType(env, type).pipe(
+      Effect.zipRight(checkShard(node, { type, id })),
+      Effect.zipRight(logged(`${what} ${nameOf(type, id)}`, effect))
+    )
+  const control =
+    (action: Request["action"]) => ({ id, step = "", type }: Address & { readonly step?: string | undefined }) =>
+      atActor(action, { type, id }, change(node, { action, type, id, by, target: step }))
+  const resumeAll = (partition: number) => change(node, { action: "resumeAll", partition })
+  return {
+    overview: () => overview(node),
+    report: () => Effect.sync(node.report),
+    list: pages.list.bind(undefined, env),
+    find: pages.find.bind(undefined, env),
+    rows: (query: Parameters<typeof pages.rows>[1]) => Effect.zipRight(checkShard(node, query), pages.rows(env, query)),
+    deadLetters: pages.deadLetters.bind(undefined, env),
+    due: due.bind(undefined, node),
+    describe: (query: Parameters<typeof describe>[1]) =>
+      Effect.zipRight(checkShard(node, query), describe(node, query)),
+    ask: (message: Message) =>
+      atActor(`send ${JSON.stringify(message.tag.slice(0, 200))} to`, message, ask(node, message)),
+    setState: (edit: Edit) => atActor("set the state of", edit, setState(node, edit, by)),
+    purge: (actor: Address) => atActor("purge", actor, purge(node, actor, by)),
+    interrupt: control("interrupt"),
+    pause: control("pause"),
+    resume: control("resume"),
+    resumeStore: () =>
+      logged(
+        "resume all jobs and reminders",
+        Effect.map(
+          Effect.forEach(pages.allPartitions(env), resumeAll, { concurrency: 16 }),
+          (all) => all.includes(true)
+        )
+      ),
+    discard: ({ key }: { readonly key: string }) =>
+      logged(
+        `discard ${JSON.stringify(key.slice(0, 200))}`,
+        discard(node, key)
+      ),
+    retry: ({ force = false, key }: { readonly key: string; readonly force?: boolean | undefined }) =>
+      logged(`retry ${JSON.stringify(key.slice(0, 200))}${force ? " with force" : ""}`, retry(node, key, force))
+  }
+}

@@ -1,0 +1,34 @@
+/** Asks the owner of an actor for its purge, and waits for the end. The purge does not need this caller. */
+import * as Effect from "effect/Effect"
+import type { Description } from "../../../../cluster/contract/actors/data.js"
+import { OutcomeUnknown } from "../../../../services/consensus/ReplicatedStateMachine.js"
+import type { Node } from "../node.js"
+import { pauseKeyOf } from "../partition/Pauses.js"
+import { pauseRow } from "../rows/records.js"
+import { actorKey, type Address, partitionOf } from "../rows/rowKeys.js"
+import { describe } from "./describe.js"
+import { inTime } from "./overview.js"
+import { change } from "./owners.js"
+import { rowOf } from "./pages.js"
+
+const pollMillis = 50
+
+const mayExist = ({ deadLetters, isStored, jobs }: Description): boolean =>
+  isStored !== false || [deadLetters, jobs].some(({ isComplete, items }) => !isComplete || items.length > 0)
+
+/** Returns false if the actor had no row, no job and no dead letter. Its id may then be mistyped. */
+export const purge = (node: Node, { id, type }: Address, by: string) =>
+  Effect.gen(function*() {
+    const { settings, store, tasks } = node.env
+    const key = actorKey(type, id)
+    const read = store.get([{ table: "counters", partition: partitionOf(key, store.partitions), key: pauseKeyOf(key) }])
+    const isStored = (yield* Effect.orElseSucceed(inTime(rowOf(node.env, { type, id })), () => null)) !== undefined
+    const hasExisted = isStored || mayExist(yield* describe(node, { type, id }))
+    yield* change(node, { action: "purge", type, id, by })
+    for (const deadline = tasks.now() + settings.timeout; tasks.now() < deadline;) {
+      const [value] = yield* Effect.zipRight(store.coordinate([], []), read)
+      if (value === undefined || !pauseRow.decode(value).isPurging) return hasExisted
+      yield* tasks.mode.pause(pollMillis)
+    }
+    return yield* new OutcomeUnknown({ reason: "Deadline" })
+  })

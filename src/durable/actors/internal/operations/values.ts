@@ -1,0 +1,130 @@
+/** The values of the application as JSON text, in both directions. */
+import * as Effect from "effect/Effect"
+import { isRecord } from "effect/Predicate"
+import { Buffer } from "node:buffer"
+import { sideOf } from "../../../../network/codec/description/composition.js"
+import { bare, say } from "../../../../network/codec/description/typeNames.js"
+import { bytesOf, survivesJson } from "../../../../network/codec/values/json.js"
+import { OperationRefused, textOf } from "../errors.js"
+import type { Environment } from "../partition/Environment.js"
+import { jsonText } from "../partition/json.js"
+import type { Value } from "../rows/records.js"
+import { hashed } from "../rows/rowKeys.js"
+import type { ActorType } from "../schemas/ActorType.js"
+import { jsonIn, type Kind } from "../schemas/manifests.js"
+import { readable } from "../stores/listings.js"
+import type { ActorStoreError } from "../stores/types.js"
+
+/** Maximum length of each list in a description or a report. */
+export const listLength = 50
+/** A list shows no larger value. */
+export const maxListedBytes = 65_536
+
+export const invalid = (detail: string) => new OperationRefused({ reason: "Invalid", detail })
+
+/** Refuses a name that is not among those of this node. */
+export const oneOf = (
+  what: string,
+  name: string,
+  names: ReadonlyArray<string>
+): Effect.Effect<void, OperationRefused> =>
+  names.includes(name) ? Effect.void : Effect.fail(
+    new OperationRefused({
+      reason: "NotFound",
+      detail: `there is no ${what} ${JSON.stringify(name.slice(0, 200))}; this node has ${names.join(", ") || "none"}`
+    })
+  )
+
+export const typeNamed = ({ types }: Environment, name: string): Effect.Effect<ActorType, OperationRefused> =>
+  Effect.map(oneOf("type", name, [...types.keys()]), () => types.get(name)!.type)
+
+export const revisionOf = (state: Value | undefined): string =>
+  state === undefined
+    ? "none"
+    // a command would take a leading hyphen for an option
+    : `r${hashed(state.format + Buffer.from(state.bytes).toString("latin1"))}`
+
+/** Returns a value of a list as its writer has stored it. */
+export const storedJson = (env: Environment, kind: Kind, value: Value): Effect.Effect<string | null, ActorStoreError> =>
+  value.format === "" || value.bytes.length > maxListedBytes ? Effect.succeed(null) : Effect.catchAllDefect(
+    Effect.map(env.formats.manifestOf(value.format), (manifest) => jsonIn(manifest, kind, value) ?? null),
+    () => Effect.succeed(null)
+  )
+
+/** The row of a task that is no job yet. It holds an encoded message. */
+interface TaskRow {
+  readonly run?: Omit<Value, "bytes"> & { readonly bytes: ReadonlyArray<number> }
+}
+
+/**
+ * Takes a row of a collection as parsed JSON. If it is a task, it gets its payload in place of its message, unless that is too
+ * large for a list. Any other row stays as it is.
+ */
+export const withPayload = Effect.fnUntraced(function*(env: Environment, type: string, row: unknown) {
+  const { run, ...fields } = (row ?? {}) as TaskRow // the tag is checked next
+  if (run?.tag !== `${type}.Run` || !Array.isArray(run.bytes)) return row
+  const json = yield* storedJson(env, "message", { ...run, bytes: Uint8Array.from(run.bytes) })
+  return json === null ? fields : { ...fields, payload: JSON.parse(json).payload }
+})
+
+/** Returns a stored value in the format of this node, or why it cannot read it. */
+export const converted = (
+  env: Environment,
+  type: ActorType,
+  kind: Kind,
+  value: Value,
+  id: string
+): Effect.Effect<Value | string, ActorStoreError> =>
+  Effect.catchAllDefect(
+    Effect.map(env.formats.fetch(type, value), (format) =>
+      type.write(kind, value.tag, type.read(kind, value, format, id))),
+    (error) =>
+      Effect.succeed(textOf(error))
+  )
+
+/** Returns a value in the format of this node as JSON. */
+export const ownJson = (type: ActorType, kind: Kind, value: Value): string | null =>
+  jsonIn(type.manifest, kind, value) ??
+    readable(() => jsonText(type.encoded(kind, value.tag, type.read(kind, value, undefined))))[0] ?? null
+
+/** Returns a state or a row as a handler would get it, or else as it is stored. */
+export const presentJson = (env: Environment, type: ActorType, kind: Kind, value: Value, id: string) =>
+  Effect.flatMap(
+    env.types.has(type.name) ? converted(env, type, kind, value, id) : Effect.succeed(`it has no type ${type.name}`),
+    (own): Effect.Effect<{ json: string | null; problem?: string }, ActorStoreError> =>
+      typeof own === "string"
+        ? Effect.map(storedJson(env, kind, value), (json) => ({ json, problem: own }))
+        : Effect.succeed({ json: ownJson(type, kind, own) })
+  )
+
+export const isExpressible = (type: ActorType, { bytes }: Value): boolean =>
+  readable(() => survivesJson(sideOf(type.codec("state", "")).node, bytes))[0] === true
+
+/** Describes the fields that `parsed` takes for a message. */
+export const fieldsOf = (type: ActorType, message: string) => {
+  const [shape] = readable(() => bare(sideOf(type.codec("message", message)).node).base.shape)
+  return (shape?.kind === "struct" ? shape.fields : []).flatMap(({ name, of, optional }) =>
+    name === "_tag" ? [] : [{ message, name, expected: say(of), isOptional: optional === true }]
+  )
+}
+
+/** Reads a state or the fields of a message, and checks them with their Schema. */
+export const parsed = (
+  type: ActorType,
+  kind: Kind,
+  tag: string,
+  json: string
+): Effect.Effect<unknown, OperationRefused> =>
+  Effect.try({
+    try: () => {
+      const given: unknown = JSON.parse(json.trim())
+      const { node } = sideOf(type.codec(kind, tag))
+      const { shape } = bare(node).base
+      const hasTag = kind === "message" && shape.kind === "struct" && shape.fields.some(({ name }) => name === "_tag")
+      const bytes = bytesOf(node, hasTag && isRecord(given) ? { _tag: tag, ...given } : given, tag || kind)
+      const value = type.read(kind, { format: type.format, tag, bytes }, undefined)
+      type.write(kind, tag, value)
+      return value
+    },
+    catch: (error) => invalid(error instanceof SyntaxError ? `the text is not JSON: ${error.message}` : textOf(error))
+  })

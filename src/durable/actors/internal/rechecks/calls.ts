@@ -1,0 +1,44 @@
+/** The two calls to the owner that keeps the rechecks: one adds a recheck, and one waits for them. */
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import type { OutcomeUnknown } from "../../../../services/consensus/ReplicatedStateMachine.js"
+import type { Refused } from "../errors.js"
+import type { Node } from "../node.js"
+import * as records from "../rows/records.js"
+import { actorKey, hashed } from "../rows/rowKeys.js"
+import { CurrentOrigin } from "../step/Origin.js"
+import { pollMillis } from "./Ring.js"
+
+/** Every store has this partition. */
+export const partition = 0
+
+export type News = Extract<records.Outcome, { readonly _tag: "Rechecks" }>
+
+/** The name of an actor in a recheck. A hash bounds its size, and a collision only causes a needless check. */
+export const digestOf = (type: string, id: string): string => hashed(actorKey(type, id))
+
+const inStep =
+  "a handler cannot call ActorGateway.recheck, because its step is not committed yet, and gateways would " +
+  "find the old rights. Call it from a job that the handler starts"
+
+export const recheck = Effect.fnUntraced(function*(node: Node, type: string, id: string) {
+  const { env } = node
+  if (typeof id !== "string") throw new TypeError(`the id of ${type} must be a string, got ${typeof id}`)
+  const origin = Option.getOrUndefined(yield* Effect.serviceOption(CurrentOrigin))
+  if (origin?.isOfStep === true && !origin.isEnded) throw new Error(inStep)
+  const caller = env.tasks.mode.outside(node.caller)
+  if (caller === undefined) return
+  const body = records.body.encode({ _tag: "Recheck", actor: digestOf(type, id) })
+  yield* caller.call({ partition, body, timeout: env.settings.timeout })
+})
+
+/** Waits for the rechecks after those that a gateway has `known`. */
+export const awaitRechecks = (
+  { caller, env: { settings } }: Node,
+  gateway: string,
+  known: News | undefined
+): Effect.Effect<News, Refused | OutcomeUnknown> => {
+  const body = records.body.encode({ _tag: "AwaitRechecks", gateway, ring: known?.ring, after: known?.last ?? 0 })
+  const outcome = caller.call({ partition, body, timeout: pollMillis + 3 * settings.lostAfter })
+  return Effect.map(outcome, (news) => news as News) // such a poll has no other outcome
+}

@@ -1,0 +1,68 @@
+/**
+ * Reads the messages of a `Task` whose payload this release cannot read. A shard never needs a payload, so it takes such a task
+ * like any other and stores it in the format of its writer. It then holds up no other task, and is an unreadable job at its turn.
+ *
+ * The bytes of a struct are those of its fields in order. The payload is the last field of both `Add` and `Run`, so its bytes can
+ * move from one to the other.
+ */
+import * as Schema from "effect/Schema"
+import { Buffer } from "node:buffer"
+import { encode } from "../../../../actor/internal/remote/messageCodec.js"
+import type { Tagged } from "../../../../actor/internal/types.js"
+import { Reader } from "../../../../network/codec/bytes.js"
+import { bare } from "../../../../network/codec/description/typeNames.js"
+import { isSameSide } from "../../../../network/codec/translation/sides.js"
+import * as Codec from "../../../../network/Codec.js"
+import type { Manifest, Value } from "../rows/records.js"
+import { readable } from "../stores/listings.js"
+import type { ActorType, Format } from "./ActorType.js"
+import { isOfTask, partOf, sideOf } from "./manifests.js"
+
+const { Int, Number: Num, String: Text } = Schema
+
+/** The fields before the payload. `at` is a time of day and `after` a delay, in milliseconds. */
+export const AddHead = Schema.Struct({ key: Text, serialKey: Text, priority: Int, at: Schema.NullOr(Num), after: Num })
+export const RunHead = Schema.Struct({ key: Text, serialKey: Text, seq: Int, priority: Int })
+
+/** A payload as its writer has encoded it. */
+export class UnreadPayload {
+  constructor(private readonly format: string, private readonly bytes: Uint8Array) {}
+
+  /** Returns the message `Run` as that writer would encode it. */
+  toRun(tag: string, head: typeof RunHead.Type): Value {
+    return { format: this.format, tag, bytes: Buffer.concat([encode(Codec.fromSchema(RunHead), head), this.bytes]) }
+  }
+}
+
+export const hasUnreadPayload = (message: Tagged): boolean =>
+  "payload" in message && message.payload instanceof UnreadPayload
+
+/** Returns the messages whose Schemas the reader of a message needs. An `Add` may have to be stored as its writer's `Run`. */
+export const tagsNeededFor = ({ manifest, name }: ActorType, tag: string): ReadonlyArray<string> =>
+  tag === `${name}.Add` && isOfTask(manifest) ? [tag, `${name}.Run`] : [tag]
+
+const fieldNamesOf = (manifest: Manifest, tag: string): string | undefined => {
+  const side = sideOf(manifest, partOf("message", tag))
+  const shape = side && bare(side.node).base.shape
+  return shape?.kind === "struct" ? shape.fields.map(({ name }) => name).join() : undefined
+}
+
+const read = (type: ActorType, message: Value, { manifest }: Format): Tagged | undefined => {
+  const { bytes, format, tag } = message
+  if (tag !== `${type.name}.Add`) {
+    // the version of a task is that of its payload, so it does not matter for a message without one
+    const [written, own] = [manifest, type.manifest].map((one) => sideOf(one, partOf("message", tag)))
+    const isSame = tag !== `${type.name}.Run` && written !== undefined && own !== undefined && isSameSide(written, own)
+    return isSame ? type.read("message", message, undefined) as Tagged : undefined // it is a message class
+  }
+  const isAlike = (one: string) => fieldNamesOf(manifest, one) === fieldNamesOf(type.manifest, one)
+  if (!tagsNeededFor(type, tag).every(isAlike)) return undefined
+  const reader = new Reader(bytes)
+  const head = Codec.fromSchema(AddHead).decode(reader)
+  const add = { _tag: tag, ...head, payload: new UnreadPayload(format, bytes.subarray(reader.offset)) }
+  return add
+}
+
+/** Returns undefined unless this is a message for a shard, and only its payload or its version makes it unreadable. */
+export const readWithoutPayload = (type: ActorType, message: Value, format: Format | undefined): Tagged | undefined =>
+  format !== undefined && isOfTask(type.manifest) ? readable(() => read(type, message, format))[0] : undefined

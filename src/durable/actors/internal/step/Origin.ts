@@ -1,0 +1,392 @@
+/**
+ * The step or the job in which a fiber runs. It gives each call a key that is the same when the step runs again, and lets
+ * the call leave only after the earlier steps of the actor.
+ *
+ * A call also names the steps that wait for it: its own, and those that wait for its actor. An actor that finds its running
+ * step among them is in a cycle. Calls are repeated, so the names also travel around a cycle that closes later.
+ *
+ * Source: K. M. Chandy, J. Misra and L. Haas, "Distributed Deadlock Detection", 1983.
+ */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import type * as Scope from "effect/Scope"
+import { Buffer } from "node:buffer"
+import { type AnyFiber, hasFinalizers, withFiber } from "../../../../actor/internal/fiber.js"
+import * as Requests from "../../../../edition/Requests.js"
+import type { Refused } from "../errors.js"
+import type { Epoch } from "../partition/Epoch.js"
+import { originOfCall } from "../rows/origins.js"
+import type { Outcome, Value, Work } from "../rows/records.js"
+import { hashed } from "../rows/rowKeys.js"
+import type { ActorType } from "../schemas/ActorType.js"
+import { cached } from "../schemas/manifests.js"
+import { earlierSteps } from "./gate.js"
+
+export class CurrentOrigin extends Context.Tag("synod/DurableActors/Origin")<CurrentOrigin, Origin>() {}
+Requests.addService(CurrentOrigin)
+
+/** Call it before a read of the stored data of actors. A running step notes it, and first waits for its actor's earlier steps. */
+export const noteOutsideRead = (what: string): Effect.Effect<void> =>
+  Effect.flatMap(
+    Effect.serviceOption(CurrentOrigin),
+    (origin) => Option.isSome(origin) ? origin.value.beforeRead(what) : Effect.void
+  )
+
+/** The step that has started a fiber. An actor that the step spawns keeps it, so that `self` refuses that actor later. */
+export class StartedIn extends Context.Tag("synod/DurableActors/StartedIn")<StartedIn, Origin>() {}
+
+/** Ends the name of a step whose call comes from a fiber that it has forked. The step may not wait for that fiber. */
+export const perhaps = "?"
+
+/** Maximum number of steps that a call names. */
+const maxBlocked = 64
+
+/** Maximum number of different messages of one class to one actor that an attempt of a job tells apart. */
+const maxContents = 100_000
+
+/** Maximum number of different messages of one class to one actor whose unused keys are kept for a repetition. */
+const maxUnused = 1_000
+
+export const jobKeyLifetimeMillis = 86_400_000
+
+/** A key keeps at most a year of its lifetime when `keyLifetime` is lowered, which may have been infinite. */
+export const maxKeptLifetime = 365 * 86_400_000
+
+/** The name of a message or a job. `stable` replaces a `name` that depends on the bytes of a message with a key. */
+export interface Identity {
+  readonly name: string
+  readonly stable?: string
+}
+
+/** An actor, as its calls see it. */
+export interface Blocker {
+  /** Set when it stops. The next activation waits for its finalizers, as a mailbox does for a step. */
+  readonly stopId: string | undefined
+  /** Returns the steps that wait for it. */
+  blocked(): Iterable<string>
+  /** Called when those have changed. */
+  readonly probes: Set<() => void>
+}
+
+/** The steps that wait for one call. */
+export interface Blocked {
+  readonly list: () => ReadonlyArray<string> | undefined
+  readonly probes: Blocker["probes"]
+}
+
+/** What an origin knows of its step. A job has none, because its actor does not wait for it. */
+export interface RunningStep {
+  readonly scope: Scope.CloseableScope
+  readonly actor: Blocker
+  /** The time for which the keys of its calls must last, whatever `keyLifetime` is. */
+  readonly minKeyLifetime: number | undefined
+  /** That of the actor's last step. */
+  readonly ticket: number
+  readonly input: {
+    readonly source: string
+    readonly transactionTimeout?: number
+    readonly storedAs?: { readonly dueAt: number }
+    work?(partition: number): Work | undefined
+  }
+}
+
+/** What an origin knows of its job. */
+export interface RunningJob {
+  work(): Work
+  /** Returns a name of the content of a message, or undefined if the job gets its keys by position. */
+  contentOf(type: ActorType, message: Value): string | undefined
+  /** Waits until a call may leave. */
+  gate(callee: Callee, deadline: number, isByContent: boolean): Effect.Effect<void, Refused>
+  /** Runs a call or a transaction to actors of these types. It may refuse the call, or repeat it. */
+  around?<A, E>(call: Effect.Effect<A, E>, types: ReadonlyArray<ActorType>, hasTimeout: boolean): Effect.Effect<A, E>
+}
+
+/** The name of a step or a stop begins with that of its actor. */
+export const runIdOf = ({ env }: Epoch, actorKey: string): string => `${hashed(actorKey)}${env.unique()}`
+
+export interface Callee {
+  readonly type: ActorType
+  readonly key: string
+  readonly partition: number
+}
+
+/** An automatic key, and the actor that stores it. */
+export interface DerivedKey {
+  readonly callee: Callee
+  readonly text: string
+  readonly stable: string | undefined
+  readonly message: Value
+  readonly isByContent: boolean
+  readonly series: Series
+  readonly content: string | undefined
+  /** Its number among the positions, or among the equal contents. */
+  readonly number: number
+  /** How many positions were skipped for calls that got this key again. */
+  skipped: number
+  /** While it is unused, it is given again unless a key has got a higher position than this. */
+  validUpTo: number
+}
+
+/** The calls of one class to one actor. */
+interface Series {
+  count: number
+  /** The highest position that a key has. */
+  highest: number
+  /** The keys that the called actor has reported as unused, by their content, and in the order of their numbers. */
+  unused?: Map<string, Array<DerivedKey>>
+  /** How often each content has occurred, if the keys come from the content. */
+  contents?: Map<string, number>
+  /** How often `contents` has been full. */
+  round: number
+}
+
+/** Keys by position are only given again to a message with the same bytes. */
+const nameOfBytes = ({ bytes }: Value): string => `=${hashed(Buffer.from(bytes).toString("latin1"))}`
+
+export class Origin {
+  isEnded = false
+  /** Whether its attempt was given up while its handler ran. The next attempt makes its calls, so it must make no more. */
+  isCutOff = false
+  /** The name of this run of the step, once it has made a call. */
+  runId: string | undefined = undefined
+  /** The automatic keys so far, and the longest timeout of their calls. */
+  readonly keys: Array<DerivedKey> = []
+  longestTimeout = 0
+  /** True if its latest call was refused because the automatic key belongs to another message. */
+  isLastKeyReused = false
+  /** Its first read of other actors that is no call, as a clause such as `reads the index customer of Order`. */
+  outsideRead: string | undefined = undefined
+  /** True if a call has had a key of the application. */
+  hasOwnKeys = false
+  private usedKeys = 0
+  private origin: string | undefined = undefined
+  private fiber: AnyFiber | undefined = undefined
+  private series: Map<string, Series> | undefined = undefined
+  private readonly unanswered: Array<DerivedKey> = []
+
+  /** `identity` is the same each time that the message or the job is handled. */
+  constructor(
+    readonly epoch: Epoch,
+    readonly actorKey: string,
+    private readonly identity: () => Identity,
+    private readonly step?: RunningStep,
+    readonly job?: RunningJob
+  ) {}
+
+  /** The time of day at which the reminder of its step was due. */
+  get dueAt(): number | undefined {
+    return this.step?.input.storedAs?.dueAt
+  }
+
+  /** The attempts of a job may outlast `keyLifetime`, and the host of the called actor may have a shorter one. */
+  get minKeyLifetime(): number {
+    const { epoch: { env: { settings } }, step } = this
+    const needed = step === undefined ? jobKeyLifetimeMillis : step.minKeyLifetime ?? 0
+    return Math.max(needed, Math.min(settings.keyLifetime, maxKeptLifetime))
+  }
+
+  get isOfStep(): boolean {
+    return this.step !== undefined
+  }
+
+  /** True if its step handles a send, whose answer nobody gets. */
+  get isOfSend(): boolean {
+    return this.step?.input.source === "send"
+  }
+
+  get isInTransaction(): boolean {
+    return this.step?.input.transactionTimeout !== undefined
+  }
+
+  /** True if one of its calls has had an effect, or may have had one. */
+  get hasUsedKeys(): boolean {
+    return this.usedKeys > 0
+  }
+
+  /** The field by which a call names its actor. */
+  get ofCalls(): string {
+    const { actorKey, epoch, job, step } = this
+    return this.origin ??= originOfCall(actorKey, (job ?? step?.input)?.work?.(epoch.partition))
+  }
+
+  /** Notes the fiber of the handler itself. */
+  enter<A, E, R>(handler: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+    return withFiber((fiber) => {
+      this.fiber = fiber
+      return handler
+    })
+  }
+
+  /** An actor does not wait for its commits, so the store may still lack the very state that its handler has been given. */
+  beforeRead(what: string): Effect.Effect<void> {
+    const { epoch, isEnded, step } = this
+    this.outsideRead ??= what
+    const isBehind = step !== undefined && !isEnded && epoch.committed < step.ticket
+    return isBehind ? epoch.env.controls?.beforeRead() ?? epoch.commit({}) : Effect.void
+  }
+
+  /** Whether a call would wait for the step that makes it. */
+  isOwnActor(callee: Callee): boolean {
+    return this.step !== undefined && callee.key === this.actorKey
+  }
+
+  isHandler(fiber: AnyFiber): boolean {
+    return fiber === this.fiber
+  }
+
+  /**
+   * Returns the automatic key of a call. A message that had no answer gets its earlier key, because this call repeats it. A call
+   * with a key of its own counts among the positions, as it did in earlier versions, but not among equal contents.
+   */
+  keyFor(callee: Callee, message: Value, timeout: number, hasOwnKey: boolean): DerivedKey {
+    const content = hasOwnKey ? undefined : this.job?.contentOf(callee.type, message)
+    return this.keyOf(callee, message, content, timeout, hasOwnKey)
+  }
+
+  /** Like `keyFor`, for one request with the messages for several actors. `holder` stands for the actor that stores the key. */
+  keyForAll(
+    holder: Callee,
+    parts: ReadonlyArray<Pick<Callee, "key" | "type"> & { readonly message: Value }>,
+    timeout: number,
+    hasOwnKey: boolean
+  ): DerivedKey {
+    const nameOf = (contents: ReadonlyArray<string | undefined>) =>
+      hashed(JSON.stringify(parts.map(({ key, message }, i) => [key, message.tag, contents[i]])))
+    const contents = hasOwnKey ? [undefined] : parts.map(({ message, type }) => this.job?.contentOf(type, message))
+    const bytes = Buffer.from(nameOf(parts.map(({ message }) => nameOfBytes(message))))
+    const content = contents.includes(undefined) ? undefined : nameOf(contents)
+    return this.keyOf(holder, { format: "", tag: "transaction", bytes }, content, timeout, hasOwnKey)
+  }
+
+  private keyOf(
+    callee: Callee,
+    message: Value,
+    content: string | undefined,
+    timeout: number,
+    hasOwnKey: boolean
+  ): DerivedKey {
+    this.longestTimeout = Math.max(this.longestTimeout, timeout)
+    this.isLastKeyReused = false
+    this.hasOwnKeys ||= hasOwnKey
+    const isByContent = content !== undefined
+    const index = this.unanswered.findIndex((earlier) =>
+      earlier.callee.key === callee.key && earlier.message.tag === message.tag && earlier.isByContent === isByContent &&
+      Buffer.compare(earlier.message.bytes, message.bytes) === 0
+    )
+    if (index >= 0) return this.unanswered.splice(index, 1)[0]!
+    this.usedKeys++
+    const blank = (): Series => ({ count: 0, highest: 0, round: 0 })
+    const series = cached(this.series ??= new Map(), `${callee.key}/${message.tag}`, blank)
+    const unused = hasOwnKey ? undefined : this.takeUnused(series, content, message)
+    if (unused !== undefined) return unused
+    const { name, stable } = this.identity()
+    const number = this.numberIn(series, content)
+    const place = `/${message.tag}/${isByContent ? `${series.round}.${number}=${content}` : number}`
+    const texts = { text: name + place, stable: stable === undefined ? undefined : stable + place }
+    const key = { callee, ...texts, message, isByContent, series, content, number, skipped: 0, validUpTo: 0 }
+    if (this.keys.length < 10_000) this.keys.push(key)
+    return key
+  }
+
+  /**
+   * Numbers the calls of one class to one actor, so the calls to different actors may change their order. With a `content` it
+   * numbers only equal ones, so all calls may change their order, and an attempt may leave some out or add others.
+   */
+  private numberIn(series: Series, content: string | undefined): number {
+    if (content === undefined) return series.highest = ++series.count
+    const contents = series.contents ??= new Map<string, number>()
+    // a content that was forgotten would get its first number again, and its call would be taken for a repetition
+    if (contents.size >= maxContents) {
+      contents.clear()
+      series.round++
+    }
+    const count = (contents.get(content) ?? 0) + 1
+    contents.set(content, count)
+    return count
+  }
+
+  /**
+   * A call that had no effect must not use up its key. If its repetition took effect under the next one, the next run would
+   * begin with the first key, find nothing stored, and repeat the effect.
+   *
+   * The repetition of a failure is a retry, and another run may need fewer of those, so it takes no position. The repetition of
+   * a success skips one, because another run makes that call too, and it may then have an effect.
+   */
+  private takeUnused(series: Series, content: string | undefined, message: Value): DerivedKey | undefined {
+    if (series.unused === undefined) return undefined
+    const name = content ?? nameOfBytes(message)
+    const keys = series.unused.get(name)
+    let key = keys?.shift()
+    while (key !== undefined && key.validUpTo < series.highest) key = keys?.shift()
+    if (keys?.length === 0) series.unused.delete(name)
+    if (key !== undefined && key.validUpTo < Infinity) {
+      key.skipped++
+      series.count++
+    }
+    return key
+  }
+
+  /** Call it when a call has its answer. */
+  settle(key: DerivedKey, { _tag, isKeyUnused }: Outcome): void {
+    const { content, message, series } = key
+    if (isKeyUnused !== true) {
+      // the next run gets this answer at its first try, and so skips no position
+      series.count = Math.max(series.highest, series.count - key.skipped)
+      return
+    }
+    this.usedKeys--
+    // in "on, off, on" the third call is no repetition, and needs the same position whether or not the first has changed anything
+    key.validUpTo = key.isByContent || _tag === "Failure" ? Infinity : series.highest
+    const unused = series.unused ??= new Map<string, Array<DerivedKey>>()
+    const keys = cached(unused, content ?? nameOfBytes(message), (): Array<DerivedKey> => [])
+    keys.splice(keys.findLastIndex(({ number }) => number < key.number) + 1, 0, key)
+    if (unused.size > maxUnused) unused.delete(unused.keys().next().value!)
+  }
+
+  /** Gives the next calls the keys of the first ones, because the handler begins again. */
+  restart(): void {
+    this.series = undefined
+    this.unanswered.length = 0
+  }
+
+  /** Keeps the key of a call that has ended without an answer. */
+  reuse(key: DerivedKey): void {
+    if (this.unanswered.push(key) > 1_000) this.unanswered.shift()
+  }
+
+  /** Returns the steps which wait for a call of this fiber, if any do. A long list keeps its greatest names. */
+  blockedBy(fiber: AnyFiber, isAsk: boolean): Blocked | undefined {
+    if (this.step === undefined) return undefined
+    const { actor, scope } = this.step
+    const isFinalizer = this.isEnded
+    const suffix = isFinalizer || this.isHandler(fiber) ? "" : perhaps
+    const own = isFinalizer ? actor.stopId : this.runId ??= runIdOf(this.epoch, this.actorKey)
+    if (own === undefined || (suffix === perhaps && !isAsk)) return undefined
+    const list = () => {
+      // a fiber that was forked into the Scope is meant to outlive the step
+      if (!isFinalizer && (this.isEnded || (suffix === perhaps && hasFinalizers(scope)))) return undefined
+      const others = new Set(Array.from(actor.blocked(), (name) => name.endsWith(perhaps) ? name : name + suffix))
+      return [own + suffix, ...[...others].sort().slice(-maxBlocked)]
+    }
+    return { list, probes: actor.probes }
+  }
+
+  /** Waits until the earlier steps of the actor are durable, and their sends to the called actor have been handled. */
+  gate(
+    { callee, isByContent }: DerivedKey,
+    deadline: number,
+    blocked: Blocked | undefined
+  ): Effect.Effect<void, Refused> {
+    const { actorKey: from, epoch, job } = this
+    const wait = (deadline: number, blocked?: Blocked) => {
+      const isCalleeBlocked = (): boolean => {
+        const prefix = hashed(callee.key)
+        return blocked?.list()?.some((name) => name.startsWith(prefix) && !name.endsWith(perhaps)) === true
+      }
+      return job?.gate(callee, deadline, isByContent) ??
+        earlierSteps(epoch, { from, callee, deadline, needsNoCommit: false, isCalleeBlocked })
+    }
+    return epoch.env.controls?.gate(epoch.partition, () => wait(Infinity)) ?? wait(deadline, blocked)
+  }
+}

@@ -1,0 +1,43 @@
+/**
+ * Lets a store continue after the tools of its database have taken it back to an earlier moment. Nothing in such a store
+ * shows that later steps were lost, and PostgreSQL looks the same as after a failover. So the operator has to say it.
+ *
+ * The store is sealed first, as by a host that has noticed the loss. If this is interrupted, no host serves until it has
+ * run again.
+ */
+import * as Effect from "effect/Effect"
+import { ActorArchiveError } from "../../../../../cluster/internal/backup/error.js"
+import { isIncomplete, moved, obstacleOf, rolledBack } from "../../../../../protocols/durable-actors/Imports.js"
+import { isNote, type Write } from "../../../../../protocols/durable-actors/Rows.js"
+import { markRow } from "../../rows/records.js"
+import { pauseKey } from "../../rows/rowKeys.js"
+import { identityIn } from "../lineage.js"
+import type { ActorStoreService } from "../types.js"
+import { claim, type Failure, idle, incomplete, inUse, persistently, viewOf } from "./access.js"
+import { unseal } from "./seal.js"
+
+const hostsRun = new ActorArchiveError({
+  reason: "InUse",
+  detail: "hosts are running on this store. Stop all of them, and run this command again"
+})
+
+/** Pauses all jobs and reminders, gives the store a new identity, and makes the numbers of its events jump. */
+export const recover = (store: ActorStoreService): Effect.Effect<void, Failure> =>
+  Effect.gen(function*() {
+    const before = yield* Effect.mapError(idle(store), (error) => error === inUse ? hostsRun : error)
+    if (before.some(({ owner }) => isIncomplete(owner))) return yield* incomplete
+    // its successor may serve
+    if (before.some(({ owner }) => owner === moved)) {
+      return yield* new ActorArchiveError({ reason: "InUse", detail: obstacleOf(moved) })
+    }
+    const view = yield* viewOf(store)
+    // the new hosts would otherwise wait for those that ran at the recovered moment
+    const formerHosts = view.members.flatMap(([key]): Array<Write<Uint8Array>> =>
+      isNote(key) ? [] : [{ table: "members", key, value: undefined }]
+    )
+    const owners = yield* claim(store, before, rolledBack, undefined, formerHosts)
+    const writes: Array<Write<Uint8Array>> = [{ table: "counters", key: pauseKey, value: markRow.encode({}) }]
+    const batches = owners.map(({ epoch }, partition) => ({ partition, epoch, sequence: 1, writes }))
+    const verdicts = yield* persistently(store.commit(batches, identityIn(view)))
+    if (verdicts.some((verdict) => verdict !== "Committed") || !(yield* unseal(store))) return yield* inUse
+  })

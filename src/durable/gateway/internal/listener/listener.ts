@@ -1,0 +1,112 @@
+/** Runs the app of a gateway for `node:http`, with one fiber for each request. */
+import { HttpServerRequest } from "@effect/platform/HttpServerRequest"
+import * as Response from "@effect/platform/HttpServerResponse"
+import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Scope from "effect/Scope"
+import type { EventEmitter } from "node:events"
+import type { IncomingMessage, ServerResponse } from "node:http"
+import type { Duplex } from "node:stream"
+import { type AnyFiber, closeEmpty, forkerOf, interruptAll, makeScope } from "../../../../actor/internal/fiber.js"
+import type { App } from "../../../../edition/Endpoints.js"
+import * as Fibers from "../../../../edition/Fibers.js"
+import { appOf, type Parts } from "../app.js"
+import { requestOf } from "../routes/NodeRequest.js"
+import { refuse } from "../routes/routes.js"
+import { serverStop } from "../routes/serverStop.js"
+import type { Failures } from "../server/failures.js"
+import type { Failure } from "../server/types.js"
+import { declineOffer } from "./offers.js"
+import { hasResponse, lastOnSocket, responseToUpgrade, write } from "./outgoing.js"
+import { urlBelow } from "./paths.js"
+
+const stopped: Failure = { _tag: "Refused", reason: "Unreachable", detail: "the gateway has stopped" }
+
+export const listenerOf = Effect.fnUntraced(function*(parts: Parts, prefix: string) {
+  const fork = forkerOf(yield* Effect.getFiberRefs)
+  const running = new Set<AnyFiber>()
+  const upgradesByServer = new Map<unknown, Set<AnyFiber>>()
+  const notFound = Effect.succeed(Response.text(`the gateway serves only paths below ${prefix}/`, { status: 404 }))
+  let app = appOf(parts)
+
+  // the server belongs to the application, and may outlive this Scope
+  yield* Effect.addFinalizer(() => {
+    app = appOf({ ...parts, routes: Effect.map(HttpServerRequest, (request) => refuse(request, stopped)) })
+    return interruptAll([...running])
+  })
+
+  const start = (incoming: IncomingMessage, outgoing: ServerResponse): AnyFiber => {
+    const url = urlBelow(prefix, incoming)
+    const request = requestOf(incoming, outgoing, { url: url ?? "" })
+    const fiber = fork(respond(url === undefined ? notFound : app, request, outgoing, parts.server.failures))
+    outgoing.on("close", () => outgoing.writableEnded || Fibers.interrupt(fiber))
+    track(running, fiber)
+    return fiber
+  }
+
+  /** A server that closes would wait for its WebSockets forever. */
+  const endWithServer = (socket: Duplex, fiber: AnyFiber): void => {
+    const server: unknown = Reflect.get(socket, "server")
+    const upgrades = upgradesByServer.get(server) ?? new Set()
+    track(upgrades, fiber)
+    if (upgradesByServer.has(server)) return
+    upgradesByServer.set(server, upgrades)
+    const end = Effect.flatMap(serverStop(socket), () => {
+      upgradesByServer.delete(server)
+      return interruptAll([...upgrades])
+    })
+    track(running, fork(Effect.interruptible(end)))
+  }
+
+  const onRequest = (incoming: IncomingMessage, outgoing: ServerResponse): void => {
+    // `@fastify/websocket` routes an upgrade like a request
+    if (Reflect.get(incoming, "upgrade") === true) {
+      endWithServer(incoming.socket, start(incoming, lastOnSocket(incoming.socket, outgoing)))
+    } else start(incoming, outgoing)
+  }
+
+  const onUpgrade = (incoming: IncomingMessage, socket: Duplex, head: Uint8Array): void => {
+    if (hasResponse(incoming)) return
+    const outgoing = responseToUpgrade(incoming)
+    if (outgoing === undefined) return void socket.destroy()
+    if (head.length > 0) socket.unshift(head)
+    if (incoming.headers.upgrade?.toLowerCase() === "websocket") {
+      return endWithServer(socket, start(incoming, outgoing))
+    }
+    outgoing.detachSocket(incoming.socket)
+    declineOffer(incoming, socket)
+  }
+
+  return Object.assign(onRequest, {
+    upgrade: (incoming: IncomingMessage, socket: Duplex, head: Uint8Array): void => {
+      const server: EventEmitter | undefined = Reflect.get(socket, "server")
+      // another listener may route the upgrade, so all others come first
+      if ((server?.listenerCount("upgrade") ?? 0) > 1) queueMicrotask(() => onUpgrade(incoming, socket, head))
+      else onUpgrade(incoming, socket, head)
+    }
+  })
+})
+
+const track = (fibers: Set<AnyFiber>, fiber: AnyFiber): void => {
+  fibers.add(fiber)
+  fiber.addObserver(() => fibers.delete(fiber))
+}
+
+/** A response that is cut short loses its connection, so that no client takes it for complete. */
+const respond = (app: App, request: HttpServerRequest, outgoing: ServerResponse, failures: Failures) => {
+  const scope = makeScope()
+  const written = Effect.flatMap(app, (response) => write(outgoing, response))
+  const served = Effect.mapInputContext(
+    written,
+    (own: Context.Context<never>) => Context.add(Context.add(own, Scope.Scope, scope), HttpServerRequest, request)
+  )
+  return Effect.onExit(Effect.interruptible(served), (exit) => {
+    const close = closeEmpty(scope, exit) ? Effect.void : Scope.close(scope, exit)
+    if (exit._tag === "Success") return close
+    if (!outgoing.writableEnded) outgoing.destroy()
+    return Cause.isInterruptedOnly(exit.cause)
+      ? close
+      : Effect.zipRight(Effect.ignore(failures.broken(Cause.squash(exit.cause))), close)
+  })
+}

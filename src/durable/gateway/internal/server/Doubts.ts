@@ -1,0 +1,83 @@
+/** Tells the streams of a gateway when `ActorGateway.recheck` names their actor. One long poll serves all of them. */
+import * as Effect from "effect/Effect"
+import type { Scope } from "effect/Scope"
+import { type AnyFiber, interrupt } from "../../../../actor/internal/fiber.js"
+import type { Node } from "../../../actors/internal/node.js"
+import { awaitRechecks, digestOf, type News } from "../../../actors/internal/rechecks/calls.js"
+import * as Durations from "../../../../edition/time/Durations.js"
+import type { Source } from "../feeds/types.js"
+
+const retryMillis = 500
+
+/** How often the access of one stream has been called into doubt. */
+export interface Doubt {
+  count: number
+  onRaise: (() => void) | undefined
+}
+
+export class Doubts {
+  /** By the digests of their actors. The quotas for streams bound them. */
+  private readonly all = new Map<string, Set<Doubt>>()
+  private name: string | undefined = undefined
+  private fiber: AnyFiber | undefined = undefined
+  private isPolling = false
+  private known: News | undefined = undefined
+
+  constructor(private readonly node: Node) {}
+
+  /** Counts the rechecks of an actor for a Scope. Call it before `authorize`, which a recheck may overtake. */
+  track({ id, type }: Source): Effect.Effect<Doubt, never, Scope> {
+    const { all } = this
+    const actor = digestOf(type.name, id)
+    const enter = Effect.sync(() => {
+      const doubt: Doubt = { count: 0, onRaise: undefined }
+      all.set(actor, (all.get(actor) ?? new Set<Doubt>()).add(doubt))
+      this.start()
+      return doubt
+    })
+    return Effect.acquireRelease(enter, (doubt) =>
+      Effect.sync(() => {
+        const doubts = all.get(actor)!
+        doubts.delete(doubt)
+        if (doubts.size === 0) all.delete(actor)
+        if (all.size === 0) this.stop()
+      }))
+  }
+
+  stop(): void {
+    const { fiber } = this
+    this.isPolling = false
+    this.fiber = undefined
+    this.known = undefined
+    if (fiber !== undefined) interrupt(fiber)
+  }
+
+  private start(): void {
+    if (this.isPolling) return
+    this.isPolling = true
+    this.fiber = this.node.env.tasks.run(Effect.forever(Effect.suspend(() => this.poll())))
+  }
+
+  private poll(): Effect.Effect<void> {
+    const { node } = this
+    return Effect.matchEffect(awaitRechecks(node, this.name ??= node.env.unique(), this.known), {
+      onSuccess: (news) => {
+        const { known } = this
+        // the former owner may have got a recheck between two polls. One that has never had any costs no checks
+        const mayHaveMissed = known !== undefined && known.ring !== news.ring && known.last > 0
+        const actors = mayHaveMissed ? undefined : news.actors
+        this.known = news
+        for (const actor of actors ?? [...this.all.keys()]) this.raise(actor)
+        return Effect.void
+      },
+      onFailure: () => Durations.sleep(retryMillis)
+    })
+  }
+
+  private raise(actor: string): void {
+    for (const doubt of this.all.get(actor) ?? []) {
+      doubt.count++
+      doubt.onRaise?.()
+    }
+  }
+}

@@ -1,0 +1,112 @@
+/**
+ * The part of the application's connection pool that background work may use: a semaphore with half as many permits as
+ * the pool has connections. Without it, each running activity would wait in the pool's own queue, ahead of the next request.
+ *
+ * Permits are given in the order of arrival. Effect's semaphore would let a job that makes changes in a loop overtake all others.
+ *
+ * Work that has a permit never waits for a second one, because all holders might do so at once. It gets that permit above the
+ * limit. This applies to a callback of `sql.afterCommit`, and to a forked fiber until the permit of its parent ends.
+ */
+import * as Context from "effect/Context"
+import * as Deferred from "effect/Deferred"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Option from "effect/Option"
+import { type AnyFiber, interruptAll, withFiber } from "../../../actor/internal/fiber.js"
+import * as Fibers from "../../../edition/Fibers.js"
+import * as Durations from "../../../edition/time/Durations.js"
+import type { Environment } from "../../actors/internal/partition/Environment.js"
+import { secondsOf } from "../../actors/internal/runtime/Waits.js"
+
+/** A transaction that takes longer may hang, or wait for a lock that only a later one can free. */
+const slowMillis = 2_000
+
+/** Stands for one transaction or statement, and is completed when that gets its permit. */
+type Ticket = Deferred.Deferred<void>
+
+/** The permits, of any pool, within which a fiber runs or was forked. Each function tells whether its permit is still held. */
+class EnclosingPermits extends Context.Tag("synod/SqlInbox/EnclosingPermits")<
+  EnclosingPermits,
+  ReadonlyArray<() => boolean>
+>() {}
+
+const heldPermitsOf = (fiber: AnyFiber): ReadonlyArray<() => boolean> => {
+  const enclosing = Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), EnclosingPermits)) ?? []
+  return enclosing.filter((isHeld) => isHeld())
+}
+
+/** Calls `onLate` if the effect takes longer than `millis`. The timer has the clock of the node, which an activity may lack. */
+const watched = <A, E, R>({ tasks }: Environment, effect: Effect.Effect<A, E, R>, millis: number, onLate: () => void) =>
+  Effect.acquireUseRelease(
+    Effect.sync(() => tasks.run(Effect.map(Durations.sleep(millis), onLate))),
+    () => effect,
+    (timer) => interruptAll(timer === undefined ? [] : [timer])
+  )
+
+export class PoolShare {
+  private readonly permits: number
+  private readonly waiting = new Set<Ticket>()
+  private readonly holding = new Set<Ticket>()
+  private readonly slow = new Set<Ticket>()
+
+  constructor(private readonly poolSize: number) {
+    this.permits = Math.max(1, Math.floor(poolSize / 2))
+  }
+
+  /** Waits for a permit, and holds it until the transaction has ended. */
+  withPermit<A, E, R>(env: Environment, transaction: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+    const use = (ticket: Ticket) =>
+      withFiber((fiber) => {
+        const held = heldPermitsOf(fiber)
+        if (held.length > 0) this.holding.add(ticket)
+        else this.waiting.add(ticket)
+        this.admit()
+
+        const admitted = this.holding.has(ticket)
+          ? Effect.void
+          : watched(env, Deferred.await(ticket), env.settings.warnAfter, () => this.warn(env))
+        const work = Effect.provideService(transaction, EnclosingPermits, [...held, () => this.holding.has(ticket)])
+        return Effect.zipRight(admitted, watched(env, work, slowMillis, () => this.noteSlow(ticket)))
+      })
+    return Effect.acquireUseRelease(Deferred.make<void>(), use, (ticket) => Effect.sync(() => this.leave(ticket)))
+  }
+
+  /** One slow transaction must not stop all others. So it brings a spare permit, unless that would be the last connection. */
+  private get limit(): number {
+    const hasSpare = this.slow.size > 0 && this.permits + 1 < this.poolSize
+    return hasSpare ? this.permits + 1 : this.permits
+  }
+
+  private admit(): void {
+    for (const ticket of this.waiting) {
+      if (this.holding.size >= this.limit) return
+      this.waiting.delete(ticket)
+      this.holding.add(ticket)
+      Deferred.unsafeDone(ticket, Exit.void)
+    }
+  }
+
+  private noteSlow(ticket: Ticket): void {
+    this.slow.add(ticket)
+    this.admit()
+  }
+
+  private leave(ticket: Ticket): void {
+    this.waiting.delete(ticket)
+    this.holding.delete(ticket)
+    this.slow.delete(ticket)
+    this.admit()
+  }
+
+  private warn({ settings, tasks }: Environment): void {
+    const figures = `${this.waiting.size} waiting, one for ${secondsOf(settings.warnAfter)}`
+    const advice = this.slow.size > 0
+      ? `One has had its connection for more than ${secondsOf(slowMillis)}: see in pg_stat_activity what it waits for`
+      : "To finish sooner, raise maxConnections of your PgClient, or add hosts"
+    tasks.warn(
+      "share of the pool",
+      `statements of background work wait for a connection (${figures}). They use ${this.holding.size} of ${this.poolSize}, ` +
+        `and leave the rest to your application. ${advice}`
+    )
+  }
+}

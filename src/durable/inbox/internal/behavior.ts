@@ -1,0 +1,134 @@
+/** Puts the inbox together: its actor, and what it does for the engine of workflows. */
+import { SqlClient } from "@effect/sql/SqlClient"
+import * as Context from "effect/Context"
+import * as Deferred from "effect/Deferred"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Option from "effect/Option"
+import { withFiber } from "../../../actor/internal/fiber.js"
+import { reply } from "../../../actor/declare/Actor.js"
+import { isOpenOn } from "../../../edition/OpenTransactions.js"
+import * as Requests from "../../../edition/Requests.js"
+import type { Attachment, Ground } from "../../actors/internal/attachments.js"
+import type { Inbox } from "../../actors/internal/calls/Inbox.js"
+import { DurableActors } from "../../actors/internal/node.js"
+import type { Environment } from "../../actors/internal/partition/Environment.js"
+import { draftOf } from "../../actors/internal/step/self.js"
+import { bodyOf, prefixOf } from "./body.js"
+import { deliver } from "./deliver.js"
+import { peekAt } from "./peek.js"
+import { answered, figuresOf, poll } from "./polls.js"
+import { exactlyOnceOn, sweepRegularlyOn } from "./receipts.js"
+import { receiptTableOf } from "./ReceiptTable.js"
+import { Relay, take } from "./relay.js"
+import { InboxSchema, query, schemaName } from "./schema.js"
+import { checkStart, checkTables } from "./start.js"
+import { insertion, type Table, tableOf, type Taken } from "./Table.js"
+import { runningIn } from "./work.js"
+
+class CurrentGround extends Context.Tag("synod/SqlInbox/Ground")<CurrentGround, Ground>() {}
+
+/** The polls of the relay would otherwise fill the traces of the application. */
+const untraced = <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.withTracerEnabled(effect, false)
+
+/** `beside` runs for as long as the relay polls a table that it owns. `prepare` is the first check at the start of a host. */
+export const relayOn = <R>(
+  table: Effect.Effect<Table, never, R>,
+  intervalMillis: number,
+  beside: (env: Environment) => Effect.Effect<void, never, R> = () => Effect.void,
+  prepare: Effect.Effect<void, unknown, R> = Effect.void
+) => {
+  const fork = (loop: Effect.Effect<void, never, R>) =>
+    Effect.forkScoped(Effect.interruptible(untraced(Requests.outside(loop))))
+  const wake = Effect.fnUntraced(function*(listed: ReadonlyArray<Taken>) {
+    const ground = yield* CurrentGround
+    const node = ground.mode.outside(yield* ground.node)
+    // without polls, `flush` delivers the rows
+    if (node === undefined || ground.mode.interval(intervalMillis) === Infinity) return
+    const isOwner = yield* Deferred.make<void>()
+    yield* fork(poll(node, yield* table, intervalMillis, isOwner, listed))
+    yield* fork(Effect.zipRight(Deferred.await(isOwner), beside(node.env)))
+  })
+  const behavior = Relay.on((self) => ({
+    Wake: (state) => Effect.as(wake(state.listed), state),
+    Identify: (state) => {
+      const token = state.token || draftOf(self).actor.epoch.env.unique()
+      return reply(token, { ...state, token })
+    },
+    Take: (state, { only }) =>
+      Effect.gen(function*() {
+        const answer = yield* Effect.orDie(answered(untraced(take(yield* table, draftOf(self), state.listed, only))))
+        return reply(answer, answer.batch.length === 0 ? state : { ...state, listed: answer.batch })
+      })
+  }))
+  // the layer of a host requires `R`, and its tasks have the same services
+  const atHost = <A, E, Needs>(effect: Effect.Effect<A, E, Needs>) => untraced(effect) as Effect.Effect<A, E>
+  const attachment: Attachment = {
+    servicesOn: (ground) => Context.make(CurrentGround, ground),
+    inbox: {
+      figuresOf,
+      join,
+      peek,
+      transact,
+      checkStart: (store) => atHost(Effect.flatMap(table, (own) => checkStart(store, own, atHost(prepare)))),
+      deliver: (epoch, request) =>
+        atHost(Effect.gen(function*() {
+          yield* deliver(yield* DurableActors, yield* table, epoch, request)
+        }))
+    },
+    insteadOfDiscard: "To stop a message that waits in the inbox, delete its row"
+  }
+  return { ...behavior, attachment }
+}
+
+export const behaviorOf = (intervalMillis: number) =>
+  relayOn(
+    Effect.map(SqlClient, tableOf),
+    intervalMillis,
+    (env) => Effect.flatMap(SqlClient, (sql) => sweepRegularlyOn(env, receiptTableOf(sql))),
+    Effect.flatMap(SqlClient, checkTables)
+  )
+
+/** Evaluates an Effect that cannot fail with the services of a node. Returns undefined if the node has stopped. */
+const atNode = <A>(env: Environment, effect: Effect.Effect<A>): Effect.Effect<A | undefined> =>
+  Effect.async<A | undefined>((resume) => {
+    if (env.tasks.run(effect, resume) === undefined) resume(Exit.succeed(undefined))
+  })
+
+/** The client that the node has. One that only calls may have none, and then uses that of the running fiber. */
+const clientOf = (env: Environment): Effect.Effect<SqlClient | undefined> => {
+  const client = Effect.map(Effect.serviceOption(SqlClient), Option.getOrUndefined)
+  return Effect.flatMap(atNode(env, client), (ofNode) => ofNode === undefined ? client : Effect.succeed(ofNode))
+}
+
+/** Runs statements in the schema that the node was given, also if the running fiber lacks that layer or that `Config`. */
+export const inSchemaOf = <A, E, R>(env: Environment, statements: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.flatMap(
+    atNode(env, schemaName),
+    (name) => name === undefined ? statements : Effect.provideService(statements, InboxSchema, name)
+  )
+
+export const insert = (sql: SqlClient, body: string) => Effect.asVoid(query(sql, insertion.join("$1"), [body]))
+
+const join: Inbox["join"] = (env, type, id, message) =>
+  Effect.gen(function*() {
+    const sql = yield* clientOf(env)
+    if (sql === undefined || !isOpenOn(sql, yield* Effect.context<never>())) return false
+    yield* Effect.orDie(inSchemaOf(env, insert(sql, yield* bodyOf(type, id, yield* message))))
+    return true
+  })
+
+const peek: Inbox["peek"] = (env, type, id) =>
+  Effect.gen(function*() {
+    const sql = yield* clientOf(env)
+    if (sql === undefined || !isOpenOn(sql, yield* Effect.context<never>())) return undefined
+    return yield* inSchemaOf(env, peekAt(sql, prefixOf(type, id)))
+  })
+
+const transact: Inbox["transact"] = (env, activity) =>
+  Effect.flatMap(
+    clientOf(env),
+    // only a host runs activities, and its layer requires the client
+    (sql) =>
+      withFiber((fiber) => inSchemaOf(env, exactlyOnceOn(receiptTableOf(sql!), runningIn(fiber)!, null, activity)))
+  )

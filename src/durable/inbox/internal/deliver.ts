@@ -1,0 +1,108 @@
+/**
+ * Delivers the committed rows of one actor out of turn, for `deliverWaiting`. It runs at the host of the relay.
+ *
+ * A row passes from the table to the outbox of the relay, and from there to its actor. It leaves the table only after its send
+ * has committed. So the rows have been handled if the table lacks them, and the sends that the outbox has after that are answered.
+ */
+import type * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import { lastSend } from "../../../protocols/durable-actors/Owner.js"
+import * as Durations from "../../../edition/time/Durations.js"
+import * as Standstill from "../../../edition/time/Standstill.js"
+import { type DeliveryRequest, relayId, relayType } from "../../actors/internal/calls/Inbox.js"
+import { briefOf } from "../../actors/internal/errors.js"
+import type { Node } from "../../actors/internal/node.js"
+import type { Epoch } from "../../actors/internal/partition/Epoch.js"
+import { pausedStore } from "../../actors/internal/partition/Pauses.js"
+import { actorKey, partitionOf } from "../../actors/internal/rows/rowKeys.js"
+import { prefixOf } from "./body.js"
+import { lookUp } from "./lookups.js"
+import { checkOwner, inTurn, owners, relayBatch } from "./polls.js"
+import { withFollowUp } from "./relay.js"
+import type { Table } from "./Table.js"
+
+const relayKey = actorKey(relayType, relayId)
+
+const maxPauseMillis = 50
+
+/** The pause after a failure, and while the outbox is full. */
+const retryMillis = 200
+
+/** It also ends under a TestClock that nobody moves. */
+const pause = (millis: number) => Standstill.unlessStill(Durations.sleep(millis), millis, undefined)
+
+/** Returns the number of the last send of the relay to an actor, unless that has been handled. */
+const lastSendTo = ({ owned }: Epoch, key: string): number | undefined => owned && lastSend(owned, relayKey, key)
+
+/** A send enters its lane when its step has committed, and leaves it when it is answered. */
+const isAnswered = ({ env: { driver, store }, partition: source }: Epoch, key: string, number: number): boolean => {
+  const partition = partitionOf(key, store.partitions)
+  for (const [, lane] of driver.state.lanes) {
+    if (lane.source !== source || lane.partition !== partition) continue
+    return lane.next > number && !lane.calls.has(String(number))
+  }
+  return false
+}
+
+/** Waits for the sends that the outbox has for an actor now. They are handled in order, so the last one stands for all. */
+const awaitSends = Effect.fnUntraced(function*(epoch: Epoch, key: string) {
+  const number = lastSendTo(epoch, key)
+  if (number === undefined) return
+  let millis = 1
+  while (lastSendTo(epoch, key) !== undefined && !isAnswered(epoch, key, number)) {
+    yield* pause(millis)
+    millis = Math.min(2 * millis, maxPauseMillis)
+  }
+})
+
+/** Its result counts only if the store confirms the epoch afterwards. Otherwise another host may have a send that this one lacks. */
+export const deliver = (
+  node: Node,
+  table: Table,
+  epoch: Epoch,
+  { followUp, id, isOnlyOutbox, millis, type }: DeliveryRequest
+): Effect.Effect<void, string> => {
+  const key = actorKey(type, id)
+  const prefix = prefixOf(type, id)
+  /** The last row that the first read has found. Later ones are left to the polls. */
+  let upTo: string | undefined
+  let obstacle = "the relay is busy, or its SqlClient does not answer"
+
+  const takeSome = Effect.gen(function*() {
+    const range = isOnlyOutbox ? undefined : yield* lookUp(node.env, table, prefix)
+    if (range === undefined) return "done"
+    const [first, last] = range
+    upTo ??= last
+    if (BigInt(first) > BigInt(upTo)) return "done"
+    if (epoch.pauses.holdsAll) return "paused"
+    if (lastSendTo(epoch, key) !== undefined) return "again"
+    if (!owners.has(node.env)) yield* checkOwner(node, table, false)
+    const { taken, unhandled } = yield* inTurn(node.env, relayBatch(node, table, { prefix, upTo }))
+    if (taken > 0 || unhandled < node.env.settings.outboxCapacity) return "again"
+    obstacle = "the outbox of the relay is full (outboxCapacity)"
+    return "later"
+  })
+
+  const attempt = Effect.catchAllCause(takeSome, (cause: Cause.Cause<unknown>) =>
+    Effect.sync(() => {
+      obstacle = briefOf(cause)
+      return "later" as const
+    }))
+
+  const all = Effect.gen(function*() {
+    while (epoch.status === "serving") {
+      const next = yield* attempt
+      if (next === "paused") return yield* Effect.fail(pausedStore)
+      if (next === "later") yield* pause(retryMillis)
+      else yield* awaitSends(epoch, key)
+      if (next === "done") return
+    }
+  })
+
+  const late = Effect.flatMap(Durations.sleep(millis), () =>
+    Effect.fail(
+      lastSendTo(epoch, key) === undefined ? obstacle : "the actor has not handled them: it is paused, stuck or busy"
+    ))
+  const bounded = Effect.raceFirst(all, late)
+  return followUp === undefined ? bounded : withFollowUp(epoch, { type, id, message: followUp }, bounded)
+}

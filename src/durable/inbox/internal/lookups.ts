@@ -1,0 +1,53 @@
+/**
+ * Finds the waiting rows of single actors. Such a read scans the table, so a host has at most one in flight, and all who arrive
+ * meanwhile share the next. Nobody joins a read that has begun, because that may miss a row which has committed since.
+ */
+import * as Deferred from "effect/Deferred"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import type { Environment } from "../../actors/internal/partition/Environment.js"
+import { cached } from "../../actors/internal/schemas/manifests.js"
+import { answered } from "./polls.js"
+import type { Range, Table } from "./Table.js"
+
+interface Lookup {
+  readonly prefix: string
+  readonly result: Deferred.Deferred<Range | undefined, unknown>
+}
+
+interface Lookups {
+  /** Each stands for an open call, and leaves when that gives up. */
+  readonly waiting: Set<Lookup>
+  isReading: boolean
+}
+
+const hosts = new WeakMap<Environment, Lookups>()
+
+const maxLookupsInRead = 256
+
+const readNext = (env: Environment, table: Table, lookups: Lookups): void => {
+  if (lookups.isReading || lookups.waiting.size === 0) return
+  lookups.isReading = true
+  const batch = [...lookups.waiting].slice(0, maxLookupsInRead)
+  for (const lookup of batch) lookups.waiting.delete(lookup)
+  const read = answered(table.rangesOf(batch.map(({ prefix }) => prefix)))
+  env.tasks.run(Effect.withTracerEnabled(read, false), (exit) => {
+    for (const { prefix, result } of batch) Deferred.unsafeDone(result, Exit.map(exit, (found) => found.get(prefix)))
+    lookups.isReading = false
+    readNext(env, table, lookups)
+  })
+}
+
+/** Returns the first and the last `seq` of the rows whose bodies begin with `prefix`, if there are any. */
+export const lookUp = (env: Environment, table: Table, prefix: string): Effect.Effect<Range | undefined, unknown> => {
+  const lookups = cached(hosts, env, () => ({ waiting: new Set<Lookup>(), isReading: false }))
+  return Effect.acquireUseRelease(
+    Effect.map(Deferred.make<Range | undefined, unknown>(), (result): Lookup => ({ prefix, result })),
+    (lookup) => {
+      lookups.waiting.add(lookup)
+      readNext(env, table, lookups)
+      return Deferred.await(lookup.result)
+    },
+    (lookup) => Effect.sync(() => lookups.waiting.delete(lookup))
+  )
+}

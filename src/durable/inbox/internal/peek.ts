@@ -1,0 +1,34 @@
+/** Reads the inbox inside an open transaction of the application, whose pool may have no connection left for the relay. */
+import type { SqlClient } from "@effect/sql/SqlClient"
+import * as Effect from "effect/Effect"
+import type { Peeked } from "../../actors/internal/calls/Inbox.js"
+import { query, schemaName } from "./schema.js"
+
+/**
+ * Returns a row if this transaction may read the table, and sees each commit. It asks the catalog, because a statement that fails
+ * aborts the transaction. Above READ COMMITTED the snapshot may be old, and a read can cause serialization failures.
+ */
+const readable = `SELECT relname::text FROM pg_catalog.pg_class AS c
+  JOIN pg_catalog.pg_namespace AS n ON n.oid = relnamespace
+  WHERE nspname = $1::text AND relname = 'messages'
+    AND has_schema_privilege(n.oid, 'USAGE') AND has_table_privilege(c.oid, 'SELECT')
+    AND current_setting('transaction_isolation') = 'read committed' AND NOT pg_is_in_recovery()`
+
+/**
+ * Returns a committed row of an actor. A transaction also sees its own rows, whose `xmin` is its id or the later one of a
+ * savepoint. `xmin` has only the low 32 bits of such an id, so `later` is counted modulo 2^32.
+ */
+const committed = `SELECT seq::text FROM synod_inbox.messages AS m,
+    LATERAL (SELECT pg_current_xact_id_if_assigned()::text::bigint AS own) AS o,
+    LATERAL (SELECT (m.xmin::text::bigint - own) & ${2 ** 32 - 1} AS later) AS l
+  WHERE starts_with(body, $1::text)
+    AND CASE WHEN later < ${2 ** 31} THEN pg_xact_status((own + later)::text::xid8) = 'committed' ELSE true END
+  LIMIT 1`
+
+export const peekAt = (sql: SqlClient, prefix: string): Effect.Effect<Peeked> =>
+  Effect.gen(function*() {
+    const tables = yield* query(sql, readable, [yield* schemaName])
+    if (tables.length === 0) return "unknown"
+    const rows = yield* query(sql, committed, [prefix])
+    return rows.length === 0 ? "none" : "some"
+  }).pipe(Effect.orElseSucceed(() => "unknown" as const))

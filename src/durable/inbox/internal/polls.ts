@@ -1,0 +1,213 @@
+/** Drives the relay. It polls, because `NOTIFY` would make the commits of the application wait for each other. */
+import * as Cause from "effect/Cause"
+import * as Deferred from "effect/Deferred"
+import * as Effect from "effect/Effect"
+import * as Durations from "../../../edition/time/Durations.js"
+import * as Standstill from "../../../edition/time/Standstill.js"
+import { call, targetOf } from "../../actors/internal/calls/calls.js"
+import type { InboxFigures } from "../../actors/internal/calls/Inbox.js"
+import { briefOf, Refused } from "../../actors/internal/errors.js"
+import type { Node } from "../../actors/internal/node.js"
+import type { Environment } from "../../actors/internal/partition/Environment.js"
+import { cached } from "../../actors/internal/schemas/manifests.js"
+import { Frontier } from "./Frontier.js"
+import { Identify, Relay, relayId, Take } from "./relay.js"
+import { schemaName, schemaVariable, spelled } from "./schema.js"
+import type { Table, Taken } from "./Table.js"
+
+/** A statement that takes longer has probably lost its connection. */
+const statementMillis = 10_000
+
+const silence =
+  `the SqlClient has not answered within ${statementMillis} ms: its pool is exhausted, or its database is slow`
+
+export const answered = <A, E>(statement: Effect.Effect<A, E>): Effect.Effect<A, E | Error> =>
+  Effect.raceFirst(statement, Effect.flatMap(Durations.sleep(statementMillis), () => Effect.fail(new Error(silence))))
+
+/** The pause after a failure, and while rows wait that the relay cannot take. Also how often a backlog is counted. */
+const slowMillis = 1_000
+
+/** After this time without a row, the pause between two polls grows to `idleMillis`. */
+const idleAfterMillis = 10_000
+
+/** The pause of an idle relay. With the statements of its store, an idle host then sends fewer than 6 a second. */
+const idleMillis = 500
+
+/** An empty table is read in full this often, in case a row has come outside of the `Frontier`. */
+const fullReadMillis = 10_000
+
+export const foreignInbox = Effect.map(schemaName, (name) =>
+  new Error(
+    `the inbox in the schema ${spelled(name)} belongs to another cluster. Give this process the settings of that ` +
+      `cluster, or an inbox of its own with ${schemaVariable}. If that cluster is gone for good, as after a reset ` +
+      `of its store, run DELETE FROM ${spelled(name)}.owner`
+  ))
+
+/**
+ * Fails if the table belongs to another cluster, whose rows this one would take, and whose receipts it would delete. A script
+ * that has the application's URL and none of Synod's settings is such a cluster.
+ */
+export const checkOwner = Effect.fnUntraced(function*(node: Node, table: Table, claims: boolean) {
+  const token = (yield* call(targetOf(node, Relay, relayId), new Identify(), "ask", undefined)) as string // see `Identify`
+  if (claims) yield* answered(table.claim(token))
+  if (((yield* answered(table.owner)) ?? token) !== token) yield* Effect.flatMap(foreignInbox, Effect.fail)
+})
+
+/** The hosts whose polls have passed `checkOwner`. */
+export const owners = new WeakSet<Environment>()
+
+/** A latch for each fiber of a host that has its turn or waits for it. Only the first one is open. */
+const turns = new WeakMap<Environment, Set<Effect.Latch>>()
+
+/**
+ * Lets the fibers of a host relay one after the other, in the order of their arrival. That is not needed for safety. But during a
+ * backlog, each other `Take` would find the batch of the polls still in the table, and so take nothing.
+ */
+export const inTurn = <A, E>(env: Environment, work: Effect.Effect<A, E>): Effect.Effect<A, E> => {
+  const queue = cached(turns, env, () => new Set())
+  return Effect.acquireUseRelease(
+    Effect.sync(() => {
+      const turn = Effect.unsafeMakeLatch(queue.size === 0)
+      queue.add(turn)
+      return turn
+    }),
+    (turn) => Effect.zipRight(turn.await, work),
+    (turn) =>
+      Effect.sync(() => {
+        queue.delete(turn)
+        const [first] = queue
+        first?.unsafeOpen()
+      })
+  )
+}
+
+/** Relays one batch. Any fiber of any node may do that at any time. */
+export const relayBatch = Effect.fnUntraced(function*(node: Node, table: Table, only?: Take["only"]) {
+  const answer = yield* call(
+    targetOf(node, Relay, relayId),
+    new Take(only === undefined ? {} : { only }),
+    "ask",
+    undefined
+  )
+  const { batch, unhandled } = answer as { batch: ReadonlyArray<Taken>; unhandled: number } // its Schema has decoded it
+  if (batch.length > 0) yield* answered(table.remove(batch))
+  return { batch, taken: batch.length, unhandled }
+})
+
+/** `since` is the monotonic time of the oldest row. If the table cannot be read, a row may have come right after the last count. */
+interface Count {
+  readonly rows: number
+  readonly since: number
+  readonly isStale: boolean
+}
+
+/** The last count at each host that polls. */
+const backlogs = new WeakMap<Environment, Count>()
+
+export const figuresOf = (env: Environment): InboxFigures => {
+  const { isStale = false, rows = 0, since = 0 } = backlogs.get(env) ?? {}
+  return { inboxRows: rows, inboxRow: rows === 0 && !isStale ? 0 : (env.tasks.now() - since) / 1_000 }
+}
+
+/** Completes `isOwner` before it takes the first row. `listed` is the last batch that any host has taken. */
+export const poll = (
+  node: Node,
+  table: Table,
+  intervalMillis: number,
+  isOwner: Deferred.Deferred<void>,
+  listed: ReadonlyArray<Taken>
+): Effect.Effect<never> => {
+  const { env, env: { store, tasks, ticker } } = node
+  const frontier = new Frontier(listed)
+  let countedAt = -Infinity
+  let takenAt = tasks.now()
+  let isBusy = false
+  let isChecked = false
+  let last: Count = { rows: 0, since: tasks.now(), isStale: false }
+
+  const note = (next: Count): void => {
+    if (next.rows !== last.rows || next.isStale !== last.isStale) ticker.rouse()
+    backlogs.set(env, last = next)
+  }
+
+  const count = Effect.match(answered(table.backlog), {
+    onFailure: () => note({ ...last, isStale: true }),
+    onSuccess: ({ rows, seconds }) => {
+      countedAt = tasks.now()
+      note({ rows, since: countedAt - 1_000 * seconds, isStale: false })
+    }
+  })
+
+  const pause = (): number =>
+    tasks.now() - takenAt < idleAfterMillis ? intervalMillis : Math.max(intervalMillis, idleMillis)
+
+  /** Returns the pause before the next round. */
+  const round = Effect.gen(function*() {
+    const wasEmpty = !isBusy && last.rows === 0 && !last.isStale && tasks.now() - countedAt < fullReadMillis
+    if (wasEmpty) {
+      // a failure is reported by the statements that follow
+      const mayHaveRows = yield* Effect.orElseSucceed(answered(table.hasAnyIn(frontier.ranges)), () => true)
+      if (!mayHaveRows) {
+        note({ ...last, since: tasks.now() })
+        return pause()
+      }
+    }
+    const isCountDue = (!isBusy && !wasEmpty) || tasks.now() - countedAt >= slowMillis
+    if (isCountDue) yield* count
+    const rows = isCountDue && !last.isStale ? last.rows : undefined
+    if (!isChecked) {
+      // only the store in memory is exclusive, and its claim would outlast it
+      yield* checkOwner(node, table, store.isExclusive !== true)
+      isChecked = true
+      owners.add(env)
+      yield* Deferred.succeed(isOwner, undefined)
+    }
+    if (rows === 0 && !isBusy) return pause()
+    // if the table cannot be read, the step crashes too, and operators see the relay as stuck
+    const { batch, taken } = yield* inTurn(env, relayBatch(node, table))
+    isBusy = taken > 1
+    if (taken === 0) return rows === undefined || rows === 0 ? pause() : slowMillis
+    frontier.advance(batch)
+    takenAt = tasks.now()
+    return isBusy ? 0 : intervalMillis
+  })
+
+  const report = (cause: Cause.Cause<unknown>): number => {
+    const error = Cause.squash(cause)
+    const isPaused = error instanceof Refused && error.reason === "Paused"
+    if (!isPaused) tasks.warn("inbox", `the rows of the SQL inbox wait: ${briefOf(cause)}`)
+    isBusy = true // only a step that succeeds shows that the relay is no longer stuck
+    return slowMillis
+  }
+
+  return Effect.matchCause(round, { onFailure: report, onSuccess: (millis) => millis }).pipe(
+    Effect.flatMap((millis) => millis === 0 ? Effect.void : Durations.sleep(millis)),
+    Effect.forever,
+    Effect.ensuring(Effect.sync(() => {
+      backlogs.delete(env)
+      owners.delete(env)
+    }))
+  )
+}
+
+const flushPauseMillis = 5
+/** `flush` gives up after this many pauses in which no message was handled. */
+const maxFlushPauses = 2_000
+
+/** Relays all committed rows, and waits until their actors have handled them. It needs no Clock that moves. */
+export const flush = Effect.fnUntraced(function*(node: Node, table: Table) {
+  yield* Effect.orDie(checkOwner(node, table, false))
+  let fewest = Infinity
+  let pauses = 0
+  while (true) {
+    const { taken, unhandled } = yield* Effect.orDie(relayBatch(node, table))
+    if (taken === 0 && unhandled === 0) return
+    if (taken > 0 || unhandled < fewest) pauses = 0
+    fewest = taken > 0 ? Infinity : Math.min(fewest, unhandled)
+    if (pauses++ > maxFlushPauses) {
+      const cause = "Their actors are paused or stuck, or a retry waits for the TestClock"
+      return yield* Effect.die(new Error(`${unhandled} messages of the SQL inbox have not been handled. ${cause}`))
+    }
+    if (taken === 0) yield* Standstill.unlessStill(Durations.sleep(flushPauseMillis), flushPauseMillis, undefined)
+  }
+})

@@ -1,0 +1,186 @@
+/**
+ * The one actor that turns the rows of the inbox into sends.
+ *
+ *     a step reads a batch, sends its rows, and lists them in the state -> commit -> answer -> the caller removes the batch
+ *
+ * While a listed row is still in the table, a step takes no other. So each row becomes one send, whoever crashes when. The read
+ * belongs inside the step, because a batch that was read before it may have been relayed since. The removal belongs outside,
+ * because the step before may not have committed. A host that has lost the actor gets no answer, and so removes nothing.
+ *
+ * Rows leave in the order of `seq`, among those that have committed. A cursor would skip a row that commits late. Only
+ * the order for each actor is promised, so a step may also take the oldest rows of one actor out of turn.
+ */
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import { Message, Request } from "../../../actor/declare/Actor.js"
+import { make } from "../../../actor/declare/DurableActor.js"
+import { tagOf } from "../../../edition/Schemas.js"
+import { relayId, relayType } from "../../actors/internal/calls/Inbox.js"
+import { briefOf } from "../../actors/internal/errors.js"
+import type { Environment } from "../../actors/internal/partition/Environment.js"
+import { done, type Epoch, sizeOf } from "../../actors/internal/partition/Epoch.js"
+import type { Value } from "../../actors/internal/rows/records.js"
+import { actorKey, type Address, part } from "../../actors/internal/rows/rowKeys.js"
+import { rowOfFormat } from "../../actors/internal/schemas/Formats.js"
+import { cached, jsonIn, nameOf } from "../../actors/internal/schemas/manifests.js"
+import type { Draft } from "../../actors/internal/step/Draft.js"
+import { type Content, contentOf } from "./body.js"
+import type { Row, Selection, Table, Taken } from "./Table.js"
+
+const Batch = Schema.Array(Schema.Struct({ seq: Schema.String, id: Schema.String, isRejected: Schema.Boolean }))
+
+/** Answers with the rows that may be removed, and with the number of earlier sends that have not been handled. */
+export class Take extends Request("Take", {
+  payload: { only: Schema.optional(Schema.Struct({ prefix: Schema.String, upTo: Schema.String })) },
+  success: Schema.Struct({ batch: Batch, unhandled: Schema.Int })
+}) {}
+/** Answers with the token by which the table knows this cluster. */
+export class Identify extends Request("Identify", { success: Schema.String }) {}
+export class Wake extends Message("Wake") {}
+
+export { relayId }
+
+export const Relay = make(relayType, {
+  messages: [],
+  private: [Take, Identify, Wake],
+  state: Schema.Struct({ token: Schema.String, listed: Batch }),
+  initial: () => ({ token: "", listed: [] }),
+  singletons: [relayId],
+  onWake: () => new Wake()
+})
+
+export const maxBatch = 256
+
+/** The part of the outbox that only rows out of turn may use, so that a paused actor with a backlog cannot hold them up. */
+const reservedShare = 0.1
+
+/** An actor that is stuck keeps its last batch in that part, so these batches are small. */
+const maxBatchOutOfTurn = 16
+
+/** What a row adds to its step beside its body: the keys of its send or its dead letter, and its entries in the state and the answer. */
+const rowOverhead = 1_024
+
+const maxCauseLength = 300
+
+/** Throws with the reason if the row must become a dead letter. */
+const checked = ({ settings, types }: Environment, { body, bytes }: Row): Content => {
+  const most = Math.floor(settings.maxStepBytes / 2)
+  const tooLarge = (size: number) =>
+    new RangeError(`it has ${size} bytes, and a message may have ${most} (maxStepBytes / 2)`)
+  if (body === null) throw tooLarge(bytes)
+  const content = contentOf(body)
+  const { manifest, message } = content
+  if (message.bytes.length > most) throw tooLarge(message.bytes.length)
+  const type = types.get(manifest.type)?.type
+  const { jobs = [], private: own = [] } = type?.declared ?? {}
+  if ([...own, ...jobs].some((Class) => tagOf(Class) === message.tag)) {
+    throw new TypeError(`${message.tag} is private to ${manifest.type}`)
+  }
+  if (message.format === type?.format) type.read("message", message, undefined)
+  else if (jsonIn(manifest, "message", message) === undefined && !isOpaque(content)) {
+    throw new TypeError(`its bytes are no ${message.tag}`)
+  }
+  return content
+}
+
+/** Only its receiver can decode a message whose codec was written by hand. */
+const isOpaque = ({ manifest }: Content): boolean => manifest.parts.some(([, text]) => text.includes("\"codec\""))
+
+/** Returns the name of a format in the store that describes the message. A release that no node has run gets one from its row. */
+const storedFormat = Effect.fnUntraced(function*({ formats, store }: Environment, { manifest, message }: Content) {
+  const stored = yield* formats.row(`format/${part(message.format)}`)
+  if (stored !== undefined) return message.format
+  const row = rowOfFormat(manifest)
+  if ((yield* formats.row(row.key)) === undefined) yield* store.coordinate([row], [])
+  return nameOf(manifest)
+})
+
+/** Like each row that cannot be read, it names no actor. So no retry can deliver a private message. */
+const reject = (epoch: Epoch, { id }: Row, error: unknown) =>
+  epoch.deadLetter({
+    type: "",
+    id: "",
+    message: { format: "", tag: "synod_inbox.messages", bytes: new Uint8Array() },
+    isJob: false,
+    origin: id,
+    cause: `the row ${id} of the SQL inbox is refused, and moves to the table synod_inbox.rejected: ` +
+      briefOf(error).slice(0, maxCauseLength)
+  })
+
+/** A message that follows the rows of its actor in their step. So an interruption reaches an execution together with its start. */
+interface FollowUp extends Address {
+  readonly message: Value
+}
+
+const followUps = new WeakMap<Epoch, Set<FollowUp>>()
+
+/** While `work` runs, each step that takes rows for this actor also sends the message, if the outbox has room. */
+export const withFollowUp = <A, E>(epoch: Epoch, followUp: FollowUp, work: Effect.Effect<A, E>) => {
+  const all = cached(followUps, epoch, () => new Set())
+  return Effect.acquireUseRelease(
+    Effect.sync(() => all.add(followUp)),
+    () => work,
+    () => Effect.sync(() => all.delete(followUp))
+  )
+}
+
+const addFollowUps = (draft: Draft, room: number): void => {
+  const { epoch, key } = draft.actor
+  const receivers = new Set(draft.sends.map(({ to }) => to))
+  for (const followUp of followUps.get(epoch) ?? []) {
+    if (draft.sends.length >= room) return
+    // each actor gets one, so the overhead of its row covers it
+    if (receivers.delete(actorKey(followUp.type, followUp.id))) draft.sends.push(epoch.sendOf(key, followUp))
+  }
+}
+
+/** Adds the oldest rows to the step, as far as it and the outbox have room. */
+const takeNew = Effect.fnUntraced(function*(table: Table, draft: Draft, limit: number, only?: Selection) {
+  const { epoch, epoch: { env }, key } = draft.actor
+  const { releases, settings, types } = env
+  const formats = new Map<string, string>()
+  const messageOf = Effect.fnUntraced(function*(content: Content) {
+    const { manifest, message } = content
+    const type = types.get(manifest.type)?.type
+    if (message.format === type?.format) return releases.forAll(type, message)
+    const name = `${message.format} ${message.tag}`
+    if (!formats.has(name)) formats.set(name, yield* storedFormat(env, content))
+    return { ...message, format: formats.get(name)! } satisfies Value
+  })
+  const batch: Array<Taken> = []
+  for (const row of yield* table.oldest(limit, settings.maxStepBytes, only)) {
+    const used = sizeOf(draft.rows, draft.sends, done()) + (batch.length + 1) * rowOverhead
+    if (batch.length > 0 && used + 2 * row.bytes > settings.maxStepBytes) break
+    let content: Content | undefined
+    try {
+      content = checked(env, row)
+    } catch (error) {
+      draft.rows.push(reject(epoch, row, error))
+    }
+    if (content !== undefined) {
+      const { id, manifest: { type } } = content
+      const trace = settings.tracing ? content.trace : undefined
+      draft.sends.push(epoch.sendOf(key, { type, id, message: yield* messageOf(content), trace }))
+    }
+    batch.push({ seq: row.seq, id: row.id, isRejected: content === undefined })
+  }
+  return batch
+})
+
+/** The step of `Take`. `listed` is the last batch. */
+export const take = Effect.fnUntraced(
+  function*(table: Table, draft: Draft, listed: ReadonlyArray<Taken>, only?: Selection) {
+    const { epoch, key } = draft.actor
+    const unhandled = epoch.owned?.backlog.get(key) ?? 0
+    if (listed.length > 0 && (yield* table.hasAny(listed))) return { batch: listed, unhandled }
+    const { outboxCapacity } = epoch.env.settings
+    const room = outboxCapacity - unhandled
+    const limit = only === undefined
+      ? Math.min(maxBatch, room - Math.floor(reservedShare * outboxCapacity))
+      : Math.min(maxBatchOutOfTurn, room)
+    const isHeld = epoch.pauses.holdsAll || limit <= 0
+    const batch: ReadonlyArray<Taken> = isHeld ? [] : yield* takeNew(table, draft, limit, only)
+    addFollowUps(draft, room)
+    return { batch, unhandled }
+  }
+)

@@ -1,0 +1,84 @@
+/** The checks at the start of a host. They come before it joins its cluster, so a host that is refused has taken no row. */
+import type { SqlClient } from "@effect/sql/SqlClient"
+import * as Effect from "effect/Effect"
+import { identifier } from "../../../postgres/sql.js"
+import { isImporter } from "../../../protocols/durable-actors/Imports.js"
+import { relayId, relayType } from "../../actors/internal/calls/Inbox.js"
+import { inTime } from "../../actors/internal/operations/overview.js"
+import { actorRow } from "../../actors/internal/rows/records.js"
+import { actorKey, partitionOf } from "../../actors/internal/rows/rowKeys.js"
+import { typeOf } from "../../actors/internal/schemas/ActorType.js"
+import { Formats } from "../../actors/internal/schemas/Formats.js"
+import type { ActorStoreService } from "../../actors/internal/stores/types.js"
+import { foreignInbox } from "./polls.js"
+import { Relay } from "./relay.js"
+import { defaultSchema, lacksTables, query, schemaName, spelled } from "./schema.js"
+import type { Table } from "./Table.js"
+
+/** The rights that a host needs, by table. Whoever adds messages also needs INSERT on `messages`. */
+const needed = {
+  messages: ["SELECT", "DELETE"],
+  rejected: ["INSERT"],
+  receipts: ["SELECT", "INSERT", "UPDATE", "DELETE"],
+  owner: ["SELECT", "INSERT"]
+}
+
+/** Returns a row for each of these tables that exists, with the rights that the role lacks. Reading the catalog needs none. */
+const lacking = `SELECT key, current_user::text, has_schema_privilege(n.oid, 'USAGE')::text,
+    (SELECT string_agg(r, ', ') FROM json_array_elements_text(value) AS r WHERE NOT has_table_privilege(c.oid, r))
+  FROM json_each($2::text::json) JOIN pg_catalog.pg_class AS c ON relname = key
+  JOIN pg_catalog.pg_namespace AS n ON n.oid = relnamespace AND nspname = $1::text ORDER BY key`
+
+export const checkTables = Effect.fnUntraced(function*(sql: SqlClient) {
+  const name = yield* schemaName
+  const tables = yield* query<[string, string, string, string | null]>(sql, lacking, [name, JSON.stringify(needed)])
+  if (tables.length < Object.keys(needed).length) {
+    // a program may migrate after its node has started. Until then each INSERT fails, and the polls warn
+    return name === defaultSchema ? undefined : yield* Effect.die(new Error(lacksTables(name)))
+  }
+  const [, role, hasUsage] = tables[0]!
+  const grant = (what: string) => `GRANT ${what} TO ${identifier(role)};`
+  const grants = tables.flatMap(([table, , , rights]) => {
+    if (rights === null) return []
+    // most hosts also add messages, although none must
+    return grant(`${table === "messages" ? `INSERT, ${rights}` : rights} ON ${spelled(name)}.${table}`)
+  })
+  if (hasUsage !== "true") grants.unshift(grant(`USAGE ON SCHEMA ${spelled(name)}`))
+  if (grants.length > 0) {
+    return yield* Effect.die(
+      new Error(`this host lacks rights on the SQL inbox. Let its owner run: ${grants.join(" ")}`)
+    )
+  }
+})
+
+/** Returns whether the relay of this store has another token, or none. The relay stores its token before it claims an inbox. */
+const isForeign = Effect.fnUntraced(function*(store: ActorStoreService, owner: string) {
+  const { partitions } = yield* store.coordinate([], [])
+  // a restore that is under way may still bring the token
+  if (partitions.some((one) => isImporter(one.owner))) return false
+  const key = actorKey(relayType, relayId)
+  const [row] = yield* store.get([{ table: "actors", partition: partitionOf(key, store.partitions), key }])
+  const value = row && actorRow.decode(row).state
+  if (value === undefined) return true
+  const type = typeOf(Relay.declared)
+  const format = yield* new Formats(store).fetch(type, value)
+  const { token } = type.read("state", value, format, relayId) as { readonly token: string } // its Schema has decoded it
+  return token !== owner
+})
+
+/** A database that is down, or a store that still lacks its majority, delays a start by at most this time. */
+const patienceMillis = 5_000
+
+/** Dies with the remedy if the host could not use the inbox. What it cannot find out in time is left to the polls, which warn. */
+export const checkStart = (
+  store: ActorStoreService,
+  table: Table,
+  prepare: Effect.Effect<void, unknown>
+): Effect.Effect<void> => {
+  const checks = Effect.gen(function*() {
+    yield* Effect.catchAll(prepare, () => Effect.void)
+    const owner = yield* table.owner
+    if (owner !== undefined && (yield* isForeign(store, owner))) yield* Effect.flatMap(foreignInbox, Effect.die)
+  })
+  return Effect.catchAll(Effect.interruptible(inTime(checks, patienceMillis)), () => Effect.void)
+}

@@ -1,0 +1,194 @@
+/** The work to which a receipt belongs, and whether the store says that it can still run. */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Stream from "effect/Stream"
+import type { AnyFiber } from "../../../actor/internal/fiber.js"
+import * as Fibers from "../../../edition/Fibers.js"
+import { concurrently } from "../../../edition/Waits.js"
+import { Attempt } from "../../actors/internal/jobs/Attempt.js"
+import type { Environment } from "../../actors/internal/partition/Environment.js"
+import { type Item, Queue } from "../../workflows/internal/queues/declaration.js"
+import { CurrentItem } from "../../workflows/internal/queues/Work.js"
+import { actorRow, collectionRow, deadLetterRow, jobRow, type Value } from "../../actors/internal/rows/records.js"
+import { actorKey, generationPrefix, partitionOf } from "../../actors/internal/rows/rowKeys.js"
+import { sortKeyOf } from "../../actors/internal/rows/sortKeys.js"
+import { entryOf, typeOf } from "../../actors/internal/schemas/ActorType.js"
+import type { Kind } from "../../actors/internal/schemas/manifests.js"
+import { CurrentOrigin, type Origin } from "../../actors/internal/step/Origin.js"
+import { readable, rowsOf } from "../../actors/internal/stores/listings.js"
+import type { ActorStoreError } from "../../actors/internal/stores/types.js"
+import type { Type } from "../../actors/internal/types.js"
+import { compensations, hasEnded, keys, type State } from "../../workflows/internal/execution/data.js"
+import { Execution } from "../../workflows/internal/execution/declaration.js"
+import { isSuccess } from "../../workflows/internal/exits.js"
+import { type Scene, sceneOf } from "../../workflows/internal/run/Run.js"
+
+/** Receipts store this as JSON. No two pieces of work have the same one, also if an id is used again. */
+export type Work =
+  | { readonly kind: "job"; readonly key: string }
+  | { readonly kind: "execution"; readonly id: string; readonly incarnation: string }
+  | { readonly kind: "item"; readonly queue: string; readonly key: string; readonly position: number }
+
+type Read<A> = Effect.Effect<A, ActorStoreError>
+
+/** One attempt at some work. */
+export interface Running {
+  readonly env: Environment
+  /** Stands for the attempt. */
+  readonly attempt: object
+  /** Gives undefined if the work has ended. */
+  readonly work: Read<Work | undefined>
+  /** Tells the parts of one execution apart. */
+  readonly part: ReadonlyArray<string | number>
+  readonly isCompensation?: boolean
+  /** Gives false if the work has ended. A host that was paused may still be running such an attempt. */
+  readonly isCurrent: Read<boolean>
+}
+
+const decoded = <A>({ formats }: Environment, { declared }: Type<never>, kind: Kind, value: Value) => {
+  const type = typeOf(declared)
+  return Effect.map(formats.fetch(type, value), (format) => type.read(kind, value, format) as A) // its Schema has decoded it
+}
+
+const rowOf = ({ store }: Environment, { name }: Type<never>, id: string) => {
+  const key = actorKey(name, id)
+  return { table: "actors", partition: partitionOf(key, store.partitions), key } as const
+}
+
+/** Makes a read see each step that was answered before. */
+const fresh = <A>({ store }: Environment, read: Read<A>): Read<A> =>
+  Effect.zipRight(Effect.suspend(() => store.coordinate([], [])), read)
+
+const executionOf = Effect.fnUntraced(function*(env: Environment, id: string) {
+  const [row] = yield* env.store.get([rowOf(env, Execution, id)])
+  const state = row && actorRow.decode(row).state
+  return state && (yield* decoded<State>(env, Execution, "state", state))
+})
+
+/** Returns an item that has not ended. */
+const itemOf = Effect.fnUntraced(function*(env: Environment, queue: string, key: string) {
+  const address = rowOf(env, Queue, queue)
+  const [row] = yield* env.store.get([address])
+  const head = row && actorRow.decode(row).collections?.find(({ name }) => name === "items")
+  if (head === undefined) return undefined
+  const [value] = yield* env.store.get([{
+    ...address,
+    key: generationPrefix(head.generation) + sortKeyOf(key, "a key")
+  }])
+  if (value === undefined) return undefined
+  const map = yield* decoded(env, Queue, "collection", { ...collectionRow.decode(value), tag: "items" })
+  const item = entryOf(map)[1] as Item // its Schema has decoded it
+  return item.status === "done" || item.status === "failed" ? undefined : item
+})
+
+const ofItem = (attempt: typeof CurrentItem.Service): Running => {
+  const { item: { key, lease }, queue: { id: queue, node: { env } } } = attempt
+  // positions and leases come from one counter, so a later item with the same id has a position after this lease
+  const work = Effect.map(
+    fresh(env, itemOf(env, queue, key)),
+    (item): Work | undefined =>
+      item !== undefined && item.position < lease ? { kind: "item", queue, key, position: item.position } : undefined
+  )
+  return { env, attempt, work, part: [], isCurrent: Effect.map(work, (found) => found !== undefined) }
+}
+
+/** A retry around several activities runs a successful one again, and that is another change. */
+const earlierSuccesses = ({ run, within }: Scene): number => {
+  if (within === undefined) return 0
+  let count = 0
+  for (let attempt = 1; attempt < within.attempt; attempt++) {
+    const result = run.history.results.get(keys.activity(within.name, attempt))
+    if (result !== undefined && isSuccess(result.exit)) count++
+  }
+  return count
+}
+
+const ofActivity = (scene: Scene): Running => {
+  const { run, within } = scene
+  const { actorId: id, incarnation, link, origin: { epoch: { env } } } = run.setup
+  const name = within?.name ?? compensations
+  return {
+    env,
+    attempt: within ?? run,
+    work: Effect.succeed({ kind: "execution", id, incarnation }),
+    part: [name, run.history.renewals.get(name) ?? 0, earlierSuccesses(scene)],
+    isCompensation: within === undefined,
+    // a later run may have recorded a failure of this activity
+    isCurrent: Effect.map(
+      fresh(env, executionOf(env, id)),
+      (state) => state?.incarnation === incarnation && state.run === link.run && !hasEnded(state.status)
+    )
+  }
+}
+
+const ofJob = (attempt: Attempt): Running => {
+  const { epoch: { env, partition }, key, row } = attempt.job
+  const stored = Effect.suspend(() => env.store.get([{ table: "jobs", partition, key }]))
+  return {
+    env,
+    attempt,
+    work: Effect.succeed({ kind: "job", key: row.key }),
+    part: [],
+    isCurrent: Effect.map(fresh(env, stored), ([value]) => value !== undefined)
+  }
+}
+
+/** Returns undefined outside of a job, an activity, a compensation and a queue's worker. */
+export const runningIn = (fiber: AnyFiber): Running | undefined => {
+  const context = Fibers.contextOf(fiber)
+  const item = Option.getOrUndefined(Context.getOption(context, CurrentItem))
+  if (item !== undefined) return ofItem(item)
+  const scene = sceneOf(fiber)
+  if (scene !== undefined) {
+    return scene.within !== undefined || scene.run.isEnding
+      ? ofActivity(scene)
+      : undefined
+  }
+  const origin: Origin | undefined = Option.getOrUndefined(Context.getOption(context, CurrentOrigin))
+  return origin?.job instanceof Attempt ? ofJob(origin.job) : undefined
+}
+
+/**
+ * Returns those of these keys that belong to a job, or to its dead letter, which an operator may retry. A job moves between the
+ * two tables, so the first one is read again.
+ */
+const openJobs = Effect.fnUntraced(function*({ store }: Environment, jobKeys: ReadonlySet<string>) {
+  const open = new Set<string>()
+  for (const table of jobKeys.size === 0 ? [] : ["dead_letters", "jobs", "dead_letters"] as const) {
+    yield* Stream.runForEach(rowsOf(store, table), ([, , value]) =>
+      Effect.sync(() => {
+        const [key] = readable(() => table === "jobs" ? jobRow.decode(value).key : deadLetterRow.decode(value).origin)
+        if (key !== undefined && jobKeys.has(key)) open.add(key)
+      }))
+  }
+  return open
+})
+
+/** An operator can restart an execution that has failed, and retry its compensations. */
+const canContinue = ({ needsAttention, status }: State): boolean =>
+  !hasEnded(status) || status === "failed" || needsAttention === true
+
+/** Returns those of these texts of `Work` that can never run again. It leaves out the kinds that it does not know. */
+export const endedAmong = Effect.fnUntraced(function*(env: Environment, texts: ReadonlySet<string>) {
+  const all = [...texts].flatMap((text) => readable(() => ({ text, work: JSON.parse(text) as Work })))
+  const jobs = yield* openJobs(env, new Set(all.flatMap(({ work }) => work.kind === "job" ? work.key : [])))
+  const hasWorkEnded = (work: Work): Read<boolean> => {
+    switch (work.kind) {
+      case "job":
+        return Effect.succeed(!jobs.has(work.key))
+      case "execution":
+        return Effect.map(
+          executionOf(env, work.id),
+          (state) => state?.incarnation !== work.incarnation || !canContinue(state)
+        )
+      case "item":
+        return Effect.map(itemOf(env, work.queue, work.key), (item) => item?.position !== work.position)
+      default:
+        return Effect.succeed(false)
+    }
+  }
+  // the store answers concurrent reads together
+  const verdicts = yield* fresh(env, concurrently(all, ({ work }) => hasWorkEnded(work), 16))
+  return all.filter((_, index) => verdicts[index]).map(({ text }) => text)
+})

@@ -1,0 +1,80 @@
+/** One attempt of a task. It takes its lane at this host, asks its shard if there is a doubt, and then runs the user's code. */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import { ended, withFiber } from "../../../actor/internal/fiber.js"
+import { lifted } from "../../../actor/internal/generators.js"
+import { refusePromise } from "../../../core/internal/promises.js"
+import * as Durations from "../../../edition/time/Durations.js"
+import { call, type Target, targetOf } from "../../actors/internal/calls/calls.js"
+import { Attempt } from "../../actors/internal/jobs/Attempt.js"
+import { Hopeless, Parked } from "../../actors/internal/jobs/attempts.js"
+import type { Job } from "../../actors/internal/jobs/Job.js"
+import { DurableActors } from "../../actors/internal/node.js"
+import { CurrentOrigin } from "../../actors/internal/step/Origin.js"
+import type { JobContext } from "../../actors/internal/types.js"
+import type { Definition, Of } from "./declaration.js"
+import { begun, calmShardsOf, doomed, hasRun, isUntouched, lockOf, locksAt } from "./memory.js"
+import { hasLane } from "./names.js"
+
+export type Code = (payload: unknown, context: { readonly key: string }) => Effect.Effect<unknown, unknown>
+
+/** An attempt that may not begin asks again after this time, unless its shard wakes it earlier. */
+const askAgainMillis = 5_000
+
+const cutOff = "it runs at most once, and its attempt was cut off, so it may or may not have had its effect. " +
+  "Retry the dead letter to run it again"
+
+/** Ends the attempt without a failure, and frees its concurrency slot. */
+const postponed = (until: Effect.Effect<void>) => Effect.fail(new Parked({ message: "it is not its turn", until }))
+
+/** The shard may give a lane away while an attempt still runs that has ignored its timeout, or whose job was discarded. */
+const takeLane = ({ messages }: Definition, shard: Target, attempt: Attempt, run: Of<"Run">) =>
+  withFiber((fiber): Effect.Effect<void, Parked> => {
+    const { job, job: { epoch: { env } } } = attempt
+    const locks = locksAt(env)
+    const name = lockOf(job, run)
+    const earlier = locks.get(name)
+    if (earlier !== undefined) return postponed(ended(earlier.fiber))
+    locks.set(name, { job, fiber })
+    fiber.addObserver(() => {
+      locks.delete(name)
+      // a former owner does not know why it is interrupted
+      if (!doomed.has(job) && attempt.remote === undefined) return
+      env.tasks.run(call(shard, new messages.Stopped(run), "tell", undefined))
+    })
+    return Effect.void
+  })
+
+/** A job that has run before may be a retried dead letter, or may have been replaced while its last attempt ended. */
+const isInDoubt = (job: Job, run: Of<"Run">): boolean => doomed.has(job) || (hasLane(run) && hasRun(job))
+
+/** The call is not one of the job. Its automatic key would give each later attempt the first answer. */
+const askShard = (shard: Target, begin: Of<"Begin">): Effect.Effect<void, Hopeless | Parked> =>
+  call(shard, begin, "ask", undefined).pipe(
+    Effect.mapInputContext((context: Context.Context<never>) => Context.omit(CurrentOrigin)(context)),
+    Effect.catchAll(() => Effect.succeed("wait")),
+    Effect.flatMap((answer): Effect.Effect<void, Hopeless | Parked> => {
+      if (answer === "cut off") return Effect.fail(new Hopeless({ message: cutOff }))
+      return answer === "begin" ? Effect.void : postponed(Durations.sleep(askAgainMillis))
+    })
+  )
+
+export const attemptOf = (task: Definition, code: Code) =>
+  Effect.fnUntraced(function*(run: Of<"Run">, { id, key }: JobContext) {
+    const { messages: { Begin, Succeeded }, settings, title, type } = task
+    const { actorKey, epoch, job: running } = yield* CurrentOrigin
+    const node = yield* DurableActors
+    const attempt = running instanceof Attempt ? running : undefined
+    const job = attempt?.job
+    if (attempt !== undefined && hasLane(run)) yield* takeLane(task, targetOf(node, type, id), attempt, run)
+    if (settings.atMostOnce || (job !== undefined && isInDoubt(job, run))) {
+      const isFirst = job !== undefined && isUntouched(job)
+      yield* askShard(targetOf(node, type, id), new Begin({ ...run, job: key, epoch: epoch.epoch, isFirst }))
+    }
+    if (job !== undefined) begun.add(job)
+    const work = lifted(code(run.payload, { key }))
+    refusePromise(work, title)
+    yield* work
+    const isAwaited = hasLane(run) || attempt?.remote !== undefined || !calmShardsOf(epoch).has(actorKey)
+    return isAwaited ? new Succeeded(run) : undefined
+  })

@@ -1,0 +1,177 @@
+/**
+ * The type of actors behind one `Task`. Each of its 16 actors is a shard, which runs a few tasks as named jobs and stores the rest.
+ *
+ *     Add -> delayed -Due-> ready -> in the window, as a job -> ended
+ *                            ^ |          | an attempt fails
+ *                            | v          v
+ *                           parked       held
+ *
+ * A task is parked while another has its lane. One that is retried leaves the window, and is held if it has a lane to keep.
+ */
+import type * as Duration from "effect/Duration"
+import * as Schedule from "effect/Schedule"
+import * as Schema from "effect/Schema"
+import type { Tagged } from "../../../actor/internal/types.js"
+import { Message, Request } from "../../../actor/declare/Actor.js"
+import { make, map } from "../../../actor/declare/DurableActor.js"
+import type { Collections } from "../../../actor/declare/internal/collections.js"
+import { untyped } from "../../../edition/Schemas.js"
+import { trustedTypes, typeOf } from "../../actors/internal/schemas/ActorType.js"
+import { AddHead, RunHead } from "../../actors/internal/schemas/taskMessages.js"
+import type { Self as AnySelf, Type } from "../../actors/internal/types.js"
+
+const { Boolean: Flag, Int, String: Text } = Schema
+
+const keys = { key: Text, serialKey: Text }
+const numbered = { ...keys, seq: Int }
+const ranked = { ...numbered, priority: Int }
+
+/** A task that is a job. `hasBegun` is set only for at most once. A cancelled one keeps its lane until its attempt has ended. */
+const Slot = Schema.Struct({ ...ranked, hasBegun: Flag, isCancelled: Flag })
+export type Slot = typeof Slot.Type
+
+/** A place in the queue. `job` is empty, or the key of a job whose dead letter an operator has retried. */
+const Ticket = Schema.Struct({ ...ranked, job: Text })
+export type Ticket = typeof Ticket.Type
+
+/**
+ * `pollMillis` is the interval of the reminder `Poll`, or 0 without one. `lastPriority` is that of the last task which has started
+ * without the reserve. When failing tasks have filled the shard, it is one of them, and only a better priority gets the reserve.
+ */
+const State = Schema.Struct({ seq: Int, window: Schema.Array(Slot), pollMillis: Int, lastPriority: Int })
+export type State = typeof State.Type
+
+const Outcome = Schema.Literal("Succeeded", "Cancelled")
+export type Outcome = typeof Outcome.Type
+
+const tagged = <const Tag extends string, Fields extends Schema.Struct.Fields>(tag: Tag, fields: Fields) =>
+  Schema.Struct({ _tag: Schema.Literal(tag), ...fields })
+
+const Status = Schema.Union(
+  tagged("Delayed", {}),
+  tagged("Waiting", {}),
+  tagged("Running", { isFollowed: Flag }),
+  tagged("Retrying", { failures: Int, cause: Text }),
+  tagged("Failed", { deadLetter: Text }),
+  tagged("Succeeded", {}),
+  tagged("Cancelled", {}),
+  tagged("Unknown", {})
+)
+export type Status = typeof Status.Type
+
+/**
+ * A task that is no job yet. `run` is its encoded message `Run`. The shard never decodes that, so a payload which this release
+ * cannot read stops no other task, and follows the rules for unreadable jobs when its turn comes.
+ */
+const Stored = Schema.Struct({
+  ...ranked,
+  isDelayed: Flag,
+  run: Schema.Struct({ format: Text, tag: Text, bytes: Schema.Uint8ArrayFromSelf })
+})
+export type Stored = typeof Stored.Type
+
+const collections = {
+  /** By `idOf`. */
+  tasks: map(Text, Stored),
+  /** By priority and number. */
+  ready: map(Schema.Tuple(Int, Int), Ticket),
+  /** By lane, priority and number. */
+  parked: map(Schema.Tuple(Text, Int, Int), Ticket),
+  /** By lane. */
+  held: map(Text, Slot),
+  /** By `idOf`, for as long as `retention` says. */
+  outcomes: map(Text, Outcome)
+}
+
+export type Self = AnySelf<Tagged, never, Tagged> & {
+  readonly collections: Collections<typeof collections>
+}
+
+/** The tags have the name, because a deploy that replaces a type by one with the same tags is refused as a forgotten rename. */
+const messagesOf = (name: string, payload: Schema.Schema<unknown, unknown>) => {
+  const tag = <Tag extends string>(tag: Tag) => `${name}.${tag}` as Tag // the types use the short tags
+  return {
+    /** The payload must be the last field here and in `Run`. A shard that cannot read it gets an `UnreadPayload`. */
+    Add: Message(tag("Add"), { ...AddHead.fields, payload }),
+    Cancel: Request(tag("Cancel"), { payload: keys, success: Flag }),
+    Describe: Request(tag("Describe"), { payload: keys, success: Status }),
+    /** An operator deletes a stored task that has no key. */
+    Drop: Request(tag("Drop"), { payload: { seq: Int }, success: Flag }),
+    /** An attempt asks whether it may begin. `job` is its idempotency key, and `epoch` that of its host. */
+    Begin: Request(tag("Begin"), {
+      payload: { ...numbered, job: Text, epoch: Int, isFirst: Flag },
+      success: Schema.Literal("begin", "wait", "cut off")
+    }),
+    Due: Message(tag("Due"), { id: Text }),
+    Succeeded: Message(tag("Succeeded"), numbered),
+    /** The attempt of a task that may have been cancelled has ended, with its finalizers. */
+    Stopped: Message(tag("Stopped"), numbered),
+    Forget: Message(tag("Forget"), { id: Text }),
+    Poll: Message(tag("Poll")),
+    Run: Message(tag("Run"), { ...RunHead.fields, payload })
+  }
+}
+
+export type Messages = ReturnType<typeof messagesOf>
+export type Of<Tag extends keyof Messages> = InstanceType<Messages[Tag]>
+
+export interface Settings {
+  readonly payload: Schema.Schema.Any
+  readonly retry?: Schedule.Schedule<unknown, unknown> | undefined
+  readonly timeout?: Duration.DurationInput | undefined
+  readonly concurrency?: number | undefined
+  readonly atMostOnce: boolean
+  /** In milliseconds. With 0 no outcome is kept. */
+  readonly retention: number
+  readonly version?: number | undefined
+  readonly migration?: { readonly from: Definition; readonly payload: (earlier: unknown) => unknown } | undefined
+  readonly renamed?: Readonly<Record<string, string>> | undefined
+  readonly removed?: ReadonlyArray<string> | undefined
+}
+
+export interface Definition {
+  readonly title: string
+  readonly settings: Settings
+  readonly messages: Messages
+  readonly type: Type<Tagged>
+}
+
+/** Applies `renamed` and `removed` to each message that has a payload. */
+const editsOf = ({ Add, Run }: Messages, { removed = [], renamed = {} }: Settings) => {
+  const pathsOf = (path: string) => [Add._tag, Run._tag].map((tag) => `${tag}.payload.${path}`)
+  const renames = Object.entries(renamed).flatMap(([path, name]) => pathsOf(path).map((one) => [one, name] as const))
+  return { removed: removed.flatMap(pathsOf), renamed: Object.fromEntries(renames) }
+}
+
+const migrationOf = (messages: Messages, { from, payload }: NonNullable<Settings["migration"]>) => {
+  const convert = (value: object) => "payload" in value ? { ...value, payload: payload(value.payload) } : value
+  const message = (earlier: Tagged): Tagged => {
+    const Class = Object.values(messages).find(({ _tag }) => _tag === earlier._tag)!
+    return new Class(convert(earlier) as never) // both versions have the same fields
+  }
+  return { from: from.type, state: (state: unknown) => state, message }
+}
+
+export const titleOf = (name: string): string => `the task ${JSON.stringify(name)}`
+
+export const define = (name: string, settings: Settings): Definition => {
+  const { atMostOnce, concurrency, migration, retry, timeout, version = 1 } = settings
+  const payload = untyped(settings.payload)
+  const messages = messagesOf(name, payload)
+  const { Add, Begin, Cancel, Describe, Drop, Due, Forget, Poll, Run, Stopped, Succeeded } = messages
+  const { declared } = make(name, {
+    messages: [Add, Cancel, Describe, Drop],
+    private: [Begin, Due, Succeeded, Stopped, Forget, Poll],
+    jobs: [Run],
+    jobOptions: { [Run._tag]: { concurrency, timeout, retry: atMostOnce ? Schedule.recurs(0) : retry } },
+    state: State,
+    initial: () => ({ seq: 0, window: [], pollMillis: 0, lastPriority: 0 }),
+    collections,
+    version,
+    ...editsOf(messages, settings),
+    ...migration && { migration: migrationOf(messages, migration) as never } // it keeps all types but the payload's
+  })
+  trustedTypes.add(declared)
+  typeOf(declared)
+  return { title: titleOf(name), settings, messages, type: { name, declared } }
+}

@@ -1,0 +1,34 @@
+/**
+ * Stores the items of Effect's `DurableQueue` and `PersistedQueue` in durable actors. On Effect 3 it needs the packages
+ * `@effect/workflow` and `@effect/experimental`.
+ *
+ * @since 0.6.0
+ */
+import type { Services } from "../../edition/Queues.js"
+import { behaviorOf } from "./internal/queues/behavior.js"
+import { type Options, settingsOf } from "./internal/queues/settings.js"
+import type { Behavior } from "../actors/internal/types.js"
+
+export type { Options } from "./internal/queues/settings.js"
+
+/**
+ * The type of actors that has one actor for each queue.
+ *
+ * @since 0.6.0
+ * @category models
+ */
+export interface Store extends Behavior<never> {
+  /** This field exists in the type only. */
+  readonly _Provides: () => Services
+}
+
+/**
+ * Add this to the actors of a node. The node's layer then provides Effect's `PersistedQueueFactory` and its
+ * `PersistedQueueStore`. Throws a `RangeError` for an invalid option.
+ *
+ * @since 0.6.0
+ * @category constructors
+ */
+export const store = (options: Options = {}): Store =>
+  // its handlers need only the services that it brings along
+  behaviorOf(settingsOf(options)) as unknown as Store

@@ -1,0 +1,90 @@
+/** Reaches the actor of an execution. The methods of Effect's engine cannot fail, so what is not answered in time is a defect. */
+import * as Effect from "effect/Effect"
+import type { AnyRequest, Success, Tagged } from "../../../actor/Actor.js"
+import { call, type Target, targetOf } from "../../actors/internal/calls/calls.js"
+import { briefMillis, deliverWaiting, holdsConnection } from "../../actors/internal/calls/deliverWaiting.js"
+import { EventsLost, type Refused } from "../../actors/internal/errors.js"
+import { nextEvents } from "../../actors/internal/events/subscriptions.js"
+import type { Node } from "../../actors/internal/node.js"
+import type { Event } from "./execution/data.js"
+import { Execution, Look, type Summary } from "./execution/declaration.js"
+import { listenHere } from "./neighbours.js"
+import { type Patience, persistently } from "./retries.js"
+
+const isUnstarted = (status: unknown): boolean => status === "absent" || status === "early"
+
+/** For each request that may overtake a start in the SQL inbox: whether its answer could be another one after that start. */
+const mayHaveOvertaken: Partial<Record<string, (answer: unknown) => boolean>> = {
+  Look: (summary) => isUnstarted((summary as Summary).status), // its Schema has decoded it
+  Interrupt: isUnstarted,
+  Resume: isUnstarted,
+  // a signal that is accepted waits for the start
+  Signal: (refusal) => refusal !== null
+}
+
+export class Client {
+  readonly target: Target
+
+  constructor(readonly node: Node, actorId: string) {
+    this.target = targetOf(node, Execution, actorId)
+  }
+
+  /** A node that has stopped, or whose release was refused, will never get an answer. */
+  private readonly hasStopped = (): boolean => this.node.caller.problem !== undefined
+
+  /** Without a `patience` it repeats the call for as long as the node runs. */
+  ask<Q extends Tagged & AnyRequest>(request: Q, patience: Patience = {}): Effect.Effect<Success<Q>> {
+    const once = call(this.target, request, "ask", undefined) as Effect.Effect<Success<Q>, unknown> // its Schema has decoded it
+    const repeating = { ...patience, isOver: () => this.hasStopped() || patience.isOver?.() === true }
+    const answered = Effect.orDie(persistently(once, repeating))
+    const { id, node, type } = this.target
+    if (request._tag === "Start") {
+      // a committed start comes first, but a direct one also works while the application's database does not
+      const delivery = deliverWaiting(node, Execution.name, id, { timeout: briefMillis })
+      return Effect.zipRight(Effect.catchAll(delivery, () => Effect.void), answered)
+    }
+    const isInDoubt = mayHaveOvertaken[request._tag]
+    if (isInDoubt === undefined) return answered
+    return Effect.flatMap(answered, (answer) => {
+      if (!isInDoubt(answer)) return Effect.succeed(answer)
+      // a start that arrived alone would begin its first activity
+      const followUp = request._tag === "Interrupt"
+        ? node.env.releases.forAll(type, type.write("message", request._tag, request))
+        : undefined
+      const delivery = deliverWaiting(node, Execution.name, id, { followUp })
+      return Effect.flatMap(
+        Effect.orDie(persistently(delivery, { ...repeating, isTransient: (error) => !holdsConnection(error) })),
+        (hadInbox) => hadInbox ? answered : Effect.succeed(answer)
+      )
+    })
+  }
+
+  /** Waits until one of these events may have followed the one with the number `after`. Returns a later number. */
+  awaitEvent(after: number, kinds: ReadonlyArray<Event>): Effect.Effect<number> {
+    return Effect.suspend(() => {
+      const here = listenHere(this.target)
+      if (here === undefined) return this.poll(after, kinds)
+      const next = Effect.flatMap(
+        this.ask(new Look()),
+        ({ event }) => event > after ? Effect.succeed(event) : Effect.as(here.change, undefined)
+      )
+      return Effect.flatMap(
+        Effect.ensuring(next, Effect.sync(here.stop)),
+        (event) => event === undefined ? this.awaitEvent(after, kinds) : Effect.succeed(event)
+      )
+    })
+  }
+
+  private poll(after: number, kinds: ReadonlyArray<Event>): Effect.Effect<number> {
+    const from = (number: number): Effect.Effect<number, EventsLost | Refused> =>
+      Effect.flatMap(nextEvents(this.target, number, true), ([numbered, last]) => {
+        const found = numbered.find(({ event }) => kinds.some((kind) => kind === event))
+        return found === undefined ? from(last) : Effect.succeed(found.number)
+      })
+    const first = Effect.catchAll(
+      from(after),
+      (error) => error instanceof EventsLost ? Effect.succeed(error.last) : Effect.fail(error)
+    )
+    return Effect.orDie(persistently(first, { isOver: this.hasStopped }))
+  }
+}

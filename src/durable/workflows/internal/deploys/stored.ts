@@ -1,0 +1,61 @@
+/** Reads executions from the store itself. That wakes no actor and needs no host, so it also works on a restored backup. */
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import { readValue, targetOf } from "../../../actors/internal/calls/calls.js"
+import { briefOf, OperationRefused } from "../../../actors/internal/errors.js"
+import type { Node } from "../../../actors/internal/node.js"
+import { actorRow } from "../../../actors/internal/rows/records.js"
+import { addressOf, part } from "../../../actors/internal/rows/rowKeys.js"
+import { typeOf } from "../../../actors/internal/schemas/ActorType.js"
+import { rowsOf } from "../../../actors/internal/stores/listings.js"
+import type { ActorStoreError } from "../../../actors/internal/stores/types.js"
+import { hasEnded, type State, typeName } from "../execution/data.js"
+import { Execution } from "../execution/declaration.js"
+import { type Collections, historyOf } from "../operations/stored.js"
+
+/** An execution that has started and not ended. */
+export interface Open extends Omit<Collections, "target"> {
+  readonly actorId: string
+}
+
+export interface Unreadable {
+  readonly actorId: string
+  readonly cause: string
+}
+
+/** Returns undefined unless the row of an actor has an open execution. Dies if it cannot be read. */
+const openIn = Effect.fnUntraced(function*(node: Node, row: Uint8Array | undefined) {
+  if (row === undefined) return undefined
+  const { collections = [], id: actorId, state: value } = actorRow.decode(row)
+  if (value === undefined) return undefined
+  const state = (yield* readValue(node, typeOf(Execution.declared), "state", value, actorId)) as State // its Schema has decoded it
+  if (state.status === "absent" || state.status === "early" || hasEnded(state.status)) return undefined
+  return { actorId, state, collections } satisfies Open
+})
+
+/**
+ * Lists by the ids, and not by the index of the statuses. An execution whose status changes moves within that index, so a long
+ * query can miss it. The index also refuses queries while some hosts lack the engine.
+ */
+export const listOpen = (node: Node): Stream.Stream<Open | Unreadable | undefined, ActorStoreError> =>
+  Stream.mapEffect(
+    rowsOf(node.env.store, "actors", part(typeName)),
+    ([, key, row]): Effect.Effect<Open | Unreadable | undefined, ActorStoreError> =>
+      Effect.catchAllDefect(
+        openIn(node, row),
+        (error) => Effect.succeed({ actorId: addressOf(key).id, cause: `its state cannot be read: ${briefOf(error)}` })
+      )
+  )
+
+/** Returns a state and the history that belongs to it, or undefined if the execution has ended. Dies if they cannot be read. */
+export const readOpen = Effect.fnUntraced(function*(node: Node, actorId: string) {
+  const target = targetOf(node, Execution, actorId)
+  const { key, partition } = target
+  const read = Effect.flatMap(node.env.store.get([{ table: "actors", partition, key }]), ([row]) => openIn(node, row))
+  const open = yield* read
+  if (open === undefined) return undefined
+  const history = historyOf({ ...open, target })
+  const entries = yield* Effect.catchTag(history, "OperationRefused", (error) => Effect.succeed(error))
+  if (!(entries instanceof OperationRefused)) return { state: open.state, entries }
+  return (yield* read) === undefined ? undefined : yield* Effect.die(entries)
+})

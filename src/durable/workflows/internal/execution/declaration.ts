@@ -1,0 +1,248 @@
+/** The type of actors that has one actor for each execution. Each of its messages can be repeated, so none needs a key. */
+import * as Schedule from "effect/Schedule"
+import * as Schema from "effect/Schema"
+import { Message, Request } from "../../../../actor/declare/Actor.js"
+import { make, map } from "../../../../actor/declare/DurableActor.js"
+import { edition } from "../../../../edition/Workflows.js"
+import * as permits from "../permits/messages.js"
+import {
+  awaitedSince,
+  categoryOf,
+  Compensation,
+  endings,
+  Entry,
+  Event,
+  FailureKind,
+  initialOf,
+  State,
+  Status,
+  Trace,
+  typeName
+} from "./data.js"
+
+const { Boolean: Flag, Int, Number: Num, String: Text } = Schema
+
+/** `exit` is the result of one that has ended, or the failure of a suspended one. */
+const Summary = Schema.Struct({
+  status: Status,
+  exit: Text,
+  event: Num,
+  /** Only `Start` sets it. */
+  hasOtherPayload: Schema.optional(Flag),
+  /** Only `Look` sets these. */
+  incarnation: Schema.optional(Text),
+  length: Schema.optional(Int)
+})
+export type Summary = typeof Summary.Type
+
+/** Some entries of a history that has `length` of them. */
+const Page = Schema.Struct({ entries: Schema.Array(Entry), length: Int, event: Num })
+export type Page = typeof Page.Type
+
+// ---- From callers, operators and other executions
+
+/** `parent` is the id of an actor that gets the result. */
+export class Start extends Request("Start", {
+  payload: { version: Int, edition: Int, payload: Text, parent: Schema.NullOr(Text) },
+  success: Summary
+}) {}
+export class Look extends Request("Look", { success: Summary }) {}
+export class Read extends Request("Read", { payload: { from: Int }, success: Page }) {}
+/** Answers with the reason of a refusal. `edition` is that of a sender which may have derived the id from a key. */
+export class Signal extends Request("Signal", {
+  payload: { name: Text, exit: Text, edition: Schema.optional(Int) },
+  success: Schema.NullOr(Text)
+}) {}
+/** These three answer with the status that they have found. A `parent` sends the first two for its own end. */
+export class Interrupt
+  extends Request("Interrupt", { payload: { isUnsafe: Flag, parent: Schema.optional(Text) }, success: Status })
+{}
+export class Terminate extends Request("Terminate", { payload: { parent: Schema.optional(Text) }, success: Status }) {}
+/** With `seen`, it acts only on a history of that length, and leaves a mark there. */
+export class Resume
+  extends Request("Resume", { payload: { force: Flag, seen: Schema.optional(Int) }, success: Status })
+{}
+export class ChildEnded extends Message("ChildEnded", { child: Text, exit: Text }) {}
+/** From a queue. `name` is the deferred of the item. */
+export class ItemTroubled extends Message("ItemTroubled", { name: Text, text: Text, isFailing: Flag }) {}
+
+// ---- Repairs. The first two answer with false unless the execution is still as the operator has seen it.
+
+const seen = { startedAt: Num, length: Int }
+
+export class Dismiss extends Request("Dismiss", { payload: seen, success: Flag }) {}
+/** Changes the history of a failed or blocked execution, and runs it again. */
+export class Amend extends Request("Amend", {
+  payload: {
+    ...seen,
+    needsAttention: Flag,
+    replaced: Schema.Array(Schema.Struct({ position: Int, entry: Entry })),
+    freedBytes: Num,
+    added: Schema.Array(Entry),
+    /** The keys that can get a result again. */
+    unsettled: Schema.Array(Text),
+    /** The sleeps and the children that it waits for again. */
+    timers: Schema.Array(Schema.Struct({ name: Text, dueAt: Num })),
+    children: Schema.Array(Schema.Struct({ id: Text, position: Int }))
+  },
+  success: Flag
+}) {}
+/** A repaired parent asks for the result again. */
+export class Join extends Message("Join", { parent: Text }) {}
+
+// ---- From a run. The answer `null` tells it that another run has taken over.
+
+/** A run passes the idempotency key if it knows it, and the actor does not. */
+const key = Schema.optional(Text)
+
+/** The activity that has failed without a result. */
+const failing = Schema.optional(Text)
+
+const Begun = Schema.Struct({
+  run: Int,
+  wasLost: Flag,
+  hasWaited: Flag,
+  incarnation: Text,
+  page: Page,
+  key: Schema.optional(Text),
+  trace: Schema.optional(Trace),
+  startedAt: Schema.optional(Num)
+})
+export type Begun = typeof Begun.Type
+
+export class Begin
+  extends Request("Begin", { payload: { job: Int, incarnation: Text }, success: Schema.NullOr(Begun) })
+{}
+/** `isExact` is true if the history now is its first `from` entries, followed by these. */
+export class Write extends Request("Write", {
+  payload: { run: Int, number: Int, from: Int, entries: Schema.Array(Entry), attempting: Text, key },
+  success: Schema.NullOr(Schema.Struct({ isExact: Flag, event: Num }))
+}) {}
+/**
+ * No activity runs. With `leaves` the job ends too. It is refused with `false` unless the run has `seen` all entries, because
+ * one of the others may be what it waits for.
+ */
+export class Rest extends Request("Rest", {
+  payload: {
+    run: Int,
+    seen: Int,
+    status: Schema.Literal("running", "waiting", "suspended"),
+    waits: Schema.Array(Text),
+    failure: Text,
+    leaves: Flag,
+    /** True if activities of a lost run have still to finish. */
+    isActive: Flag,
+    /** Why a waiting one makes no progress. */
+    trouble: Schema.optional(Text),
+    failureKind: Schema.optional(FailureKind),
+    failing,
+    key
+  },
+  success: Schema.NullOr(Flag)
+}) {}
+export class Block
+  extends Request("Block", { payload: { run: Int, cause: Text, isActive: Flag }, success: Schema.NullOr(Flag) })
+{}
+export class Troubled extends Request("Troubled", {
+  payload: { run: Int, text: Text, isInCompensation: Flag, failing },
+  success: Schema.NullOr(Flag)
+}) {}
+export class End extends Request("End", {
+  payload: {
+    run: Int,
+    status: Schema.Literal(...endings),
+    exit: Text,
+    needsAttention: Schema.optional(Flag),
+    compensations: Schema.optional(Schema.Array(Compensation)),
+    /** The last entries of the run. Only a run at the owner of its execution adds them. */
+    entries: Schema.optional(Schema.Array(Entry)),
+    key
+  },
+  success: Schema.NullOr(Flag)
+}) {}
+
+// ---- From the actor to itself
+
+export class Fire extends Message("Fire", { name: Text }) {}
+export class Expire extends Message("Expire") {}
+/** These two continue work that is too much for one step. */
+export class Tidy extends Message("Tidy") {}
+export class Cascade extends Message("Cascade", { after: Text, before: Int, terminates: Flag }) {}
+export class Quarantined extends Message("Quarantined", { job: Int, cause: Text }) {}
+
+/** It is never sent. Its tag shows the edition to the admission of a release, which keeps the two editions apart. */
+export const editionTag = `OnEffect${edition}` as "OnEffect" // the type of the handlers needs one name
+class OnEffect extends Message(editionTag) {}
+
+/** Runs the body. With `heldFor` it only shows that cause to operators, until one of them replaces the job. */
+export class Run extends Message("Run", { job: Int, version: Int, edition: Int, heldFor: Schema.NullOr(Text) }) {}
+
+/** All collections but `history` and `backlog` have hashes as their keys, because a name may be longer than a key can be. */
+export const Execution = make(typeName, {
+  messages: [
+    Start,
+    Look,
+    Read,
+    Signal,
+    Interrupt,
+    Terminate,
+    Resume,
+    ChildEnded,
+    Begin,
+    Write,
+    Rest,
+    Block,
+    End,
+    permits.Acquire,
+    permits.Grant,
+    permits.Release,
+    Tidy,
+    Cascade,
+    Dismiss,
+    Amend,
+    Join,
+    Troubled,
+    ItemTroubled
+  ],
+  private: [OnEffect, Fire, Expire, Quarantined, permits.Review],
+  jobs: [Run],
+  jobOptions: {
+    Run: {
+      timeout: Infinity,
+      retry: Schedule.union(Schedule.exponential(200), Schedule.spaced("1 minute")),
+      // the Schedule has no end, so only the quarantine gives up
+      onGiveUp: ({ job }, cause) => new Quarantined({ job, cause })
+    }
+  },
+  state: State,
+  initial: initialOf,
+  collections: {
+    ...permits.collections,
+    history: map(Int, Entry),
+    /** The deferreds and children that have a result. The first one stays. */
+    settled: map(Text, Flag),
+    /** The clocks that have not fired. */
+    timers: map(Text, Flag),
+    /** The actors that wait for the result. */
+    parents: map(Text, Text),
+    /** The children that are not detached and have not ended, each with the position of its start. */
+    children: map(Text, Schema.Struct({ id: Text, position: Int }))
+  },
+  indexes: {
+    status: ({ status, version, workflow }) => status === "absent" ? undefined : [status, workflow, version] as const,
+    awaited: {
+      version: 1,
+      value: (state) => {
+        const since = awaitedSince(state)
+        return since === undefined ? undefined : ["signal", state.workflow, since] as const
+      }
+    },
+    started: {
+      version: 1,
+      value: (state) =>
+        state.status === "absent" ? undefined : [categoryOf(state), state.workflow, state.startedAt] as const
+    }
+  },
+  events: Event,
+  keptEvents: 4
+})

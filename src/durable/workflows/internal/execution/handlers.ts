@@ -1,0 +1,335 @@
+/** What the actor of an execution does with each message. No handler runs code of the application. */
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import type * as Tracer from "effect/Tracer"
+import { withFiber } from "../../../../actor/internal/fiber.js"
+import * as Fibers from "../../../../edition/Fibers.js"
+import * as Spans from "../../../../edition/Spans.js"
+import { edition } from "../../../../edition/Workflows.js"
+import { hashed } from "../../../actors/internal/rows/rowKeys.js"
+import { CurrentOrigin } from "../../../actors/internal/step/Origin.js"
+import { describeExit, hasDefects, interruptedExit, voidExit } from "../exits.js"
+import {
+  anyKey,
+  divergence,
+  type Entry,
+  entryOf,
+  forces,
+  hasEnded,
+  isSignal,
+  keys,
+  resumeMark,
+  sizeOf
+} from "./data.js"
+import * as messages from "./declaration.js"
+import { offerFirstRun } from "./firstRuns.js"
+import { keyIn, maxKeyLength } from "./ids.js"
+import { type Step, timerName } from "./Step.js"
+
+const { ChildEnded, Execution, Fire, Start } = messages
+
+/** A larger failure of a suspended execution is only kept as text, because each step rewrites the state. */
+const maxFailureLength = 2_000
+
+/** The answer of a step that changes the state is stored. So a run reads a larger history with `Read`, which changes nothing. */
+const maxBeginBytes = 4_096
+
+// ---- Callers and operators
+
+/** A node that only calls may have been running since before the hosts changed their edition. */
+const otherEdition = (theirs: number): string =>
+  `the caller runs on Effect ${theirs}, and the hosts on Effect ${edition}. The two derive different execution ids from ` +
+  `one idempotency key, so move the caller to Effect ${edition}`
+
+const noteKey = (step: Step, key: string | undefined): void => {
+  if (key !== undefined && key !== step.state.key && key.length <= maxKeyLength) step.set({ key })
+}
+
+const noteFailing = (step: Step, failing: string | undefined): void => {
+  if (failing !== step.state.failing) step.set({ failing })
+}
+
+const currentSpan = withFiber((fiber) => Effect.succeed(Spans.realSpan(Fibers.spanOf(fiber))))
+
+const open = (step: Step, message: messages.Start, span: Tracer.AnySpan | undefined): void => {
+  const { circumstances, self, state: { status } } = step
+  const { payload, version } = message
+  if (status === "early") self.cancel("expire")
+  step.set({ version, edition, startedAt: circumstances.now, payloadHash: hashed(payload) })
+  // a late request of an earlier execution with this id must not find its number again, so the runs count from the time
+  step.set({ run: Math.floor(circumstances.now) })
+  noteKey(step, keyIn(self.id, payload))
+  if (span !== undefined) step.set({ trace: Spans.toTrace(span) })
+  step.append(entryOf("payload", { value: payload }))
+  step.startJob()
+  const { bytes, job, length } = step.state
+  const env = circumstances.mode.shortcut(circumstances.env)
+  if (job === 0 || length > 1 || bytes > maxBeginBytes || env === undefined) return
+  step.set({ incarnation: `${circumstances.now}/${env.unique()}` })
+  offerFirstRun(step.state, payload)
+}
+
+/** The usual start returns no Effect, so its step needs neither a fiber nor a timer. */
+export const start = (step: Step, message: messages.Start): messages.Summary | Effect.Effect<messages.Summary> => {
+  const { circumstances: { env, mode }, state: { status } } = step
+  const isTraced = mode.forOperators(env.settings.tracing) === true
+  const { parent, payload } = message
+  if (message.edition !== edition) throw new Error(`the execution was not started: ${otherEdition(message.edition)}`)
+  const isNew = status === "absent" || status === "early"
+  if (isNew && !isTraced && parent === null) {
+    open(step, message, undefined)
+    return step.summaryWith("")
+  }
+  return Effect.gen(function*() {
+    if (isNew) open(step, message, isTraced ? yield* currentSpan : undefined)
+    const summary = yield* step.summary
+    if (parent !== null) yield* step.link(parent)
+    const { payloadHash } = step.state
+    return payloadHash === undefined || payloadHash === hashed(payload)
+      ? summary
+      : { ...summary, hasOtherPayload: true }
+  })
+}
+
+export const look = ({ circumstances, state: { incarnation, length }, summary }: Step) =>
+  Effect.map(summary, (found) => ({ ...found, ...circumstances.mode.forOperators({ incarnation, length }) }))
+
+/**
+ * Signals have a budget of their own, so a flood of them cannot block the execution. One with more waits than its state lists
+ * gets a second budget, because any signal may be one that it needs.
+ */
+const refusalOf = (step: Step, size: number): string | null => {
+  const { circumstances: { settings }, isOpen, state: { signalBytes, signals, waits } } = step
+  const factor = waits.includes(anyKey) ? 2 : 1
+  const maxBytes = factor * settings.maxHistoryBytes
+  const isTooEarly = !isOpen && signals >= settings.maxEarlySignals
+  if (isTooEarly) return `it has not started, and has ${signals} signals (maxEarlySignals)`
+  if (signals >= factor * settings.maxHistoryEntries) return `it has ${signals} signals (maxHistoryEntries)`
+  return signalBytes + size > maxBytes ? `its signals would have more than ${maxBytes} bytes (maxHistoryBytes)` : null
+}
+
+const count = (step: Step, entry: Entry): void =>
+  step.set({ signals: step.state.signals + 1, signalBytes: step.state.signalBytes + sizeOf(entry) })
+
+/** Nobody gets the answer to a send, so a refused one becomes a dead letter. */
+const refuse = Effect.fnUntraced(function*(name: string, reason: string) {
+  const origin = Option.getOrUndefined(yield* Effect.serviceOption(CurrentOrigin))
+  if (origin?.isOfSend === true) throw new Error(`the signal ${name} is refused, because ${reason}`)
+  return reason
+})
+
+export const signal = Effect.fnUntraced(function*(step: Step, message: messages.Signal) {
+  const { edition: theirs = edition, exit, name } = message
+  if (theirs !== edition && step.state.version === 0) return yield* refuse(name, otherEdition(theirs))
+  const [key, entry] = [keys.deferred(name), entryOf("signal", { name, value: exit })]
+  if (hasEnded(step.state.status) || (yield* step.isSettled(key))) return null
+  const refusal = step.state.waits.includes(key) ? null : refusalOf(step, sizeOf(entry))
+  if (refusal !== null) return yield* refuse(name, refusal)
+  if (step.state.status === "absent") {
+    step.set({ status: "early", edition })
+    step.expireAfter(step.circumstances.settings.earlySignalLifetime)
+  }
+  count(step, entry)
+  step.arrive(key, entry)
+  return null
+})
+
+/** Lets a parent that ends go, if other parents still need the execution. Returns false if none does. */
+const hasOtherParents = Effect.fnUntraced(function*({ self }: Step, parent: string | undefined) {
+  if (parent === undefined) return false
+  const { parents } = self.collections
+  const isLinked = Option.isSome(yield* parents.get(hashed(parent)))
+  if ((yield* parents.size) <= Number(isLinked)) return false
+  if (!isLinked) return true
+  parents.remove(hashed(parent))
+  self.send(Execution, parent, new ChildEnded({ child: self.id, exit: interruptedExit }))
+  return true
+})
+
+export const interrupt = Effect.fnUntraced(function*(step: Step, { isUnsafe, parent }: messages.Interrupt) {
+  const { isActive, isInterrupted, status } = step.state
+  if (!step.isOpen || (isInterrupted && !(isUnsafe && isActive)) || (yield* hasOtherParents(step, parent))) {
+    return status
+  }
+  step.append(entryOf("interrupt", { number: Number(isActive && !isUnsafe) }))
+  step.set({ isInterrupted: true, isActive: isActive && !isUnsafe })
+  if (isUnsafe || status === "blocked") step.startJob()
+  else step.wake()
+  return status
+})
+
+export const terminate = Effect.fnUntraced(function*(step: Step, { parent }: messages.Terminate) {
+  const { length, status } = step.state
+  if (!step.isOpen || (yield* hasOtherParents(step, parent))) return status
+  step.self.cancelJob("run")
+  yield* step.cascade({ after: "", before: length, terminates: true })
+  yield* step.end("terminated", interruptedExit, "")
+  return status
+})
+
+/** The entry reaches a run that is just about to suspend. That run would otherwise miss it. */
+export const resume = (step: Step, { force, seen }: messages.Resume) => {
+  const { detail, job, length, status } = step.state
+  if (!step.isOpen || (seen ?? length) !== length) return status
+  const isIdle = job === 0 || status === "blocked"
+  const allowed = detail.startsWith(divergence) ? forces.skipHistory : forces.repeatCalls
+  const number = force && status === "blocked" ? allowed : forces.none
+  const entry = entryOf("resume", { number, value: seen === undefined ? "" : resumeMark })
+  if (number !== forces.none || seen !== undefined || (!isIdle && refusalOf(step, 0) === null)) {
+    count(step, entry)
+    step.append(entry)
+  }
+  if (isIdle) step.startJob()
+  return status
+}
+
+// ---- Children, and the messages of the actor to itself
+
+export const childEnded = Effect.fnUntraced(function*(step: Step, { child, exit }: messages.ChildEnded) {
+  const key = keys.child(child)
+  if (!step.isOpen || (yield* step.isSettled(key))) return
+  step.self.collections.children.remove(hashed(child))
+  step.arrive(key, entryOf("child", { name: child, value: exit }))
+})
+
+export const itemTroubled = Effect.fnUntraced(function*(step: Step, { isFailing, name, text }: messages.ItemTroubled) {
+  const key = keys.deferred(name)
+  if (step.isOpen && !(yield* step.isSettled(key))) step.noteItemTrouble(key, text, isFailing)
+})
+
+export const fire = Effect.fnUntraced(function*(step: Step, { name }: messages.Fire) {
+  const key = keys.deferred(name)
+  step.self.collections.timers.remove(hashed(name))
+  if (step.isOpen && !(yield* step.isSettled(key))) step.arrive(key, entryOf("timer", { name, value: voidExit }))
+})
+
+/** A start cancels this reminder, so it fires only for early signals, or at the end of the retention. */
+export const expire = (step: Step): void => step.self.delete()
+
+export const tidy = (step: Step): Effect.Effect<void> =>
+  hasEnded(step.state.status) ? Effect.flatMap(step.exit, (exit) => step.tidy(exit)) : Effect.void
+
+export const quarantined = (step: Step, { cause, job }: messages.Quarantined): void => {
+  const { attempting } = step.state
+  if (step.state.job !== job) return
+  const culprit = attempting === "" ? "It had not reached a new activity" : `It was running ${attempting}`
+  step.startJob(`${cause}. ${culprit}. Correct the code, and resume the execution`)
+}
+
+// ---- A run
+
+export const begin = (step: Step, { incarnation, job }: messages.Begin) => {
+  const { state, state: { key, startedAt, trace } } = step
+  if (state.job !== job) return Effect.succeed(null)
+  const own = { run: state.run + 1, incarnation: state.incarnation || incarnation }
+  step.set({ ...own, write: 0, status: "running", detail: "", isActive: true, attempting: "" })
+  return Effect.map(
+    step.page(state.bytes <= maxBeginBytes ? 0 : state.length),
+    (page) => ({ ...own, wasLost: state.isActive, hasWaited: state.waits.length > 0, page, key, trace, startedAt })
+  )
+}
+
+/** Does what an entry of the run stands for, and appends it. */
+const apply = (step: Step, entry: Entry): Effect.Effect<void> | void => {
+  const { self, state: { length: position } } = step
+  const { kind, name, number, value } = entry
+  const parent = kind === "start" ? self.id : null
+  switch (kind) {
+    case "signal":
+      return Effect.map(step.isSettled(keys.deferred(name)), (isSettled) => {
+        if (!isSettled) step.settle(keys.deferred(name), entry)
+      })
+    case "sleep":
+      self.collections.timers.set(hashed(name), true)
+      self.remind(timerName(hashed(name)), { after: number }, new Fire({ name }))
+      return step.append(entry)
+    case "start":
+    case "detach":
+      if (parent !== null) self.collections.children.set(hashed(name), { id: name, position })
+      self.send(Execution, name, new Start({ version: number, edition, payload: value, parent }))
+      return step.append({ ...entry, value: "" })
+    case "ending":
+      step.append(entry)
+      // on Effect 3, a body ends as interrupted if one of its children does
+      return value === interruptedExit ? step.cascade({ after: "", before: position, terminates: false }) : undefined
+    default:
+      return step.append(entry)
+  }
+}
+
+/** Returns an Effect only if an entry must read a row. */
+const applyAll = (step: Step, entries: ReadonlyArray<Entry>): Effect.Effect<void> | undefined => {
+  for (const [i, entry] of entries.entries()) {
+    const read = apply(step, entry)
+    if (read !== undefined) return Effect.flatMap(read, () => applyAll(step, entries.slice(i + 1)) ?? Effect.void)
+  }
+  return undefined
+}
+
+export const write = (step: Step, message: messages.Write) => {
+  const { attempting, entries, from, number, run } = message
+  const { state } = step
+  if (state.run !== run) return null
+  if (number <= state.write) return { isExact: false, event: state.event }
+  step.set({ write: number, status: "running", detail: "", waits: [], isActive: true, attempting })
+  noteKey(step, message.key)
+  if (state.trouble !== undefined && entries.some(({ kind }) => kind === "activity" || kind === "ending")) {
+    step.set({ trouble: undefined })
+  }
+  const answer = () => ({
+    isExact: state.length === from && step.state.length === from + entries.length,
+    event: state.event
+  })
+  const reads = applyAll(step, entries)
+  return reads === undefined ? answer() : Effect.map(reads, answer)
+}
+
+export const rest = (step: Step, message: messages.Rest) => {
+  const { failure, failureKind, isActive, key, leaves, run, seen, status, trouble = "", waits } = message
+  const { state } = step
+  if (state.run !== run) return null
+  if (state.length !== seen) return false
+  const detail = failure === "" ? trouble : describeExit(failure)
+  step.set({ status, waits, detail, failure: failure.length > maxFailureLength ? "" : failure, isActive })
+  if (trouble !== "" || state.isRetrying === true) step.set({ isRetrying: trouble !== "" })
+  if (failureKind !== undefined) step.set({ failureKind })
+  if (status === "suspended") noteFailing(step, message.failing)
+  noteKey(step, key)
+  if (state.trouble !== undefined && status !== "running") step.set({ trouble: undefined })
+  const awaited = step.circumstances.mode.forOperators(waits.find(isSignal))
+  if (awaited !== undefined && !waits.includes(state.awaited?.key ?? "")) {
+    step.set({ awaited: { key: awaited, since: step.circumstances.now } })
+  }
+  if (leaves) step.set({ job: 0, run: run + 1 })
+  if (status !== state.status) step.publish("rest")
+  return true
+}
+
+export const troubled = (step: Step, { failing, isInCompensation, run, text }: messages.Troubled) => {
+  const { state, state: { trouble } } = step
+  if (state.run !== run) return null
+  noteFailing(step, failing)
+  if (trouble?.text !== text || trouble.isInCompensation !== isInCompensation) {
+    step.set({ trouble: { text, isInCompensation } })
+  }
+  return true
+}
+
+export const block = (step: Step, { cause, isActive, run }: messages.Block) => {
+  if (step.state.run !== run) return null
+  step.set({ status: "blocked", detail: cause, isActive })
+  step.publish("rest")
+  return true
+}
+
+export const end = (step: Step, message: messages.End) => {
+  const { compensations, entries = [], exit, key, needsAttention, run, status } = message
+  if (step.state.run !== run) return Effect.succeed(null)
+  const detail = status === "failed" ? describeExit(exit) : ""
+  noteKey(step, key)
+  if (status === "failed") step.set({ failureKind: hasDefects(exit) ? "defect" : "error" })
+  if (needsAttention === true) step.askForAttention(detail)
+  const finish = () => Effect.as(step.end(status, exit, detail, compensations), true)
+  const reads = applyAll(step, entries)
+  return reads === undefined ? finish() : Effect.flatMap(reads, finish)
+}

@@ -1,0 +1,230 @@
+/** The methods of Effect's `WorkflowEngine`. Inside of a body they are operations of its run, and elsewhere calls of an actor. */
+import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import type { AnyRequest, Success, Tagged } from "../../../actor/Actor.js"
+import { withFiber } from "../../../actor/internal/fiber.js"
+import * as Fibers from "../../../edition/Fibers.js"
+import * as Requests from "../../../edition/Requests.js"
+import {
+  type AnyWorkflow,
+  Complete,
+  CompletedDeferred,
+  type Engine as WorkflowEngine,
+  engineOf,
+  type Instance,
+  type Methods,
+  nameOf,
+  type Result,
+  suspended,
+  WorkflowInstance
+} from "../../../edition/Workflows.js"
+import { inboxOf } from "../../actors/internal/calls/Inbox.js"
+import type { Environment } from "../../actors/internal/partition/Environment.js"
+import { RunningWork } from "../../actors/internal/runtime/Shutdown.js"
+import { CurrentOrigin } from "../../actors/internal/step/Origin.js"
+import { Client } from "./client.js"
+import { details } from "./defects.js"
+import type { Engine } from "./Engine.js"
+import { actorIdOf, hasEnded, keys, queuePrefix } from "./execution/data.js"
+import { Execution, Interrupt, Look, Resume, type Summary } from "./execution/declaration.js"
+import { decodeResult, exitOf } from "./exits.js"
+import { resultOfItem } from "./items.js"
+import { awaitEndHere } from "./neighbours.js"
+import { checked, idOf, refusedSignal, signalOf, startOf } from "./requests.js"
+import { activity } from "./run/activities.js"
+import { keyless } from "./run/calls.js"
+import * as operations from "./run/operations.js"
+import { type Scene, sceneOf } from "./run/Run.js"
+import { maxValueBytesOf, maxWorkflowLength } from "./settings.js"
+
+const inScene = <A>(f: (scene: Scene | undefined, instance: Instance) => Effect.Effect<A>): Effect.Effect<A> =>
+  withFiber((fiber) => {
+    const instance = Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), WorkflowInstance))
+    return f(sceneOf(fiber), instance!) // a scene has one
+  })
+
+/** Passes where the running fiber is, if it belongs to a body. One that has outlived its activity or its run does not. */
+const located = <A>(f: (scene: Scene | undefined, instance: Instance) => Effect.Effect<A>): Effect.Effect<A> =>
+  inScene((scene, instance) => {
+    if (scene === undefined || scene.run.setup.isDry === true) return f(scene, instance)
+    const { run, within } = scene
+    const isOutside = run.phase._tag === "Over" || (within?.origin.isEnded === true && !within.origin.isCutOff)
+    return isOutside
+      ? Effect.provideService(f(undefined, instance), CurrentOrigin, keyless(run.setup.origin))
+      : f(scene, instance)
+  })
+
+export const inBody = <A>(what: string, f: (scene: Scene, instance: Instance) => Effect.Effect<A>): Effect.Effect<A> =>
+  inScene((scene, instance) =>
+    scene === undefined
+      ? Effect.die(new Error(`${what} works only in a workflow that runs on durable actors`))
+      : f(scene, instance)
+  )
+
+/**
+ * A handler's call would get its key from its position. A step that runs again after a deploy may start another version, and would
+ * then be refused. The call still follows the earlier steps of its actor, and a part of a transaction still cannot make it.
+ */
+const inStep = <A>(call: Effect.Effect<A>): Effect.Effect<A> =>
+  Effect.flatMap(Effect.serviceOption(CurrentOrigin), (found) => {
+    const origin = Option.getOrUndefined(found)
+    if (origin?.isOfStep !== true || origin.isEnded || origin.isInTransaction) return call
+    return Effect.zipRight(
+      origin.beforeRead("calls a workflow"),
+      Effect.provideService(call, CurrentOrigin, keyless(origin))
+    )
+  })
+
+/** A workflow repeats the call until it is answered, and others until their time is over. */
+export const ask = <Q extends Tagged & AnyRequest>(
+  engine: Engine,
+  actorId: string,
+  request: Q
+): Effect.Effect<Success<Q>> =>
+  Effect.flatMap(engine.ground.node, (node) =>
+    located((scene) => {
+      const client = new Client(node, actorId)
+      if (scene?.run.isAbandoned === true) return Effect.interrupt
+      if (scene?.run.setup.isDry) return scene.run.setup.link.line.ask(request)
+      if (scene !== undefined) {
+        const { origin, place } = scene.run.setup
+        const call = client.ask(request, { report: place.report })
+        return scene.run.busy(Effect.provideService(call, CurrentOrigin, keyless(origin)))
+      }
+      const now = () => engine.ground.mode.readTime(node.env.tasks.now) ?? 0
+      const deadline = now() + engine.settings.timeout
+      return inStep(client.ask(request, { isOver: () => now() >= deadline }))
+    }))
+
+const resultOf = (workflow: AnyWorkflow, { exit, status }: Summary): Effect.Effect<Result | undefined> => {
+  if (hasEnded(status)) {
+    return Effect.map(Effect.orDie(decodeResult(workflow, exit)), (decoded) => new Complete({ exit: decoded }))
+  }
+  if (status !== "waiting" && status !== "suspended" && status !== "blocked") return Effect.succeed(undefined)
+  const failure = exit === "" ? undefined : exitOf(exit)
+  return Effect.succeed(suspended(failure?._tag === "Failure" ? Cause.die(Cause.squash(failure.cause)) : undefined))
+}
+
+/** Waits until an execution has ended, or with `orRests` until it cannot go on by itself. It outlasts any outage. */
+const follow = Effect.fnUntraced(function*(engine: Engine, actorId: string, first: Summary, orRests: boolean) {
+  const client = new Client(yield* engine.ground.node, actorId)
+  const target = first.status === "running" ? engine.ground.mode.shortcut(client.target) : undefined
+  const outcome = target && (yield* awaitEndHere(target, first.event))
+  let summary = { ...first, ...outcome }
+  let event = first.event
+  const isOver = ({ status }: Summary) => hasEnded(status) || (orRests && status !== "running" && status !== "absent")
+  while (!isOver(summary)) {
+    if (summary.status === "absent") {
+      return yield* Effect.die(
+        new Error(`the execution ${actorId} no longer exists: its retention has ended, or it was purged`)
+      )
+    }
+    event = yield* client.awaitEvent(event, orRests ? ["rest", "end"] : ["end"])
+    summary = yield* client.ask(new Look())
+    event = Math.max(event, summary.event)
+  }
+  return summary
+})
+
+/** Adds a start to the SQL transaction of the running fiber, if it has one and the node has the inbox. Otherwise it runs `direct`. */
+const inTransactionOr = <A>(
+  { ground }: Engine,
+  env: Environment,
+  { actorId, message }: ReturnType<typeof startOf>,
+  direct: Effect.Effect<A>
+): Effect.Effect<A | void> => {
+  const joined = ground.mode.outside(inboxOf(env))?.join(env, Execution, actorId, message)
+  return joined === undefined ? direct : Effect.flatMap(joined, (isJoined) => isJoined ? Effect.void : direct)
+}
+
+const execute =
+  (engine: Engine): Methods["execute"] => (workflow, { detached, discard, executionId, isPatient, payload }) =>
+    Effect.flatMap(engine.ground.node, ({ env }) =>
+      located((scene, instance) => {
+        const start = startOf(workflow, executionId, payload, maxValueBytesOf(env))
+        const { actorId, message, text, version } = start
+        if (scene !== undefined) {
+          const given = {
+            workflow,
+            actorId,
+            version,
+            payload: text,
+            isAwaited: !discard,
+            isDetached: detached === true
+          }
+          const child = Effect.suspend(() => operations.child(scene, instance, given))
+          return discard && scene.within !== undefined ? inTransactionOr(engine, env, start, child) : child
+        }
+        const started = Effect.flatMap(message, (request) => ask(engine, actorId, request))
+        if (discard) return inTransactionOr(engine, env, start, Effect.asVoid(started))
+        return started.pipe(
+          Effect.flatMap((first) => follow(engine, actorId, first, !isPatient)),
+          Effect.flatMap((last) => resultOf(workflow, last))
+        )
+      }))
+
+const deferredDone = (engine: Engine, options: Parameters<Methods["deferredDone"]>[0]): Effect.Effect<void> =>
+  Effect.flatMap(Effect.zip(engine.ground.node, CompletedDeferred), ([{ env }, deferred]) =>
+    located((scene) => {
+      const { deferredName: name, exit } = options
+      const detail = name.startsWith(queuePrefix) ? engine.ground.mode.forOperators(details.full) : undefined
+      const { actorId, message } = signalOf(options, deferred, maxValueBytesOf(env), detail)
+      const own = scene?.run.setup.actorId === actorId ? scene : undefined
+      if (own !== undefined && !operations.isResult(own.run, exit)) return Effect.void
+      if (own !== undefined) return Effect.flatMap(message, (signal) => operations.complete(own, name, signal.exit))
+      const sent = Effect.flatMap(message, (signal) => ask(engine, actorId, signal))
+      return Effect.flatMap(sent, (refusal) => refusal === null ? Effect.void : refusedSignal(actorId, name, refusal))
+    }))
+
+export const workflowEngineOf = (engine: Engine): WorkflowEngine => {
+  const askOf = <Q extends Look | Resume>(workflow: AnyWorkflow, executionId: string, request: Q) =>
+    Effect.suspend(() => ask(engine, idOf(nameOf(workflow), executionId), request))
+  const self: WorkflowEngine = engineOf({
+    register: (workflow, body) =>
+      Effect.flatMap(Requests.outside(Effect.context<never>()), (all) => {
+        checked("the name of the workflow", nameOf(workflow), maxWorkflowLength)
+        const context = engine.ground.ownOf?.(all) ?? all
+        return engine.register({ workflow, body, context, engine: self, runs: new RunningWork() })
+      }),
+    execute: execute(engine),
+    poll: (workflow, id) => Effect.flatMap(askOf(workflow, id, new Look()), (summary) => resultOf(workflow, summary)),
+    awaitComplete: (workflow, executionId) => {
+      const actorId = actorIdOf(nameOf(workflow), executionId)
+      const first = ask(engine, actorId, new Look())
+      return Effect.asVoid(Effect.flatMap(first, (summary) => follow(engine, actorId, summary, false)))
+    },
+    interrupt: (workflow, executionId, isUnsafe) =>
+      located((scene) => {
+        const actorId = idOf(nameOf(workflow), executionId)
+        const history = scene?.run.history
+        // Effect interrupts the children of an interrupted body, also those that a compensation starts. The actor has done it
+        const isLinked = history?.ending?.isInterrupted === true && history.started.get(keys.child(actorId)) === true
+        return isLinked && !isUnsafe ? Effect.void : Effect.asVoid(ask(engine, actorId, new Interrupt({ isUnsafe })))
+      }),
+    resume: (workflow, id) => Effect.asVoid(askOf(workflow, id, new Resume({ force: false }))),
+    activityExecute: (given, attempt) =>
+      inBody("an activity", (scene, instance) => {
+        checked("the name of the activity", given.name)
+        return activity(scene, instance, given, attempt)
+      }),
+    deferredResult: (deferred) =>
+      inBody("a wait for a deferred", (scene, instance) => {
+        checked("the name of the deferred", deferred.name)
+        return operations.deferred(scene, instance, deferred)
+      }),
+    deferredDone: (given) =>
+      Effect.flatMap(resultOfItem(given.deferredName, given.exit), (exit) => deferredDone(engine, { ...given, exit })),
+    scheduleClock: ({ deferred, duration }) =>
+      inBody("a durable clock", (scene, instance) => {
+        checked("the name of the clock", deferred.name)
+        return operations.clock(scene, instance, deferred.name, Duration.toMillis(duration))
+      })
+  })
+  return self
+}
+
+export const patched = (name: string): Effect.Effect<boolean> =>
+  inBody("a patch", (scene, instance) => operations.patch(scene, instance, checked("the name of the patch", name)))

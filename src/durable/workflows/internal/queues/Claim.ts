@@ -1,0 +1,77 @@
+/** How a worker waits for an item, and gives one back. */
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Stream from "effect/Stream"
+import * as Fibers from "../../../../edition/Fibers.js"
+import type { Target } from "../../../actors/internal/calls/calls.js"
+import { EventsLost } from "../../../actors/internal/errors.js"
+import { events } from "../../../actors/internal/events/subscriptions.js"
+import { listenHere } from "../neighbours.js"
+import { persistently } from "../retries.js"
+import { ask } from "./calls.js"
+import { type Lease, Settle, type Take } from "./declaration.js"
+
+/** How long a worker that stops waits for its queue. The end of its lease frees the item otherwise. */
+const releaseMillis = 5_000
+
+/** Repeats a call for as long as the node runs. */
+const patiently = <A, E>({ node }: Target, call: Effect.Effect<A, E>) =>
+  persistently(call, { isOver: () => node.caller.problem !== undefined })
+
+export const release = (queue: Target, { key, lease }: Lease, delay = 0): Effect.Effect<void> =>
+  Effect.ignore(
+    ask(queue, new Settle({ key, lease, outcome: "interruption", cause: "", delay }), { timeout: releaseMillis })
+  )
+
+/** Waits for an event after this one, and returns its number. */
+const nextEvent = (queue: Target, after: number): Effect.Effect<number, Error> =>
+  patiently(
+    queue,
+    Stream.runHead(events(queue, after, true)).pipe(
+      Effect.map((found) => Option.getOrThrow(found).number), // the stream has no end
+      Effect.catchAll((error) => error instanceof EventsLost ? Effect.succeed(error.last) : Effect.fail(error))
+    )
+  )
+
+/** One worker's wait for an item. Its calls outlast its interruption, so that it can give back what they take. */
+export class Claim {
+  private last: Effect.Effect<Lease | null, Error> = Effect.succeed(null)
+  private event = 0
+
+  /** While the worker `isHeld`, it takes nothing. */
+  constructor(readonly queue: Target, private readonly request: Take, private readonly isHeld: () => boolean) {}
+
+  readonly once: Effect.Effect<Lease | null, Error> = Effect.suspend(() => {
+    const call = Effect.map(ask(this.queue, this.request), ({ event, taken }) => {
+      this.event = Math.max(this.event, event)
+      return taken
+    })
+    const begin = Effect.map(Effect.forkDaemon(Effect.exit(call)), (fiber) => {
+      this.last = Effect.flatten(Effect.flatten(Fibers.exitOf(fiber)))
+      return this.last
+    })
+    const { shutdown } = this.queue.node.env
+    const take = () => this.isHeld() ? Effect.succeed(null) : Effect.flatten(Effect.uninterruptible(begin))
+    return patiently(this.queue, Effect.flatMap(shutdown.awaitOpen, take))
+  })
+
+  /** Returns null if the worker is held, so that another one can follow the queue. */
+  readonly wait: Effect.Effect<Lease | null, Error> = Effect.suspend(() => {
+    const here = listenHere(this.queue)
+    const poll = () =>
+      Effect.map(nextEvent(this.queue, this.event), (event) => {
+        this.event = event
+      })
+    return this.once.pipe(
+      Effect.tap((taken) => taken === null && !this.isHeld() ? here?.change ?? poll() : Effect.void),
+      Effect.ensuring(Effect.sync(() => here?.stop())),
+      Effect.flatMap((taken) => taken === null && !this.isHeld() ? this.wait : Effect.succeed(taken))
+    )
+  })
+
+  readonly withdraw: Effect.Effect<void> = Effect.sync(() =>
+    void this.queue.node.env.tasks.run(
+      Effect.ignore(Effect.flatMap(this.last, (taken) => taken === null ? Effect.void : release(this.queue, taken)))
+    )
+  )
+}

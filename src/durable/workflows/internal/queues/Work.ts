@@ -1,0 +1,206 @@
+/** A worker's attempt at one item. It renews the lease, follows the item's execution, and reports an attempt that is slow or keeps failing. */
+import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as Deferred from "effect/Deferred"
+import * as Effect from "effect/Effect"
+import type * as Exit from "effect/Exit"
+import * as Option from "effect/Option"
+import { type AnyFiber, raceToEnd, withFiber } from "../../../../actor/internal/fiber.js"
+import * as Fibers from "../../../../edition/Fibers.js"
+import { hasChildren } from "../../../../edition/Finalizers.js"
+import * as Requests from "../../../../edition/Requests.js"
+import { observed } from "../../../../edition/Workflows.js"
+import * as Durations from "../../../../edition/time/Durations.js"
+import type { Target } from "../../../actors/internal/calls/calls.js"
+import { briefOf, Refused } from "../../../actors/internal/errors.js"
+import { stuckFailures } from "../../../actors/internal/jobs/troubles.js"
+import { type Running, RunningWork } from "../../../actors/internal/runtime/Shutdown.js"
+import { secondsOf } from "../../../actors/internal/runtime/Waits.js"
+import { CurrentOrigin } from "../../../actors/internal/step/Origin.js"
+import { executionIdIn, workflowIn } from "../execution/data.js"
+import { detailOfCause } from "../exits.js"
+import { heldItems } from "../items.js"
+import { persistently } from "../retries.js"
+import { RetryWatch } from "../RetryWatch.js"
+import { ask } from "./calls.js"
+import { type Lease, Renew } from "./declaration.js"
+import { isWanted } from "./owners.js"
+import { stopNotice } from "./Suspects.js"
+
+/** The attempt of the worker in which a fiber runs. */
+export class CurrentItem extends Context.Tag("synod/ActorQueues/Item")<CurrentItem, Work>() {}
+Requests.addService(CurrentItem)
+
+/** A worker asks this often whether the execution of its item has been terminated. */
+const lookMillis = 2_000
+
+const isPaused = (error: unknown): boolean => error instanceof Refused && error.reason === "Paused"
+
+/** The end of a fiber would interrupt what the work has forked, which may run for as long as the worker. */
+const outliveChildren = (worker: AnyFiber): Effect.Effect<void> =>
+  withFiber((fiber) => {
+    if (!hasChildren(fiber) || Fibers.poll(worker) !== null) return Effect.void
+    const pause = Effect.raceFirst(Fibers.exitOf(worker), Durations.sleep(lookMillis))
+    return Effect.zipRight(pause, outliveChildren(worker))
+  })
+
+/** True in a running handler, job or activity. Their timeouts and cancellations interrupt at once. */
+const isInOtherWork = (fiber: AnyFiber): boolean =>
+  Option.exists(Context.getOption(Fibers.contextOf(fiber), CurrentOrigin), ({ isEnded }) => !isEnded)
+
+export class Work implements Running {
+  /** How the work has ended. The worker itself may have been interrupted before that. */
+  exit: Exit.Exit<unknown, unknown> | undefined = undefined
+  /** True if the work has not begun, because its execution is paused. */
+  isPostponed = false
+  /** True if it has had its time to finish at a stop. */
+  private isCutOff = false
+  private renewal: AnyFiber | undefined = undefined
+  private status: "held" | "withdrawn" | "lost" = "held"
+  /** The last failure since the last renewal, of a loop that has failed often enough to be reported. */
+  private failure: string | undefined = undefined
+
+  constructor(readonly queue: Target, readonly item: Lease, private readonly renewalMillis: number) {}
+
+  private readonly describe = (): string => {
+    const { item: { id, waiter }, queue } = this
+    return `the item ${JSON.stringify(id)} of the queue ${JSON.stringify(queue.id)}` +
+      (waiter === null ? "" : ` for the execution ${waiter.execution}`)
+  }
+
+  /** Tells the queue that this node stops. */
+  readonly onShutdown = (): void => {
+    const { item, queue } = this
+    // only an earlier attempt can have left a loss
+    if (item.attempt > 1) queue.node.env.tasks.run(ask(queue, stopNotice(item), { timeout: lookMillis }))
+  }
+
+  cutOff(): void {
+    this.isCutOff = true
+  }
+
+  /**
+   * Runs the work in a fiber of its own, so that it gets time to finish when its worker is interrupted. A finalizer of the worker's
+   * Scope cannot ensure that, because another Scope may hide that one.
+   */
+  run<A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+    return withFiber((worker) => {
+      if (isInOtherWork(worker)) return this.watch(effect)
+      const running = new RunningWork()
+      const remove = running.add(this)
+      return Effect.flatMap(Deferred.make<A, E>(), (result) => {
+        const onExit = (exit: Exit.Exit<A, E>) =>
+          Effect.sync(() => {
+            this.exit = exit
+            remove()
+            Deferred.unsafeDone(result, exit)
+          })
+        const work = Effect.zipRight(Effect.exit(Effect.onExit(this.watch(effect), onExit)), outliveChildren(worker))
+        return Effect.acquireUseRelease(
+          // Effect 3 interrupts a child together with its parent
+          Effect.forkDaemon(Effect.interruptible(work)),
+          () => Deferred.await(result),
+          (fiber) => this.exit === undefined ? this.stop(fiber, running) : Effect.void
+        )
+      })
+    })
+  }
+
+  private stop(fiber: AnyFiber, running: RunningWork): Effect.Effect<unknown> {
+    const { shutdown, tasks } = this.queue.node.env
+    // the interruption may also have ended the worker's other children
+    this.endRenewals()
+    this.renewal = tasks.run(this.renewals())
+    return Effect.flatMap(this.isCutOff ? Effect.void : shutdown.drain(running), () => {
+      if (this.exit === undefined && shutdown.hasBegun) shutdown.noteInterrupted("queue item")
+      Fibers.interrupt(fiber)
+      return Fibers.exitOf(fiber)
+    })
+  }
+
+  private watch<A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+    const { id, node: { env: { tasks } } } = this.queue
+    const { onFailure, onOperation } = new RetryWatch(({ count, error }) => {
+      if (this.status === "withdrawn") {
+        const text = `${this.describe()} was withdrawn, so it is not retried`
+        tasks.log(`${text}. That step is not compensated. Check whether a failed attempt has had its effect`)
+        throw new Error(text, { cause: error })
+      }
+      if (count >= stuckFailures) this.failure = `keeps failing: ${briefOf(error)}`
+      tasks.warn(`retries ${id}`, `${this.describe()} has failed, and is retried: ${detailOfCause(Cause.fail(error))}`)
+    })
+    const watched = observed(Effect.provideService(effect, CurrentItem, this), {
+      hasSpan: () => true,
+      onFailure,
+      onOperation
+    })
+    const { id: itemId, waiter } = this.item
+    const held = waiter?.isHeld === true ? waiter.deferred : undefined
+    const work = withFiber((fiber) => (heldItems.set(fiber, held), watched))
+    return Effect.annotateLogs(waiter === null ? work : this.whileWanted(work), {
+      queue: id,
+      itemId,
+      ...waiter !== null && { workflow: workflowIn(waiter.execution), executionId: executionIdIn(waiter.execution) }
+    })
+  }
+
+  /** The item ends without a result when its execution is terminated. The worker of `DurableQueue` returns nothing. */
+  private whileWanted<A, E, R>(work: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+    const { item, queue } = this
+    const { tasks } = queue.node.env
+    const postpone = () =>
+      Effect.sync(() => {
+        this.isPostponed = true
+        return false
+      })
+    const once = Effect.catchIf(isWanted(queue, item), isPaused, postpone)
+    const look = Effect.orDie(persistently(once, { isOver: () => tasks.isStopped }))
+    const drop = (what: string) =>
+      Effect.sync(() => {
+        const text = `${this.describe()} ${what}, because that was terminated or deleted`
+        if (!this.isPostponed) tasks.warn(`dropped ${queue.id} ${what}`, text)
+        return undefined as A
+      })
+    const follow: Effect.Effect<A> = Effect.flatMap(
+      Effect.zipRight(
+        Durations.sleep(tasks.leisurely(lookMillis)),
+        Effect.orElseSucceed(isWanted(queue, item), () => true)
+      ),
+      (goesOn) => goesOn ? follow : drop("is interrupted")
+    )
+    return Effect.flatMap(look, (begins) => begins ? raceToEnd(work, follow) : drop("is dropped"))
+  }
+
+  /** They end with the worker, whose Scope Effect 3 leaves open after an interruption just after the take. */
+  beginRenewals(): Effect.Effect<void> {
+    return Effect.map(Effect.fork(Effect.interruptible(this.renewals())), (fiber) => void (this.renewal = fiber))
+  }
+
+  endRenewals(): void {
+    if (this.renewal !== undefined) Fibers.interrupt(this.renewal)
+  }
+
+  private renewals(): Effect.Effect<void> {
+    const { item: { key, lease }, queue, renewalMillis: millis } = this
+    const { settings: { warnAfter }, tasks, ticker, waits } = queue.node.env
+    const renewals = (since: number) =>
+      Effect.gen(this, function*() {
+        ticker.rouse()
+        let reportAt = warnAfter
+        while (this.status !== "lost") {
+          yield* Durations.sleep(millis)
+          const [age, { failure }] = [tasks.now() - since, this]
+          const delay = age < reportAt ? undefined : `has been with its worker for more than ${secondsOf(age)}`
+          if (delay !== undefined) reportAt = 2 * age
+          this.failure = undefined
+          const renewal = new Renew({ key, lease, trouble: failure ?? delay, isFailing: failure !== undefined })
+          this.status = yield* Effect.catchAll(ask(queue, renewal), () => Effect.succeed(this.status))
+        }
+      })
+    return Effect.acquireUseRelease(
+      Effect.sync(() => waits.begin("job", this.describe)),
+      ({ since }) => renewals(since),
+      (wait) => Effect.sync(() => waits.end(wait))
+    )
+  }
+}

@@ -1,0 +1,157 @@
+/** The workers of one node: they wait for items, renew their leases, and report how each attempt has ended. */
+import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Option from "effect/Option"
+import * as Scope from "effect/Scope"
+import { withFiber } from "../../../../actor/internal/fiber.js"
+import * as Fibers from "../../../../edition/Fibers.js"
+import type { QueueStore, TakeOptions } from "../../../../edition/stores.js"
+import * as Durations from "../../../../edition/time/Durations.js"
+import * as Standstill from "../../../../edition/time/Standstill.js"
+import { type Target, targetOf } from "../../../actors/internal/calls/calls.js"
+import { textOf } from "../../../actors/internal/errors.js"
+import type { Node } from "../../../actors/internal/node.js"
+import { cached } from "../../../actors/internal/schemas/manifests.js"
+import { Claim, release } from "./Claim.js"
+import { type Lease, Queue, Take } from "./declaration.js"
+import { Loop } from "./Loop.js"
+import type { Settings } from "./settings.js"
+import { Work } from "./Work.js"
+import { WorkerGroup } from "./WorkerGroup.js"
+
+/** Effect's worker takes again at once after a failure. */
+const pauseMillis = 1_000
+
+/** A node forgets how its workers behave once they have used this many queues. */
+const maxLoops = 10_000
+
+export class Workers {
+  /** By the name of a queue. Only one of its idle workers follows it, so a new item does not make all of them call. */
+  private readonly idle = new Map<
+    string,
+    { count: number; readonly turn: ReturnType<typeof Effect.unsafeMakeSemaphore> }
+  >()
+
+  /** The latest of each worker's fiber. */
+  private readonly works = new WeakMap<object, Work>()
+
+  private readonly byScope = new WeakMap<Scope.Scope, WorkerGroup>()
+
+  /** By the fiber of a worker, the groups of its latest take. */
+  private readonly byFiber = new WeakMap<object, ReadonlyArray<WorkerGroup>>()
+
+  /** By node, because a model check has many, and by the options of the workers. */
+  private readonly loops = new WeakMap<Node, Map<string, Loop>>()
+
+  constructor(private readonly settings: Settings) {}
+
+  /** A worker belongs to its present Scope. That may last for only one item, so it also belongs to the one in which its queue was made. */
+  enter(node: Node, home: Context.Context<never>): Effect.Effect<void> {
+    return withFiber((fiber) => {
+      const scopes = [home, Fibers.contextOf(fiber)].flatMap((context) =>
+        Option.toArray(Context.getOption(context, Scope.Scope))
+      )
+      const groups = [...new Set(scopes)].map((scope) =>
+        cached(this.byScope, scope, () => new WorkerGroup(node, scope))
+      )
+      const known = this.byFiber.get(fiber) ?? []
+      this.byFiber.set(fiber, groups)
+      return Effect.forEach(groups.filter((group) => !known.includes(group)), (group) => group.join, { discard: true })
+    })
+  }
+
+  take(node: Node, options: TakeOptions): ReturnType<QueueStore["take"]> {
+    const { maxAttempts, name } = options
+    const queue = targetOf(node, Queue, name)
+    return Effect.uninterruptibleMask((restore) =>
+      Effect.gen(this, function*() {
+        const fiber = yield* withFiber(Effect.succeed)
+        const groups = this.byFiber.get(fiber) ?? []
+        const isHeld = () => groups.some((group) => group.isHeld)
+        const claim = new Claim(queue, new Take({ maxAttempts }), isHeld)
+        const loop = this.loopOf(queue, maxAttempts)
+        const known = isHeld() ? undefined : loop.next()
+        const taken = known ??
+          (yield* Effect.onInterrupt(restore(this.next(claim, groups, known === null)), () => claim.withdraw))
+        const work = new Work(queue, taken, this.settings.lease / 3)
+        yield* work.beginRenewals()
+        const removals = groups.map(({ running }) => running.add(work))
+        this.works.set(fiber, work)
+        node.env.shutdown.onBegin.add(work.onShutdown)
+        yield* Effect.addFinalizer((exit) => {
+          work.endRenewals()
+          node.env.shutdown.onBegin.delete(work.onShutdown)
+          const report = work.isPostponed
+            ? release(queue, taken, this.settings.lease)
+            : this.settle(loop, queue, taken, work.exit ?? exit, options)
+          return Effect.map(Standstill.finalizer(report), () => removals.forEach((remove) => remove()))
+        })
+        const { value }: { readonly value?: unknown } = JSON.parse(taken.element)
+        return { id: taken.id, attempt: taken.attempt, element: value }
+      })
+    )
+  }
+
+  private loopOf(queue: Target, maxAttempts: number): Loop {
+    const loops = this.loops.get(queue.node) ?? new Map<string, Loop>()
+    this.loops.set(queue.node, loops)
+    if (loops.size > maxLoops) loops.clear()
+    return cached(loops, `${maxAttempts} ${queue.id}`, () => new Loop(queue, maxAttempts))
+  }
+
+  private next(claim: Claim, groups: ReadonlyArray<WorkerGroup>, wasEmpty: boolean): Effect.Effect<Lease, Error> {
+    const wait: Effect.Effect<Lease, Error> = Effect.flatMap(
+      this.inTurn(claim.queue.id, claim.wait),
+      (taken) =>
+        taken === null
+          ? Effect.zipRight(Effect.forEach(groups, (group) => group.awaitOpen), wait)
+          : Effect.succeed(taken)
+    )
+    const next = wasEmpty ? wait : Effect.flatMap(claim.once, (taken) => taken === null ? wait : Effect.succeed(taken))
+    return Effect.tapError(next, () => Durations.sleep(pauseMillis))
+  }
+
+  private inTurn<A, E>(name: string, wait: Effect.Effect<A, E>): Effect.Effect<A, E> {
+    const join = Effect.sync(() => {
+      const idle = cached(this.idle, name, () => ({ count: 0, turn: Effect.unsafeMakeSemaphore(1) }))
+      idle.count++
+      return idle
+    })
+    return Effect.acquireUseRelease(
+      join,
+      ({ turn }) => turn.withPermits(1)(wait),
+      (idle) => Effect.sync(() => void (--idle.count === 0 && this.idle.delete(name)))
+    )
+  }
+
+  watch<A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+    return withFiber((fiber) => this.works.get(fiber)?.run(effect) ?? effect)
+  }
+
+  private settle(
+    loop: Loop,
+    queue: Target,
+    taken: Lease,
+    exit: Exit.Exit<unknown, unknown>,
+    { fatalIn, retryDelay }: TakeOptions
+  ) {
+    if (Exit.isFailure(exit) && Cause.isInterruptedOnly(exit.cause)) return release(queue, taken)
+    const { attempt, id, key, lease } = taken
+    return Effect.gen(this, function*() {
+      const fatal = Exit.isFailure(exit) ? fatalIn?.(exit.cause) : undefined
+      const message = Exit.isFailure(exit)
+        ? {
+          outcome: "failure" as const,
+          cause: textOf(fatal ?? exit.cause),
+          delay: fatal === undefined ? yield* retryDelay(attempt) : Infinity
+        }
+        : { outcome: "success" as const, cause: "", delay: 0 }
+      yield* loop.settle({ key, lease, ...message }, this.settings.lease)
+    }).pipe(Effect.catchAll((error) => {
+      const text = `the queue ${queue.id} may not know the outcome of its item ${id}, and then repeats it`
+      return Effect.sync(() => queue.node.env.tasks.warn(`queue ${queue.id}`, text, Cause.fail(error)))
+    }))
+  }
+}

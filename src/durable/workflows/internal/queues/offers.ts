@@ -1,0 +1,72 @@
+/** Adds an item to a queue. `DurableQueue.process` does that in the body of a workflow, and so again in each replay. */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import { withFiber } from "../../../../actor/internal/fiber.js"
+import type { OfferOptions } from "../../../../edition/stores.js"
+import { CaptureDefects, isInterruptible } from "../../../../edition/Workflows.js"
+import { targetOf } from "../../../actors/internal/calls/calls.js"
+import { briefOf } from "../../../actors/internal/errors.js"
+import type { Node } from "../../../actors/internal/node.js"
+import { hashed } from "../../../actors/internal/rows/rowKeys.js"
+import { keys, queuePrefix } from "../execution/data.js"
+import { jsonWithin } from "../exits.js"
+import { inBody } from "../methods.js"
+import { persistently } from "../retries.js"
+import { nested } from "../run/operations.js"
+import { sceneOf } from "../run/Run.js"
+import { maxValueBytesOf } from "../settings.js"
+import { ask } from "./calls.js"
+import { Offer, Queue, Withdraw } from "./declaration.js"
+import { uniqueIdOf } from "./owners.js"
+
+/** An item that cannot be stored is a defect, because `DurableQueue` would repeat a failure without end. */
+const send = (node: Node, options: OfferOptions, key: string, waiter: Offer["waiter"]) =>
+  Effect.suspend(() => {
+    const { delay, element: value, id, name, reopens } = options
+    let element: string
+    try {
+      element = jsonWithin({ value }, maxValueBytesOf(node.env))
+    } catch (error) {
+      return Effect.die(new Error(`an item of the queue ${name} cannot be stored as JSON: ${briefOf(error)}`))
+    }
+    return ask(targetOf(node, Queue, name), new Offer({ key: hashed(key), id, element, delay, reopens, waiter }))
+  })
+
+/** It begins as a child does: not during a replay, not in the check of a deploy, and not after an interruption. */
+const sendFromBody = (node: Node, options: OfferOptions): Effect.Effect<boolean> =>
+  inBody("a durable queue", (scene, instance) => {
+    const { run, run: { history, setup: { actorId, incarnation, place } }, within } = scene
+    const deferred = `${options.name}/${options.id}`
+    const key = keys.deferred(deferred)
+    // the queue may have forgotten the id
+    if (history.results.has(key)) return Effect.succeed(true)
+    const unique = uniqueIdOf(options.id, incarnation, history.repairs)
+    const isHeld = !Context.get(instance.workflow.annotations, CaptureDefects)
+    const once = send(node, options, unique, { execution: actorId, deferred, isHeld })
+    const withdraw = ask(targetOf(node, Queue, options.name), new Withdraw({ key: hashed(unique), id: options.id }))
+    return Effect.gen(function*() {
+      // a wait that outlasts an interruption still needs its item
+      if ((yield* isInterruptible) && within === undefined && run.isRunning) {
+        run.mode.unseenWork(run.items)?.set(key, Effect.orDie(persistently(withdraw, { report: place.report })))
+      }
+      yield* nested(scene, run.ask(key, "write", run.turnOf(scene, instance), within))
+      return history.results.has(key) || (yield* run.busy(Effect.orDie(persistently(once, { report: place.report }))))
+    })
+  })
+
+export const offer = (node: Node, options: OfferOptions): Effect.Effect<void, Error> =>
+  withFiber((fiber) => {
+    const { id, name } = options
+    const scene = sceneOf(fiber)
+    const sent = scene === undefined
+      ? send(node, options, id, null)
+      : name.startsWith(queuePrefix)
+      ? sendFromBody(node, options)
+      : scene.within === undefined
+      ? Effect.die(new Error(`each replay would offer to the queue ${name} again. Make the offer in an Activity`))
+      : persistently(send(node, options, id, null), { report: scene.run.setup.place.report })
+    return Effect.flatMap(
+      sent,
+      (isStored) => isStored ? Effect.void : Effect.fail(new Error(`the queue ${name} is full (maxItems)`))
+    )
+  })

@@ -1,0 +1,33 @@
+/** The options of the queues, and their defaults. */
+import * as Duration from "effect/Duration"
+import { assertKnown } from "../../../actors/internal/stores/options.js"
+
+/**
+ * Give all nodes the same options.
+ *
+ * @since 0.6.0
+ * @category models
+ */
+export interface Options {
+  /** An item goes to another worker if its worker has not reached the queue for this time. Defaults to 30 seconds. */
+  readonly lease?: Duration.DurationInput | undefined
+  /** How long a queue keeps the id of an item that has ended, and the content of one that it has given up. Defaults to 7 days. */
+  readonly retention?: Duration.DurationInput | undefined
+  /** A queue with this many unfinished items refuses further ones. Defaults to 100,000. */
+  readonly maxItems?: number | undefined
+}
+
+/** Durations are in milliseconds. */
+export type Settings = Readonly<Record<keyof Options, number>>
+
+/** Throws a `RangeError` for an unknown or invalid option. */
+export const settingsOf = (options: Options): Settings => {
+  const { lease = "30 seconds", maxItems = 100_000, retention = "7 days" } = options
+  const settings = { lease: Duration.toMillis(lease), retention: Duration.toMillis(retention), maxItems }
+  assertKnown("queues", options, Object.keys(settings))
+  for (const [name, value] of Object.entries(settings)) {
+    if (Number.isFinite(value) && value >= 1) continue
+    throw new RangeError(`queues: ${name} must be finite and at least 1, got ${value}`)
+  }
+  return settings
+}

@@ -1,0 +1,321 @@
+/**
+ * The fibers of a run: one for the body, and one that stores its outcome and runs its compensations.
+ *
+ * Effect would run the compensations whenever the body's fiber is interrupted. That also happens at a deploy, and whenever a
+ * waiting run leaves the memory. So the body runs without `Workflow.intoResult`, and only `close` closes the workflow's scope.
+ */
+import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Scope from "effect/Scope"
+import { type AnyFiber, withFiber } from "../../../../actor/internal/fiber.js"
+import * as Fibers from "../../../../edition/Fibers.js"
+import { hasChildren, hasFinalizers } from "../../../../edition/Finalizers.js"
+import { surrounded } from "../../../../edition/Surroundings.js"
+import {
+  abandon,
+  CaptureDefects,
+  idempotencyKeyOf,
+  interruption,
+  nameOf,
+  observed,
+  protectFinalizers,
+  release,
+  SuspendOnFailure,
+  WorkflowEngine,
+  WorkflowInstance
+} from "../../../../edition/Workflows.js"
+import { briefOf } from "../../../actors/internal/errors.js"
+import { CurrentOrigin, type Origin } from "../../../actors/internal/step/Origin.js"
+import type { Registration } from "../Engine.js"
+import { entryOf, keys } from "../execution/data.js"
+import { executionIdOf, maxKeyLength } from "../execution/ids.js"
+import {
+  type AnyExit,
+  decodePayload,
+  decodeResult,
+  defectExit,
+  encodeResult,
+  exitOf,
+  failureText,
+  isSuccess
+} from "../exits.js"
+import { originOfBody } from "./calls.js"
+import { Compensations } from "./Compensations.js"
+import type { Stop } from "./phases.js"
+import { CurrentScene, type Run, scopeOf } from "./Run.js"
+import { guardScopeOf } from "./scopes.js"
+import { Time } from "./Time.js"
+
+const isInterruption = (exit: AnyExit): boolean => exit._tag === "Failure" && Cause.isInterruptedOnly(exit.cause)
+
+export class Body {
+  /** Set when the body has ended. */
+  exit: AnyExit | undefined = undefined
+  readonly time: Time
+  readonly compensations: Compensations
+  private readonly fibers: Array<AnyFiber> = []
+  private readonly origin: Origin
+  /** Lets a body that has stopped close its own Scope. */
+  private unwind = (): void => {}
+  /** The failure of a finalizer of the interrupted body. Effect 3 drops it from the exit if the fiber yields while it unwinds. */
+  private finalizerFailure: Cause.Cause<unknown> | undefined = undefined
+
+  constructor(private readonly run: Run, readonly registration: Registration) {
+    this.origin = originOfBody(run)
+    this.time = new Time(run)
+    this.compensations = new Compensations(run, this.origin)
+    protectFinalizers(run.setup.instance)
+  }
+
+  /** The fiber has the services of the workflow's layer, and its tasks count from the moment of the fork. */
+  private fork(effect: Effect.Effect<unknown, unknown, WorkflowInstance | WorkflowEngine>): Effect.Effect<void> {
+    const { origin, registration: { context, engine }, run, run: { setup: { instance }, tasks } } = this
+    const services = [
+      [WorkflowInstance, instance],
+      [WorkflowEngine, engine],
+      [CurrentScene, { run, within: undefined }],
+      [CurrentOrigin, origin]
+    ] as const
+    const counted = Effect.suspend(() => {
+      tasks.pending--
+      tasks.begun++
+      return Effect.exit(effect) as Effect.Effect<unknown> // it has these services
+    })
+    const whole = Effect.mapInputContext(
+      surrounded(counted, { services, tasks }),
+      (own: Context.Context<never>) => Context.merge(own, context)
+    )
+    return Effect.suspend(() => {
+      tasks.pending++
+      return Effect.map(Effect.fork(Effect.interruptible(whole)), (fiber) => void this.fibers.push(fiber))
+    })
+  }
+
+  get start(): Effect.Effect<void> {
+    const { registration: { body, workflow }, run, run: { history, setup: { instance } } } = this
+    const misfit = (cause: Cause.Cause<unknown>) =>
+      run.halt({ _tag: "Block", cause: `its payload does not fit the Schema of this release: ${briefOf(cause)}` })
+    const payload = Effect.catchAllCause(Effect.suspend(() => decodePayload(workflow, history.payload)), misfit)
+    const main = Effect.flatMap(payload, (decoded) => {
+      run.mainFiber = Fibers.current()
+      const whole = body(decoded as object, instance.executionId) // its Schema is a struct
+      const scoped = withFiber((fiber) => {
+        run.scope = scopeOf(fiber)
+        return Effect.onExit(whole, (exit) => this.beforeUnwinding(exit))
+      })
+      const plain = Effect.scoped(scoped)
+      return run.mode.watcher(this)?.watched(decoded, plain) ?? plain
+    })
+    return this.fork(Effect.onExit(this.time.provide(main), (exit) =>
+      Effect.sync(() => {
+        this.exit ??= exit
+        run.wake()
+      })))
+  }
+
+  /** Watches the fibers for retries and Scopes. It also names the execution in log lines, and gives recorded activities no span. */
+  private watched<A, E, R>(payload: unknown, body: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+    const { registration: { workflow }, run: { history, reports, retries, setup } } = this
+    const { onOperation: watchRetries } = retries.watch
+    const onFailure = (fiber: AnyFiber, cause: Cause.Cause<unknown>): void => {
+      retries.onFailure(fiber, cause)
+      const isUnwinding = this.run.isEnding && fiber === this.run.mainFiber && Cause.isInterrupted(cause)
+      if (isUnwinding && Cause.isDie(cause)) this.finalizerFailure = cause
+    }
+    let guarded: Context.Context<never> | undefined
+    const onOperation = (fiber: AnyFiber): void => {
+      watchRetries(fiber)
+      if (!setup.link.isAhead || Fibers.contextOf(fiber) === guarded) return
+      guarded = Fibers.contextOf(fiber)
+      guardScopeOf(fiber)
+    }
+    const { executionId } = setup.instance
+    const key = reports.key ??= this.keyOf(payload)
+    setup.place.onKey(key)
+    const hasSpan = (name: string, attempt: number) => !history.results.has(keys.activity(name, attempt))
+    const annotations = { workflow: nameOf(workflow), executionId, ...key !== undefined && { idempotencyKey: key } }
+    return Effect.annotateLogs(observed(body, { hasSpan, onFailure, onOperation }), annotations)
+  }
+
+  /** The application's function may be random, or may have changed since the start. */
+  private keyOf(payload: unknown): string | undefined {
+    const { registration: { workflow }, run: { setup: { instance } } } = this
+    try {
+      const key = idempotencyKeyOf(workflow, payload)
+      const fits = key !== undefined && key.length <= maxKeyLength
+      return fits && executionIdOf(nameOf(workflow), key) === instance.executionId ? key : undefined
+    } catch {
+      return undefined
+    }
+  }
+
+  /**
+   * A failure that only stops the run must not release what an activity has acquired, because the next run will rely on it. So the
+   * body's Scope stays open until the run is abandoned or closed.
+   */
+  private beforeUnwinding(exit: AnyExit): Effect.Effect<void> {
+    const { run } = this
+    if (exit._tag === "Success" && !hasFinalizers(run.scope!) && !hasChildren(Fibers.current()!)) return Effect.void // the body's fiber runs this
+    if (run.setup.link.isAhead) return Effect.flatMap(run.awaitDurable(), () => this.beforeUnwinding(exit))
+    if (exit._tag === "Success" || !run.isRunning) return Effect.void
+    const stop = this.stopFor(exit)
+    if (stop === undefined) return Effect.void
+    if (stop._tag === "Suspend") this.markSuspended(exit.cause)
+    return Effect.async((resume) => {
+      this.exit = exit
+      this.unwind = () => resume(Effect.void)
+      run.wake()
+    })
+  }
+
+  /** The finalizers of the body read these fields to tell a suspension from the end, as with Effect's own engines. */
+  private markSuspended(failure: Cause.Cause<unknown> | undefined): void {
+    const { instance } = this.run.setup
+    instance.suspended = true
+    if (failure !== undefined) instance.cause = Cause.die(Cause.squash(failure))
+  }
+
+  /** True if the body has called `Workflow.suspend`. */
+  get hasSuspended(): boolean {
+    return this.exit !== undefined && isInterruption(this.exit) && this.run.setup.instance.suspended
+  }
+
+  /** Returns why the end of the body is not the end of the workflow, if its annotations say so. */
+  get stop(): Stop | undefined {
+    return this.hasSuspended ? { _tag: "Suspend", failure: "" } : this.stopFor(this.exit)
+  }
+
+  private stopFor(exit: AnyExit | undefined): Stop | undefined {
+    const { annotations } = this.registration.workflow
+    if (exit?._tag !== "Failure" || isInterruption(exit)) return undefined
+    if (Context.get(annotations, SuspendOnFailure)) {
+      return { _tag: "Suspend", failure: failureText(exit.cause, this.run.detail), isDefect: Cause.isDie(exit.cause) }
+    }
+    return !Context.get(annotations, CaptureDefects) && Cause.isDie(exit.cause)
+      ? { _tag: "Crash", cause: exit.cause }
+      : undefined
+  }
+
+  /** A result that cannot be stored is a defect of the workflow. */
+  private encoded(exit: AnyExit): Effect.Effect<readonly [AnyExit, string]> {
+    const { registration: { workflow }, run: { setup: { link } } } = this
+    return Effect.matchCause(encodeResult(workflow, exit, link.line.maxValueBytes, this.run.detail), {
+      onSuccess: (text) => [exit, text],
+      onFailure: (cause) => {
+        const text = defectExit(`the result of the workflow cannot be stored: ${briefOf(cause)}`)
+        return [exitOf(text), text]
+      }
+    })
+  }
+
+  /**
+   * A failure is stored before the first compensation. A replay could otherwise take another way, and report a success for work
+   * that has been undone.
+   */
+  private decide(isInterrupted: boolean): Effect.Effect<readonly [AnyExit, string]> {
+    const { exit, registration: { workflow }, run, run: { history: { ending } } } = this
+    if (ending !== undefined) {
+      const isOwn = exit?._tag === "Failure" && !ending.isInterrupted && !isInterruption(exit)
+      const undecoded = () => Effect.succeed(exitOf(ending.exit))
+      const stored = Effect.catchAllCause(decodeResult(workflow, ending.exit), undecoded)
+      return Effect.map(isOwn ? Effect.succeed(exit) : stored, (decided) => [decided, ending.exit])
+    }
+    return Effect.tap(
+      this.encoded(isInterrupted ? Exit.failCause(interruption) : exit!), // only an interruption closes a body that runs
+      ([decided, value]) => {
+        if (decided._tag === "Failure") run.reports.onFailure(decided.cause)
+        return isSuccess(value) ? Effect.void : run.record(entryOf("ending", { number: Number(isInterrupted), value }))
+      }
+    )
+  }
+
+  /** Fixes the outcome, ends the body if it still runs, and closes the workflow's scope. */
+  close(isInterrupted: boolean): Effect.Effect<void> {
+    const { run, run: { setup: { instance } } } = this
+    const main = this.fibers[0]!
+    run.enter({ _tag: "Closing" })
+    return this.fork(Effect.gen(this, function*() {
+      const [exit, text] = yield* this.decide(isInterrupted)
+      if (run.isAbandoned) return
+      run.enter({ _tag: "Ending" })
+      run.turns.beginEnding()
+      run.reports.onEnding()
+      const isCutOff = this.exit === undefined
+      instance.interrupted = isInterrupted
+      instance.suspended = false
+      Fibers.interrupt(main)
+      this.unwind()
+      run.wake()
+      yield* Fibers.exitOf(main)
+      const own = this.exit
+      const defect = own?._tag === "Failure" && Cause.isDie(own.cause) ? own.cause : this.finalizerFailure
+      if (isCutOff && defect !== undefined) run.reports.onFailedFinalizer("finalizer", defect)
+      if (exit._tag === "Failure" && run.items.size > 0) {
+        yield* run.busy(run.withdrawItems)
+        for (const key of run.items.keys()) run.reports.onItemLeft(key)
+      }
+      if (exit._tag === "Failure") this.warnOfUnfinished()
+      const closed = yield* Effect.exit(Scope.close(instance.scope, exit))
+      const isClean = closed._tag === "Success" || !Cause.isDie(closed.cause)
+      if (!isClean) run.reports.onFailedFinalizer("compensation", closed.cause)
+      const [, last] = isClean ? [exit, text] : yield* this.encoded(
+        Exit.failCause(exit._tag === "Success" ? closed.cause : Cause.sequential(exit.cause, closed.cause))
+      )
+      const status = isSuccess(last) ? "succeeded" : isClean && isInterruption(exit) ? "interrupted" : "failed"
+      if (!run.isAbandoned) run.enter({ _tag: "Ended", outcome: { status, exit: last } })
+      run.wake()
+    }))
+  }
+
+  /** Effect registers a compensation only when its step returns, so nothing else would show such a step. */
+  private warnOfUnfinished(): void {
+    const { setup: { actorId, origin }, unfinished } = this.run
+    if (unfinished.size === 0) return
+    const text =
+      `the execution ${actorId} has cut off the activities ${JSON.stringify([...unfinished].slice(0, 8))}. ` +
+      "They may have had their effect, and are not compensated. Make such a step uninterruptible"
+    origin.epoch.env.tasks.warn(`unfinished ${actorId}`, text)
+  }
+
+  /** From now on no compensation runs, nothing is recorded, and no further call leaves. */
+  private cutOff(): void {
+    const { run, run: { setup: { instance } } } = this
+    if (run.isAbandoned) return
+    const hasEnded = run.phase._tag === "Ended"
+    run.enter({ _tag: "Abandoned" })
+    this.origin.isCutOff = true
+    if (hasEnded) return
+    for (const running of run.running.values()) {
+      running.origin.isCutOff = true
+      abandon(running.instance)
+    }
+    const failure = run.stop?._tag === "Suspend" && run.stop.failure !== "" ? exitOf(run.stop.failure) : undefined
+    this.markSuspended(failure?._tag === "Failure" ? failure.cause : undefined)
+    abandon(instance)
+  }
+
+  /** Abandons only the branches that wait for the engine. The body ends with them, unless a race has a branch that still works. */
+  abandonWaits(): void {
+    this.cutOff()
+    this.run.interruptWaiters()
+  }
+
+  /** Ends all fibers of the run. */
+  readonly abandon: Effect.Effect<void> = Effect.suspend(() => {
+    const { fibers, run, run: { setup: { instance } } } = this
+    const { phase } = run
+    this.cutOff()
+    // a detached fiber may be waiting for a write that will not come
+    if (phase._tag === "Ended") return run.setup.link.isAhead ? Effect.sync(() => run.interruptWaits()) : Effect.void
+    const ends = Effect.suspend(() => {
+      for (const fiber of fibers) Fibers.interrupt(fiber)
+      run.interruptWaits()
+      this.unwind()
+      return Effect.forEach(fibers, Fibers.exitOf, { discard: true })
+    })
+    // a scope that is being closed must learn of it before its next finalizer begins
+    return phase._tag === "Ending" ? Effect.zipRight(release(instance), ends) : Effect.zipRight(ends, release(instance))
+  })
+}

@@ -1,0 +1,67 @@
+/** Notes which step each compensation undoes, and how it ends. After a retry, it skips those that have succeeded. */
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import { type Finalizer, intercept } from "../../../../edition/Finalizers.js"
+import type { Origin } from "../../../actors/internal/step/Origin.js"
+import { type Compensation, isSleep, keys, queuePrefix } from "../execution/data.js"
+import type { Trace } from "./History.js"
+import type { Run } from "./Run.js"
+
+const isStep = (key: string): boolean =>
+  (/^(activity|child|start) /.test(key) && !isSleep(key)) || key.startsWith(keys.deferred(queuePrefix))
+
+export class Compensations {
+  private readonly ended: Array<Compensation> = []
+  /** The last step among the first `turns` turns, and the number of finalizers that were added since. */
+  private last: { turns: number; step: Trace | undefined; count: number } = { turns: 0, step: undefined, count: 0 }
+
+  /** `origin` is that of the calls which compensations make outside of activities. */
+  constructor(private readonly run: Run, private readonly origin: Origin) {
+    // `withCompensation` adds its finalizer in an uninterruptible region, and `Workflow.addFinalizer` does not
+    intercept(run.setup.instance.scope, (finalizer, isInterruptible) => this.watch(finalizer, !isInterruptible))
+  }
+
+  /** The fields of `End` for an execution that has failed. */
+  get report(): { readonly needsAttention: boolean; readonly compensations?: ReadonlyArray<Compensation> } {
+    const { ended: compensations, run: { setup: { link } } } = this
+    const fits = JSON.stringify(compensations).length <= link.line.maxValueBytes / 2
+    return { needsAttention: compensations.some(({ hasFailed }) => hasFailed), ...fits && { compensations } }
+  }
+
+  /** Returns the turns that the body has taken after this many. */
+  private turnsSince(taken: number): ReadonlyArray<Trace> {
+    return this.run.history.turns.slice(taken, this.run.turns.taken)
+  }
+
+  /** A result has its final position only when it is stored, which may be after its compensation was added. */
+  private positionOf({ key, position }: Trace): number {
+    return this.run.history.results.get(key)?.position ?? position
+  }
+
+  private watch(finalizer: Finalizer, isCompensation: boolean): Finalizer {
+    const { last, origin, run, run: { history, turns } } = this
+    const step = this.turnsSince(last.turns).findLast(({ key }) => isStep(key)) ?? last.step
+    const index = step === last.step ? last.count : 0
+    this.last = { turns: turns.taken, step, count: index + 1 }
+    return (exit) =>
+      Effect.suspend(() => {
+        if (!run.isEnding) return finalizer(exit)
+        const after = step === undefined ? -1 : this.positionOf(step)
+        const earlier = history.compensated.find((one) => one.after === after && one.index === index)
+        // equal calls are numbered across all compensations, so these are made again, and take no second effect
+        if (earlier !== undefined && !earlier.hasCalls) return Effect.sync(() => this.ended.push(earlier))
+        const [taken, calls] = [turns.taken, origin.keys.length]
+        return Effect.onExit(Effect.suspend(() => finalizer(exit)), (result) =>
+          Effect.sync(() =>
+            this.ended.push({
+              after,
+              index,
+              undoes: isCompensation && exit._tag === "Failure",
+              results: this.turnsSince(taken).map((turn) => this.positionOf(turn)),
+              hasCalls: origin.keys.length > calls,
+              hasFailed: result._tag === "Failure" && Cause.isDie(result.cause)
+            })
+          ))
+      })
+  }
+}

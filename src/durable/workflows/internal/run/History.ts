@@ -1,0 +1,253 @@
+/** The history of an execution as a run has it in memory, arranged for the questions of a replay. */
+import type { JobNote } from "../../../actors/internal/rows/records.js"
+import {
+  type Compensation,
+  type Entry,
+  forces,
+  isSleep,
+  keys,
+  signalSources,
+  sizeOf,
+  type Turn
+} from "../execution/data.js"
+
+export interface Result {
+  readonly exit: string
+  readonly position: number
+  /** True if a signal, a timer or a child has brought it, and no activity. */
+  readonly hasArrived: boolean
+}
+
+/** The body has asked for something. `position` is that of the entry which shows it. */
+export interface Trace extends Turn {
+  readonly key: string
+  readonly position: number
+  /** Set for the start of an activity. Only this one of the questions for its key reaches it. */
+  readonly occurrence?: string
+}
+
+/** The body has read its Clock, or one of its plain sleeps has got a name. */
+export interface Cue extends Turn {
+  readonly moment?: number
+  readonly sleep?: { readonly name: string; readonly millis: number }
+}
+
+/** The Schemas with which an activity has first called each type of actors. The keys of its calls depend on them. */
+export interface Pins {
+  readonly formats: JobNote["formats"]
+  /** The number of times that an operator has let its calls take effect again. */
+  readonly generation: number
+  readonly position: number
+}
+
+const isPatch = (key: string): boolean => key.startsWith(keys.patch(""))
+
+/** An activity counts once, with its result. The other two must not take the room of compensations. */
+const uncounted = new Set<Entry["kind"]>(["begin", "cut", "interrupt", "ending"])
+
+export class History {
+  length = 0
+  bytes = 0
+  /** The part of them that counts against the limits of the execution. */
+  readonly own = { entries: 0, bytes: 0 }
+  payload = ""
+  readonly results = new Map<string, Result>()
+  /** The moments at which the body has got a result. A replay repeats them in their order. */
+  readonly turns: Array<Trace> = []
+  /** The number of them up to the last one that belongs to the body, and not to its compensations. */
+  turnsOfBody = 0
+  private allCues: Array<Cue> = []
+  /** Work that a replay must ask for although it takes no turn, such as an unfinished activity that has called actors. */
+  private readonly begun: Array<Trace> = []
+  /** The activities that have begun, and have neither a result nor been cut off. */
+  readonly starts = new Map<string, Trace & { readonly occurrence: string; readonly bytes: number }>()
+  /** The positions at which activities have first begun. */
+  readonly firstStarts = new Map<string, number>()
+  /** What their results will take at least. */
+  reservedBytes = 0
+  private readonly skips: Array<{ readonly from: number; readonly position: number }> = []
+  /** The races within which the body has done recorded work. */
+  readonly racesWithWork = new Set<string>()
+  /** The races that have ended, and whose branches a replay runs again. */
+  readonly racesToReplay = new Set<string>()
+  /** The times of day that the body has read, by their moments. */
+  readonly times = new Map<number, number>()
+  readonly keysWithTurns = new Set<string>()
+  /** The keys of the clocks and children that have been started. A child that is only detached maps to false. */
+  readonly started = new Map<string, boolean>()
+  readonly patches = new Map<string, boolean>()
+  /**
+   * The patches that apply, and after which the body's own fiber has got no result. Nothing else would show that code without
+   * their markers takes the old path, as it does after a rollback.
+   */
+  private freshPatches: ReadonlyArray<Trace> = []
+  /** By the names of the activities. */
+  readonly pins = new Map<string, Pins>()
+  /** How often a restart has found each activity undone, so that its effects must happen again. */
+  readonly renewals = new Map<string, number>()
+  /** The positions of the latest `resume`, of the latest one that lets calls be repeated, and of the latest entry from outside. */
+  readonly latest = { resume: -1, force: -1, arrival: -1 }
+  /** True if an operator lets the body leave its recorded work aside. That lasts until it has got further. */
+  maySkip = false
+  /** `awaitsActivities` is false if all activities were waiting then, or if the interruption is unsafe. */
+  interruption: { readonly position: number; readonly awaitsActivities: boolean } | undefined = undefined
+  /** Set when the outcome is fixed, and only compensations remain. */
+  ending: { readonly exit: string; readonly isInterrupted: boolean } | undefined = undefined
+  /** The compensations that had succeeded before an operator's retry. */
+  compensated: ReadonlyArray<Compensation> = []
+  /** The number of retries and restarts by operators. */
+  repairs = 0
+
+  add(entry: Entry): void {
+    const { kind, millis, name, number, value } = entry
+    const turn = entry.turn !== null && this.ending !== undefined ? { ...entry.turn, isFinal: true } : entry.turn
+    const position = this.length++
+    this.bytes += sizeOf(entry)
+    if (kind === "signal" ? number !== signalSources.outside : kind !== "resume") {
+      if (!uncounted.has(kind)) this.own.entries++
+      this.own.bytes += sizeOf(entry)
+    }
+    switch (kind) {
+      case "payload":
+        return void (this.payload = value)
+      case "begin":
+        this.closeStart(name)
+        this.reservedBytes += sizeOf(entry)
+        if (!this.firstStarts.has(name)) this.firstStarts.set(name, position)
+        return void this.starts.set(name, { key: name, position, occurrence: value, bytes: sizeOf(entry), ...turn! }) // a start has a turn
+      case "cut":
+        if (entry.repair !== undefined) this.compensated = entry.compensations ?? []
+        if (entry.repair !== undefined) this.repairs++
+        return this.closeStart(name)
+      case "activity":
+        this.closeStart(keys.activity(name, number))
+        this.results.set(keys.activity(name, number), { exit: value, position, hasArrived: false })
+        this.maySkip = false
+        return this.addTurn(keys.activity(name, number), turn, position)
+      case "signal":
+      case "timer":
+      case "child":
+        this.latest.arrival = position
+        this.results.set(kind === "child" ? keys.child(name) : keys.deferred(name), {
+          exit: value,
+          position,
+          hasArrived: true
+        })
+        if (kind === "signal" && number === signalSources.raceToReplay) this.racesToReplay.add(keys.deferred(name))
+        if (turn !== null) this.allCues.push({ ...turn, sleep: { name, millis } })
+        return this.addTurn(keys.deferred(name), turn, position)
+      case "time":
+        if (turn !== null) this.allCues.push({ ...turn, moment: number })
+        return void this.times.set(number, this.times.get(number) ?? Number(value))
+      case "forget":
+        this.allCues = this.allCues.filter(({ moment, sleep }) => moment !== number && sleep?.name !== name)
+        return void this.times.delete(number)
+      case "received":
+        this.maySkip = false
+        return this.addTurn(name, turn, position)
+      case "sleep":
+        if (turn !== null) this.allCues.push({ ...turn, sleep: { name, millis } })
+        return void this.started.set(keys.deferred(name), true)
+      case "start":
+      case "detach":
+        this.addMark(keys.start(name), turn, position)
+        return void this.started.set(keys.child(name), kind === "start" || this.started.get(keys.child(name)) === true)
+      case "patch":
+        this.addMark(keys.patch(name), turn, position)
+        if (number === 1 && turn !== null) {
+          this.freshPatches = [...this.freshPatches, { ...turn, key: keys.patch(name), position }]
+        }
+        return void this.patches.set(name, this.patches.get(name) ?? number === 1)
+      case "calls":
+        if (value === "[]") this.renewals.set(name, (this.renewals.get(name) ?? 0) + 1)
+        this.addBegun(keys.activity(name, 1), turn, position)
+        return this.pin(name, { formats: JSON.parse(value), generation: number, position })
+      case "interrupt":
+        return void (this.interruption = {
+          position: this.interruption?.position ?? position,
+          awaitsActivities: number === 1
+        })
+      case "resume":
+        this.latest.resume = this.latest.arrival = position
+        if (number === forces.repeatCalls) this.latest.force = position
+        this.maySkip ||= number === forces.skipHistory
+        return
+      case "asked":
+        return this.addBegun(name, turn, position)
+      case "skip":
+        this.maySkip = false
+        return void (name === "" ? this.skips.push({ from: number, position }) : this.racesToReplay.delete(name))
+      case "ending":
+        return void (this.ending = { exit: value, isInterrupted: number === 1 })
+      case "result":
+    }
+  }
+
+  /**
+   * Takes the result of an activity with an open start, before `add` gets its entry. Entries from outside may still come first.
+   * They take no turn, so they only move the position of the result, which `add` corrects.
+   */
+  anticipate(entry: Entry): void {
+    const [key, bytes] = [keys.activity(entry.name, entry.number), sizeOf(entry)]
+    const start = this.starts.get(key)!
+    this.reservedBytes += bytes - start.bytes
+    this.starts.set(key, { ...start, bytes })
+    this.results.set(key, { exit: entry.value, position: this.length, hasArrived: false })
+    this.addTurn(key, entry.turn, this.length)
+  }
+
+  private isReplayed({ races = [] }: Turn): boolean {
+    return races.every((race) => !this.results.has(race) || this.racesToReplay.has(race))
+  }
+
+  /** The work that unchanged code asks for again in a replay, and the keys of what an operator has let it leave aside. */
+  get work(): { readonly expected: ReadonlyArray<Trace>; readonly aside: Set<string> } {
+    const steps = this.turns.filter(({ key }) => !isSleep(key) && !isPatch(key))
+    const all = [...steps, ...this.begun, ...this.starts.values(), ...this.freshPatches].filter((trace) =>
+      this.isReplayed(trace)
+    )
+    const expected = all.filter((trace) =>
+      !this.skips.some(({ from, position }) => position > trace.position && from <= trace.asked)
+    )
+    const aside = new Set(expected.length < all.length ? all.map(({ key }) => key) : [])
+    for (const { key } of expected) aside.delete(key)
+    return { expected, aside }
+  }
+
+  private closeStart(key: string): void {
+    this.reservedBytes -= this.starts.get(key)?.bytes ?? 0
+    this.starts.delete(key)
+  }
+
+  get cues(): ReadonlyArray<Cue> {
+    return this.allCues.filter((cue) => this.isReplayed(cue))
+  }
+
+  /** The body waits for such an entry to be stored. That takes a turn, so that a replay lets it go on at the same point. */
+  private addMark(key: string, turn: Turn | null, position: number): void {
+    if (turn === null || this.results.has(key)) return
+    this.results.set(key, { exit: "", position, hasArrived: false })
+    this.addTurn(key, turn, position)
+  }
+
+  private addBegun(key: string, turn: Turn | null, position: number): void {
+    if (turn === null) return
+    for (const race of turn.races ?? []) this.racesWithWork.add(race)
+    this.begun.push({ key, position, ...turn })
+  }
+
+  private addTurn(key: string, turn: Turn | null, position: number): void {
+    if (turn === null || this.keysWithTurns.has(key)) return
+    if (turn.isMain && !isSleep(key) && !isPatch(key)) this.freshPatches = []
+    for (const race of turn.races ?? []) this.racesWithWork.add(race)
+    this.keysWithTurns.add(key)
+    this.turns.push({ key, position, ...turn })
+    if (turn.isFinal !== true) this.turnsOfBody = this.turns.length
+  }
+
+  private pin(activity: string, added: Pins): void {
+    const earlier = this.pins.get(activity)
+    const kept = earlier?.generation === added.generation ? earlier.formats : []
+    this.pins.set(activity, { ...added, formats: [...kept, ...added.formats] })
+  }
+}

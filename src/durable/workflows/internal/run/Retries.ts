@@ -1,0 +1,102 @@
+/**
+ * The loops of `Effect.retry` inside activities. An interruption ends such a loop where its next attempt would begin, so it never
+ * cuts an attempt off.
+ */
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import type { AnyFiber } from "../../../../actor/internal/fiber.js"
+import * as Fibers from "../../../../edition/Fibers.js"
+import { iterationOf } from "../../../../edition/Workflows.js"
+import { briefOf } from "../../../actors/internal/errors.js"
+import { RetryWatch } from "../RetryWatch.js"
+import type { Begun, Reports, Streak } from "./Reports.js"
+
+interface Loop extends Streak {
+  /** The metadata of its latest attempt. */
+  readonly iteration: object
+  /** The last failure within that attempt. It is counted when the sleep begins. */
+  failure: Cause.Cause<unknown> | undefined
+  isCounted: boolean
+  hasSlept: boolean
+  /** Set during the first sleep after that attempt. */
+  wake: (() => void) | undefined
+}
+
+export class Retries {
+  private readonly loops = new Map<AnyFiber, Loop>()
+  private isEnded = false
+
+  constructor(
+    private readonly run: { readonly isRunning: boolean; readonly reports: Reports; wake(): void },
+    private readonly activityOf: (fiber: AnyFiber) => Begun | undefined
+  ) {}
+
+  get isEmpty(): boolean {
+    return this.loops.size === 0
+  }
+
+  /** The loops that are in an attempt, or in the sleep after one. */
+  get streaks(): ReadonlyArray<Streak> {
+    return [...this.loops].flatMap(([fiber, loop]) =>
+      loop.wake !== undefined || iterationOf(Fibers.contextOf(fiber)) === loop.iteration ? [loop] : []
+    )
+  }
+
+  readonly watch = new RetryWatch(({ count, error, fiber, iteration }) => {
+    const activity = this.activityOf(fiber)
+    if (activity === undefined || activity.origin.isEnded) return
+    const { loops, run, run: { reports } } = this
+    if (!loops.has(fiber)) fiber.addObserver(() => loops.delete(fiber))
+    const { name, since } = activity
+    if (loops.get(fiber)?.isCounted !== true) reports.onRetry(name, count, error)
+    const attempt = { iteration, failure: undefined, isCounted: false, hasSlept: false, wake: undefined }
+    loops.set(fiber, { name, count, error: briefOf(error), since, ...attempt })
+    run.wake()
+    if (!this.isEnded || !run.isRunning) return
+    activity.isGivenUp = true
+    reports.onGivenUp(name, count)
+    throw new Error(`an interruption has ended the retries of the activity ${JSON.stringify(name)}`, { cause: error })
+  })
+
+  readonly onFailure = (fiber: AnyFiber, cause: Cause.Cause<unknown>): void => {
+    this.watch.onFailure(fiber, cause)
+    const loop = this.loops.get(fiber)
+    if (loop !== undefined && iterationOf(Fibers.contextOf(fiber)) === loop.iteration) loop.failure = cause
+  }
+
+  /** Lets an interruption shorten the sleep between two attempts, which may take hours. */
+  sleep(fiber: AnyFiber, sleep: Effect.Effect<void>): Effect.Effect<void> {
+    const loop = this.loops.get(fiber)
+    if (loop === undefined || loop.hasSlept || iterationOf(Fibers.contextOf(fiber)) === loop.iteration) return sleep
+    loop.hasSlept = true
+    this.countFailure(loop)
+    if (this.isEnded && this.run.isRunning) return Effect.void
+    // a race could not interrupt its loser in an uninterruptible region
+    return Effect.acquireUseRelease(
+      Effect.fork(Effect.interruptible(sleep)),
+      (timer) => {
+        loop.wake = () => Fibers.interrupt(timer)
+        return Effect.asVoid(Fibers.exitOf(timer))
+      },
+      (timer) =>
+        Effect.sync(() => {
+          loop.wake = undefined
+          Fibers.interrupt(timer)
+        })
+    )
+  }
+
+  private countFailure(loop: Loop): void {
+    const [error] = Cause.failures(loop.failure ?? Cause.empty)
+    if (error === undefined) return
+    Object.assign(loop, { count: loop.count + 1, error: briefOf(error), isCounted: true })
+    this.run.reports.onRetry(loop.name, loop.count, error)
+    this.run.wake()
+  }
+
+  /** No further attempt begins, except in compensations. */
+  end(): void {
+    this.isEnded = true
+    for (const { wake } of this.loops.values()) wake?.()
+  }
+}

@@ -1,0 +1,208 @@
+/** Runs an activity, or returns its recorded result. */
+import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Option from "effect/Option"
+import { type AnyFiber, withFiber } from "../../../../actor/internal/fiber.js"
+import * as Fibers from "../../../../edition/Fibers.js"
+import { wantsTransaction } from "../../../../edition/OpenTransactions.js"
+import type { Services } from "../../../../edition/Surroundings.js"
+import {
+  type AnyActivity,
+  betweenTries,
+  checkExit,
+  Complete,
+  type Instance,
+  isInterruptible,
+  type Result as Returned,
+  WorkflowInstance
+} from "../../../../edition/Workflows.js"
+import { inboxOf, InReceipt } from "../../../actors/internal/calls/Inbox.js"
+import { briefOf } from "../../../actors/internal/errors.js"
+import { CurrentOrigin } from "../../../actors/internal/step/Origin.js"
+import { clockPrefix, entryOf, isSleep, keys, type Turn } from "../execution/data.js"
+import { type AnyExit, defectExit, exitOf, failureText, isSuccess, textOfExit } from "../exits.js"
+import { originOfActivity } from "./calls.js"
+import { isFutileRetry } from "./futileRetries.js"
+import type { Result } from "./History.js"
+import { instanceWithin, isolated } from "./isolation.js"
+import { decoded, nested, resultOf, warnOfReuse } from "./operations.js"
+import type { Stop } from "./phases.js"
+import { CurrentScene, type Run, type Running, type Scene } from "./Run.js"
+
+/** Begins the name of the activity of Effect 3's `DurableRateLimiter`. It can begin again without an effect, and keeps its turn. */
+const rateLimiterPrefix = "DurableRateLimiter/"
+
+/** Returns the text that stands for an activity's exit. One that cannot be stored becomes a defect, so that it does not run again. */
+const textOf = (run: Run, activity: AnyActivity, exit: AnyExit): Effect.Effect<string> =>
+  Effect.suspend(() => {
+    const text = textOfExit(exit, run.setup.link.line.maxValueBytes, run.detail)
+    return Effect.as(checkExit(activity, exitOf(text)), text)
+  }).pipe(Effect.catchAllCause((cause) =>
+    Effect.succeed(
+      defectExit(`the activity ${activity.name} has run, but its result cannot be stored as JSON: ${briefOf(cause)}`)
+    )
+  ))
+
+/** Returns the work of an activity. With `WithTransaction`, its result commits together with its statements. */
+const encodedOf = (run: Run, activity: AnyActivity, fiber: AnyFiber): Effect.Effect<unknown, unknown, unknown> => {
+  const isInReceipt = Option.isSome(Context.getOption(Fibers.contextOf(fiber), InReceipt))
+  if (isInReceipt && !activity.name.startsWith(clockPrefix)) {
+    const place = "SqlInbox.once or an activity with WithTransaction, whose rollback would not erase its result"
+    return Effect.die(new Error(`the activity ${activity.name} is inside ${place}. Move it out`))
+  }
+  if (!wantsTransaction(activity)) return activity.executeEncoded
+  const { link, origin: { epoch: { env } } } = run.setup
+  const inbox = inboxOf(env)
+  if (inbox === undefined) {
+    const text = `the activity ${activity.name} runs without a transaction, although it has WithTransaction`
+    env.tasks.warn("WithTransaction", `${text}. Add SqlInbox.actor() to the node`)
+    return activity.executeEncoded
+  }
+  const text = Effect.map(activity.executeEncoded, (value) => textOfExit(Exit.succeed(value), link.line.maxValueBytes))
+  return Effect.flatMap(inbox.transact(env, text), (stored) => exitOf(stored))
+}
+
+/** Runs an activity, and queues its result. Returns a reason to end the run instead, if its workflow's annotations give one. */
+const perform = (
+  { run, within }: Scene,
+  activity: AnyActivity,
+  attempt: number,
+  turn: Turn | null,
+  mayBeCut: boolean
+): Effect.Effect<Stop | "taken" | undefined> =>
+  Effect.uninterruptible(Effect.suspend((): Effect.Effect<Stop | "taken" | undefined> => {
+    const { setup: { link, now } } = run
+    const { name } = activity
+    const [key, beganAt] = [keys.activity(name, attempt), now()]
+    // another branch may have got leave for the same name
+    if (run.isUnderWay(key) || run.history.results.has(key) || run.isAbandoned) return Effect.succeed("taken")
+    const instance = instanceWithin(run.setup.instance)
+    const origin = originOfActivity(run, { name, attempt, turn }, (stop) => nested(scene, run.halt(stop)))
+    const isNap = isSleep(key) && (within === undefined || within.name.startsWith(rateLimiterPrefix))
+    const isRepeated = within?.isRepeated ?? (run.history.firstStarts.get(key) ?? Infinity) < run.firstLength
+    run.starts.onBegin(key)
+    const running: Running = {
+      key,
+      name,
+      attempt,
+      since: beganAt,
+      isGivenUp: false,
+      instance,
+      origin,
+      isSleep: isNap,
+      isRepeated,
+      fiber: undefined,
+      nested: 0,
+      concurrent: 0
+    }
+    const scene: Scene = { run, within: running }
+    const own: Services = [betweenTries, [WorkflowInstance, instance], [CurrentScene, scene], [CurrentOrigin, origin]]
+    run.running.set(key, running)
+    if (!isSleep(key) && turn?.races === undefined) run.unfinished.add(name)
+    run.reports.onBegin(running)
+    let ownExit: AnyExit | undefined
+    let stored: string | undefined
+    const record = (exit: AnyExit) =>
+      Effect.map(textOf(run, activity, exit), (value) => {
+        stored = value
+        run.unrecorded.add(key)
+        const entry = entryOf("activity", { name, number: attempt, value, turn, millis: Math.round(now() - beganAt) })
+        if (isSuccess(value) && run.mayGoAhead(key, turn)) {
+          link.addAhead(entry)
+          run.reports.onProgress()
+        } else link.add(entry)
+        return undefined
+      })
+    const isGivenUp = () => running.isGivenUp && ownExit !== undefined
+    const execute = withFiber((fiber) => (running.fiber = fiber, encodedOf(run, activity, fiber))).pipe(
+      Effect.catchAllCause((cause) => {
+        ownExit = Exit.failCause(cause)
+        // the defect that ends its retries is no crash of this fiber
+        return running.isGivenUp ? Effect.interrupt : ownExit
+      })
+    )
+    // the fiber that asks has the services that the activity needs
+    const work = isolated(execute as Effect.Effect<unknown, unknown>, instance, own)
+    return (mayBeCut ? work : run.shielded(Effect.uninterruptible(work))).pipe(
+      Effect.matchCauseEffect({
+        onFailure: (cause): Effect.Effect<Stop | undefined> =>
+          isGivenUp() ? record(ownExit!) : Cause.isInterruptedOnly(cause)
+            ? Effect.failCause(cause)
+            // an interruption waits for the activity, which would otherwise be repeated without an end
+            : run.isRunning && run.history.interruption !== undefined
+            ? record(Exit.failCause(cause))
+            : Effect.succeed({ _tag: "Crash", cause }),
+        onSuccess: (result): Effect.Effect<Stop | undefined> => {
+          if (isGivenUp()) return record(ownExit!)
+          if (result._tag === "Suspended") {
+            return Effect.succeed({
+              _tag: "Suspend",
+              failure: result.cause === undefined ? "" : failureText(result.cause, run.detail),
+              isDefect: ownExit?._tag === "Failure" && Cause.isDie(ownExit.cause)
+            })
+          }
+          const { exit } = result
+          if (exit._tag === "Failure" && Cause.isInterruptedOnly(exit.cause)) return Effect.interrupt
+          return record(exit)
+        }
+      }),
+      // nothing interrupts this region, and `ensuring` would take several times as many operations
+      Effect.exit,
+      Effect.flatMap((exit) => {
+        origin.isEnded = true
+        run.running.delete(key)
+        run.reports.onEnd(running, attempt, ownExit, stored)
+        run.wake()
+        return exit
+      })
+    )
+  }))
+
+export const activity = (
+  scene: Scene,
+  instance: Instance,
+  given: AnyActivity,
+  attempt: number
+): Effect.Effect<Returned> => {
+  const { run, within } = scene
+  const { name } = given
+  const turn = run.turnOf(scene, instance)
+  // a sleep until a date is a clock at first, and an activity in a replay shortly before that date
+  const isClock = name.startsWith(clockPrefix) && run.history.started.has(keys.deferred(name))
+  const key = isClock ? keys.deferred(name) : keys.activity(name, attempt)
+  const complete = ({ exit: text, position }: Result): Effect.Effect<Returned> => {
+    const exit = exitOf(text)
+    run.unfinished.delete(name)
+    run.reports.onResult(name, attempt, text)
+    // this run has checked its own results before it stored them
+    if (position >= run.firstLength) return Effect.succeed(new Complete({ exit }))
+    return Effect.as(decoded(run, key, () => checkExit(given, exit)), new Complete({ exit }))
+  }
+  const occurrence = run.starts.nextOccurrence(key, turn)
+  const obtain: Effect.Effect<Result> = Effect.flatMap(run.ask(key, "activity", turn, within, occurrence), (result) => {
+    if (result !== undefined) return Effect.succeed(result)
+    return Effect.flatMap(
+      Effect.flatMap(isInterruptible, (mayBeCut) => perform(scene, given, attempt, turn, mayBeCut)),
+      (stop) => {
+        if (stop === undefined) return resultOf(scene, key, turn)
+        if (stop === "taken") return obtain
+        // a release may correct a failure by other steps. A crash repeats without limit, and would fill the history
+        if (stop._tag === "Suspend" && stop.failure !== "") run.cut(key, occurrence)
+        return run.halt(stop)
+      }
+    )
+  })
+  if (!isFutileRetry(scene, key)) warnOfReuse(run, key)
+  if (attempt === 1) run.reports.onStep(name)
+  const result = isClock
+    ? resultOf(scene, key, turn)
+    : Effect.onInterrupt(obtain, () => Effect.sync(() => run.cut(key, occurrence)))
+  const whole = nested(scene, Effect.flatMap(result, complete))
+  const path = turn?.races
+  return path === undefined ? whole : Effect.flatMap(isInterruptible, (mayBeCut) => {
+    if (!mayBeCut) run.races.noteShield(path)
+    return whole
+  })
+}

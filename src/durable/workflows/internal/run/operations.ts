@@ -1,0 +1,205 @@
+/** What the body of a workflow can do beside activities: wait for deferreds, sleep, start children, and take a patch. */
+import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Fibers from "../../../../edition/Fibers.js"
+import {
+  type AnyDeferred,
+  type AnyWorkflow,
+  CaptureDefects,
+  checkExit,
+  Complete,
+  countFinalizers,
+  type Instance,
+  type Result as Returned,
+  WorkflowInstance
+} from "../../../../edition/Workflows.js"
+import { briefOf } from "../../../actors/internal/errors.js"
+import {
+  compensations,
+  describeKey,
+  divergence,
+  entryOf,
+  keys,
+  racePrefix,
+  signalSources,
+  type Turn,
+  workflowIn
+} from "../execution/data.js"
+import { type AnyExit, decodeResult, exitOf, hasDefects, interruptedExit } from "../exits.js"
+import { isFutileRetry } from "./futileRetries.js"
+import type { Result } from "./History.js"
+import type { Run, Scene } from "./Run.js"
+
+/**
+ * Effect counts the activities and waits of an instance, and holds a race back until that count is 0. Our waits stay in place
+ * instead of suspending, so it might never be.
+ */
+export const instanceOf = (workflow: AnyWorkflow, executionId: string): Instance => {
+  const instance = WorkflowInstance.initial(workflow, executionId)
+  Object.defineProperty(instance.activityState, "count", alwaysZero)
+  return instance
+}
+
+const alwaysZero = { get: () => 0, set: () => {} }
+
+/** An activity does not count as working while it waits for the engine. */
+export const nested = <A>({ run, within }: Scene, effect: Effect.Effect<A>): Effect.Effect<A> => {
+  if (within === undefined) return effect
+  const add = (count: number) =>
+    Effect.sync(() => {
+      within.nested += count
+      if (Fibers.current() !== within.fiber) within.concurrent += count
+      run.wake()
+    })
+  return Effect.acquireUseRelease(add(1), () => effect, () => add(-1))
+}
+
+/** Effect finds results by name, so the second use of a name silently gets the first result. */
+export const warnOfReuse = ({ history, named, setup: { actorId, origin } }: Run, key: string): void => {
+  if (named.has(key) && history.results.has(key)) {
+    const text =
+      `the workflow ${workflowIn(actorId)} uses the name of ${describeKey(key)} a second time. That one does not ` +
+      "run, and gets the result of the first. In a loop, add the number of the round to the name"
+    origin.epoch.env.tasks.warn(`reuse ${workflowIn(actorId)} ${key}`, text)
+  }
+  named.add(key)
+}
+
+/** Blocks the execution if a result does not fit the present Schema. Effect would fail it, and run its compensations. */
+export const decoded = <A>(run: Run, key: string, decode: () => Effect.Effect<A, unknown>): Effect.Effect<A> =>
+  Effect.catchAllCause(Effect.suspend(decode), (misfit) => {
+    const cause = `the result of ${describeKey(key)} does not fit the Schema of this release: ${briefOf(misfit)}`
+    return run.halt({ _tag: "Block", cause, isInterruptible: key.startsWith(keys.deferred("")) })
+  })
+
+export const resultOf = ({ run, within }: Scene, key: string, turn: Turn | null): Effect.Effect<Result> =>
+  run.ask(key, "wait", turn, within) as Effect.Effect<Result> // a wait ends only with one
+
+export const deferred = (scene: Scene, instance: Instance, given: AnyDeferred): Effect.Effect<AnyExit | undefined> => {
+  const { run, run: { history, races, turns } } = scene
+  const [key, turn] = [keys.deferred(given.name), run.turnOf(scene, instance)]
+  run.reports.onStep(given.name)
+  const isRetried = isFutileRetry(scene, key)
+  // Effect looks the result of a race up before the race begins. That is no wait
+  if (given.name.startsWith(racePrefix)) {
+    if (!isRetried) warnOfReuse(run, key)
+    if (!history.results.has(key) || (history.racesToReplay.has(key) && !turns.hasPassed(key))) {
+      races.begin(key, instance, turn)
+      return Effect.succeed(undefined)
+    }
+  }
+  const stored = Effect.map(resultOf(scene, key, turn), ({ exit }) => exitOf(exit, "encoded"))
+  return nested(scene, Effect.tap(stored, (exit) => decoded(run, key, () => checkExit(given, exit))))
+}
+
+/** False for the end of a race or of `DurableDeferred.into` that is no result, and that the next run must reach anew. */
+export const isResult = ({ setup: { instance: { workflow } } }: Run, exit: AnyExit): boolean =>
+  exit._tag === "Success" ||
+  // Effect 3 also reports the interruption of a branch
+  !(Cause.isInterruptedOnly(exit.cause) ||
+    (Cause.isDie(exit.cause) && !Context.get(workflow.annotations, CaptureDefects)))
+
+/** Completes a deferred of the run's own execution, as `DurableDeferred.into` and races do. `value` is the text of an exit. */
+export const complete = (scene: Scene, name: string, value: string): Effect.Effect<void> => {
+  const { run, run: { history, questions, races, setup: { instance, link }, turns } } = scene
+  const key = keys.deferred(name)
+  if (run.isAbandoned) return Effect.interrupt
+  const race = races.end(key)
+  const turn = race?.turn ?? null
+  const stored = history.results.get(key)
+  if (stored !== undefined) {
+    if (turn === null || !history.racesToReplay.has(key)) return Effect.void
+    if (stored.exit === value) return Effect.asVoid(resultOf(scene, key, turn))
+    const cause = `${divergence}result of ${describeKey(key)}, but its branches now give another. ` +
+      "Move what they read into activities"
+    if (!history.maySkip) return run.halt({ _tag: "Block", cause })
+    return Effect.zipRight(run.record(entryOf("skip", { name: key })), run.halt({ _tag: "Again" }))
+  }
+  const shortage = history.interruption === undefined && history.ending === undefined ? run.shortage : undefined
+  if (shortage !== undefined) return nested(scene, run.halt({ _tag: "Block", cause: shortage, isInterruptible: true }))
+  // a branch may have won before the others have replayed all their work
+  turns.skip((trace) => trace.races?.includes(key) === true)
+  const hasCompensations = race !== undefined && history.racesWithWork.has(key) &&
+    (race.hasShield || countFinalizers(instance) > race.finalizers)
+  // the body gets the defect itself now, and would get only its name and message from the history
+  const isReplayed = turn !== null && (hasCompensations || hasDefects(value))
+  const entry = entryOf("signal", { name, value, number: signalSources[isReplayed ? "raceToReplay" : "body"] })
+  if (turn === null || !questions.claim(key)) return run.record(entry)
+  link.add(entry)
+  // a replay that runs the branches asks for the result only now, and any other asks at the beginning of the race
+  link.add(entryOf("received", { name: key, turn: isReplayed ? { ...turn, asked: turns.taken } : turn }))
+  return Effect.asVoid(resultOf(scene, key, turn))
+}
+
+/** Waits for leave to begin a clock or a child, and then runs `write`. */
+const begin = (scene: Scene, key: string, turn: Turn | null, write: () => Effect.Effect<void>): Effect.Effect<void> =>
+  nested(scene, Effect.flatMap(scene.run.ask(key, "write", turn, scene.within), write))
+
+export const clock = (scene: Scene, instance: Instance, name: string, millis: number): Effect.Effect<void> => {
+  const { run, run: { history: { started } } } = scene
+  const key = keys.deferred(name)
+  if (millis === Infinity) return Effect.void
+  warnOfReuse(run, key)
+  const write = () => started.has(key) ? Effect.void : run.record(entryOf("sleep", { name, number: millis }))
+  return started.has(key) ? Effect.void : begin(scene, key, run.turnOf(scene, instance), write)
+}
+
+export interface Child {
+  readonly workflow: AnyWorkflow
+  readonly actorId: string
+  readonly version: number
+  readonly payload: Effect.Effect<string>
+  readonly isAwaited: boolean
+  readonly isDetached: boolean
+}
+
+export const child = (scene: Scene, instance: Instance, given: Child): Effect.Effect<Returned | void> => {
+  const { actorId, isAwaited, isDetached, payload, version, workflow } = given
+  const { run, run: { history: { started } } } = scene
+  const key = keys.child(actorId)
+  if (actorId === run.setup.actorId) {
+    return isAwaited ? Effect.die(new Error(`the execution ${actorId} cannot wait for itself`)) : Effect.void
+  }
+  const turn = run.turnOf(scene, instance)
+  run.reports.onStep(actorId)
+  const isBegun = () => isDetached ? started.has(key) : started.get(key) === true
+  const write = (value: string) => {
+    const entry = entryOf(isDetached ? "detach" : "start", { name: actorId, number: version, value, turn })
+    return run.mark(keys.start(actorId), turn, isBegun() ? undefined : entry)
+  }
+  const start = isBegun() ? write("") : Effect.flatMap(payload, (value) => begin(scene, key, turn, () => write(value)))
+  if (!isAwaited) return start
+  isFutileRetry(scene, key) // it warns of one
+  const result = Effect.flatMap(
+    Effect.suspend(() => resultOf(scene, key, run.turnOf(scene, instance))),
+    ({ exit }) =>
+      // Effect 3 would take the interruption for that of the activity, and run the activity again
+      exit === interruptedExit && scene.within !== undefined
+        ? Effect.succeed(Exit.die(new Error(`the execution ${actorId} was interrupted`)))
+        : decoded(run, key, () => decodeResult(workflow, exit))
+  )
+  return nested(scene, Effect.map(Effect.zipRight(start, result), (exit) => new Complete({ exit })))
+}
+
+/**
+ * A patch applies unless an earlier run may have passed this place without it. That run has then recorded work that the body has
+ * not asked for yet, or has waited here. Within an activity and among the calls of compensations, the history does not show how far
+ * it has got.
+ */
+export const patch = (scene: Scene, instance: Instance, name: string): Effect.Effect<boolean> => {
+  const { run } = scene
+  const { history: { ending, patches, pins }, setup: { earlier }, turns } = run
+  const [key, turn] = [keys.patch(name), run.turnOf(scene, instance)]
+  const answer = () => patches.get(name)!
+  if (patches.has(name)) return Effect.map(run.mark(key, turn, undefined), answer)
+  const hasCompensated = run.isEnding && (pins.get(compensations)?.position ?? Infinity) < run.firstLength
+  const mayHavePassed = turns.isReplaying || (scene.within?.isRepeated ?? hasCompensated) ||
+    (turns.taken === turns.recorded && (earlier.hasWaited || ending !== undefined))
+  if (!mayHavePassed) return Effect.map(run.mark(key, turn, entryOf("patch", { name, number: 1, turn })), answer)
+  // The earlier run took no turn here. One that this run took would make all that follows look like new work.
+  patches.set(name, false)
+  run.setup.link.add(entryOf("patch", { name }))
+  return Effect.succeed(false)
+}

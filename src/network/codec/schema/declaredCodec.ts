@@ -1,0 +1,131 @@
+/**
+ * The codecs of declarations with known content: Option, Either, ReadonlyMap, ReadonlySet, Uint8Array and Date,
+ * recognised by their type constructor, and declarations with their own codec.
+ */
+import * as Either from "effect/Either"
+import * as Option from "effect/Option"
+import * as Predicate from "effect/Predicate"
+import * as AST from "effect/SchemaAST"
+import * as Sides from "../../../edition/Sides.js"
+import { nameOf } from "../description/shape.js"
+import type { Codec } from "../types.js"
+import { type Compile, type Node, padded } from "./node.js"
+
+/**
+ * Annotates a `Schema.declare` with the codec of its values. Each value has at least one byte. Without this annotation,
+ * the values go through the encoding of the Schema.
+ *
+ * @since 0.1.0
+ * @category symbols
+ */
+export const AnnotationId: unique symbol = Symbol.for("synod/Codec")
+
+const known = ["effect/Option", "effect/Either", "ReadonlyMap", "ReadonlySet", "Uint8Array", "Date"]
+
+export const isKnown = ({ annotations }: AST.Declaration): boolean => {
+  const constructor = annotations[AST.TypeConstructorAnnotationId]
+  return annotations[AnnotationId] !== undefined ||
+    (Predicate.hasProperty(constructor, "_tag") && known.includes(String(constructor._tag)))
+}
+
+export const isBytes = ({ annotations }: AST.Declaration): boolean =>
+  Predicate.isTagged(annotations[AST.TypeConstructorAnnotationId], "Uint8Array")
+
+export const compile = (ast: AST.Declaration, go: Compile): Node | undefined => {
+  const own = ast.annotations[AnnotationId] as Codec<unknown> | undefined // the annotation exists for this
+  if (own !== undefined) {
+    return {
+      encode: (value, w) => own.encode(value, w),
+      decode: (r) => own.decode(r),
+      isEmpty: false,
+      shape: { kind: "codec", format: own.format ?? nameOf(ast), codec: own }
+    }
+  }
+  const annotation = ast.annotations[AST.TypeConstructorAnnotationId]
+  const [first, second] = ast.typeParameters
+  switch (Predicate.hasProperty(annotation, "_tag") ? annotation._tag : undefined) {
+    case "effect/Option":
+      return first && option(go(first))
+    case "effect/Either":
+      return first && second && either(go(first), go(second))
+    case "ReadonlyMap":
+      return first && second && map(padded(go(first)), go(second))
+    case "ReadonlySet":
+      return first && set(padded(go(first)))
+    case "Uint8Array":
+      // the casts in this file are safe because the declaration determines the type of the value, which a Node does not
+      // have
+      return {
+        encode: (value, w) => w.blob(value as Uint8Array),
+        decode: (r) => r.blob(),
+        isEmpty: false,
+        shape: { kind: "bytes" }
+      }
+    case "Date":
+      return {
+        encode: (value, w) => w.number((value as Date).getTime()),
+        decode: (r) => new Date(r.number()),
+        isEmpty: false,
+        shape: { kind: "date" }
+      }
+    default:
+      return undefined
+  }
+}
+
+const option = (inner: Node): Node => ({
+  encode: (value, writer) => {
+    const self = value as Option.Option<unknown>
+    writer.boolean(Option.isSome(self))
+    if (Option.isSome(self)) inner.encode(self.value, writer)
+  },
+  decode: (reader) => reader.boolean() ? Option.some(inner.decode(reader)) : Option.none(),
+  isEmpty: false,
+  shape: { kind: "option", of: [inner] }
+})
+
+/** The type parameters of Either are [right, left]. */
+const either = (right: Node, left: Node): Node => ({
+  encode: (value, writer) => {
+    const self = value as Either.Either<unknown, unknown>
+    writer.boolean(Either.isRight(self))
+    if (Either.isRight(self)) right.encode(Sides.right(self), writer)
+    else left.encode(Sides.left(self), writer)
+  },
+  decode: (reader) => reader.boolean() ? Either.right(right.decode(reader)) : Either.left(left.decode(reader)),
+  isEmpty: false,
+  shape: { kind: "either", of: [right, left] }
+})
+
+const map = (key: Node, member: Node): Node => ({
+  encode: (value, writer) => {
+    const self = value as ReadonlyMap<unknown, unknown>
+    writer.varint(self.size)
+    for (const [k, v] of self) {
+      key.encode(k, writer)
+      member.encode(v, writer)
+    }
+  },
+  decode: (reader) => {
+    const out = new Map<unknown, unknown>()
+    for (let n = reader.count(); n > 0; n--) out.set(key.decode(reader), member.decode(reader))
+    return out
+  },
+  isEmpty: false,
+  shape: { kind: "map", of: [key, member] }
+})
+
+const set = (element: Node): Node => ({
+  encode: (value, writer) => {
+    const self = value as ReadonlySet<unknown>
+    writer.varint(self.size)
+    for (const e of self) element.encode(e, writer)
+  },
+  decode: (reader) => {
+    const out = new Set<unknown>()
+    for (let n = reader.count(); n > 0; n--) out.add(element.decode(reader))
+    return out
+  },
+  isEmpty: false,
+  shape: { kind: "set", of: [element] }
+})

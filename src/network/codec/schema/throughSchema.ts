@@ -1,0 +1,112 @@
+/** Values that are written as their Schema encodes them. */
+import * as Either from "effect/Either"
+import type * as AST from "effect/SchemaAST"
+import * as Schemas from "../../../edition/Schemas.js"
+import * as Sides from "../../../edition/Sides.js"
+import { CodecError } from "../bytes.js"
+import { ordered } from "./copyOrder.js"
+import * as declared from "./declaredCodec.js"
+import { foreignClassOf, schemaOf } from "./effectTypes.js"
+import { notA, withoutHint } from "./hints.js"
+import { anything, refused } from "./leafCodec.js"
+import type { Compile, Node } from "./node.js"
+import { keepingKeys } from "./recordKeys.js"
+import { encodedSide, encodingOf } from "./sides.js"
+import { refusingLostKeys, skipsIn, SkipWatcher } from "./skippedKeys.js"
+import { byLoss, unfiltered } from "./variants.js"
+
+const [preserving, lossless] = [byLoss(true), byLoss(false)]
+
+/** A stored record keeps the keys that a changed filter refuses, so it must not lose against a member that drops them. */
+const losslessWithKeys = byLoss(false, keepingKeys)
+
+/** A data type of Effect has no transformation around it if it is in a class or a container. */
+export const compileEffectType = (ast: AST.Declaration, go: Compile): Node | undefined => {
+  const schema = schemaOf(ast)
+  return schema && go(schema)
+}
+
+/** The slow and general way: the Schema's own encoding, written as plain data. */
+export const throughSchema = (ast: AST.AST, go: Compile): Node => {
+  const foreign = ast._tag === "Declaration" ? foreignClassOf(ast) : undefined
+  if (foreign !== undefined) {
+    return refused(ast, `a ${foreign} has no encoding; annotate its Schema with Codec.AnnotationId, or transform it`)
+  }
+  const exact = parsersOf(ast, go, false)
+  let keeping: typeof exact | undefined
+  const parsers = (isStored: boolean) => isStored && go.keepsKeys ? keeping ??= parsersOf(ast, go, true) : exact
+  const side = ast._tag === "Transformation" ? encodedSide(ast.from) : ast
+  const isStructural = side !== ast && (side._tag !== "Declaration" || isDescribed(side))
+  const inner = isStructural ? go(side) : anything
+  let skips: ((value: unknown) => boolean) | undefined
+  return {
+    encode: (value, writer) => {
+      if (writer instanceof SkipWatcher) writer.hasSkipped ||= (skips ??= skipsIn(losslessWithKeys(ast)))(value)
+      const { encode, encodeAny } = parsers(go.isStored)
+      const encoded = Either.orElse(encode(value), (issue) => go.isStored ? encodeAny(value) : Either.left(issue))
+      if (Either.isLeft(encoded)) {
+        const issue = Sides.left(encoded)
+        throw new CodecError({ reason: typeof issue === "string" ? issue : notA(ast), offset: -1 })
+      }
+      try {
+        inner.encode(Sides.right(encoded), writer)
+      } catch (error) {
+        throw withoutHint(error)
+      }
+    },
+    decode: (reader) => {
+      let encoded: unknown
+      try {
+        encoded = inner.decode(reader)
+      } catch (error) {
+        throw withoutHint(error)
+      }
+      const { decode, decodeAny } = parsers(reader.breaches !== undefined)
+      const decoded = decode(encoded)
+      if (Either.isRight(decoded)) return Sides.right(decoded)
+      const issue = Sides.left(decoded)
+      if (typeof issue === "string") return reader.fail(issue)
+      reader.breach(notA(ast))
+      return Either.getOrElse(decodeAny(encoded), () => reader.fail(notA(ast)))
+    },
+    isEmpty: inner.isEmpty,
+    shape: {
+      kind: "encoded",
+      by: isStructural && ast._tag === "Transformation" ? encodingOf(ast) : String(ast),
+      of: inner
+    }
+  }
+}
+
+/** An issue that is a text says why a value has no encoding, or cannot be read. */
+type Parse = (value: unknown) => Either.Either<unknown, unknown>
+
+const parsersOf = (ast: AST.AST, go: Compile, keepsKeys: boolean) => {
+  const encoder = (of: AST.AST): Parse => Schemas.encoderOf(keepsKeys ? keepingKeys(of) : of)
+  const decoder = (of: AST.AST): Parse =>
+    Schemas.decoderOf(keepsKeys ? refusingLostKeys(keepingKeys(ordered(of))) : ordered(of))
+  return {
+    encode: withFilters(ast, encoder, go, keepsKeys),
+    decode: withFilters(ast, decoder, go, keepsKeys),
+    encodeAny: withoutFilters(ast, encoder),
+    decodeAny: withoutFilters(ast, decoder)
+  }
+}
+
+/** A stored value does not lose a field in order to satisfy a filter. */
+const withFilters = (ast: AST.AST, parserOf: (ast: AST.AST) => Parse, go: Compile, keepsKeys: boolean): Parse => {
+  const stored = keepsKeys ? losslessWithKeys : lossless
+  const parse = parserOf(preserving(ast))
+  let parseStored: Parse | undefined
+  return (value) => go.isStored ? (parseStored ??= parserOf(stored(ast)))(value) : parse(value)
+}
+
+/** The parser for a value that breaks a filter. A transformation may throw for such a value. */
+const withoutFilters = (ast: AST.AST, parserOf: (ast: AST.AST) => Parse): Parse => {
+  let parse: Parse | undefined
+  return (value) =>
+    Either.flatMap(Either.try(() => (parse ??= parserOf(preserving(unfiltered(ast))))(value)), (parsed) => parsed)
+}
+
+/** A declaration with a codec. The result of its encoding need not be plain data. */
+const isDescribed = (ast: AST.Declaration): boolean => declared.isKnown(ast) || schemaOf(ast) !== undefined

@@ -1,0 +1,213 @@
+/**
+ * The store over HTTP. Small operations share requests (`Pipeline`).
+ *
+ * @internal
+ */
+import type * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
+import * as Encoding from "effect/Encoding"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import type { Change, Leased, Listed, Transacted } from "../../../cluster/contract/keys.js"
+import { Transaction } from "../../../cluster/contract/keys.js"
+import type { Level } from "../../../cluster/contract/terms.js"
+import type {
+  BadRequest,
+  Compacted,
+  Forbidden,
+  LeaseNotFound,
+  ReadError,
+  Unauthorized,
+  WriteError
+} from "../ClientError.js"
+import * as check from "./arguments.js"
+import { withTag } from "./batch.js"
+import { invalid, onlyRead } from "./failures.js"
+import { grant, secondsOf } from "./lease.js"
+import type { Members } from "./members.js"
+import type { Kind, Pipeline } from "./pipeline.js"
+import { reading, writing } from "./pipeline.js"
+import type { WatchOptions } from "./watch.js"
+import { watch } from "./watch.js"
+
+/**
+ * A key with its value, and with its revisions if the store keeps them: from its first transaction, lease or lock on.
+ */
+export type Entry = typeof Listed.Type["entries"][number]
+
+export interface ReadOptions {
+  /** `linearizable` (default), or `stale` and `sequential` for the state of the member that answers. */
+  readonly level?: typeof Level.Type | undefined
+}
+
+export interface ListOptions extends ReadOptions {
+  /** The largest number of entries, up to 10,000. Defaults to 1,000. */
+  readonly limit?: number | undefined
+  /** The page starts after this key. Use the last key of the previous page. */
+  readonly after?: string | undefined
+  /** The revision of the previous page. */
+  readonly revision?: number | undefined
+}
+
+/** A value as bytes. */
+export interface Content {
+  readonly bytes: Uint8Array
+  readonly contentType?: string | undefined
+  /** The lease with which the key ends. */
+  readonly lease?: number | undefined
+}
+
+/** The outcome of `compareAndSet`: whether the value was written, and the value that the store had before. */
+export interface Comparison {
+  readonly written: boolean
+  readonly found: Option.Option<string>
+}
+
+export interface Leases {
+  /**
+   * Creates a lease of whole seconds. Give its number as `lease` to a `Put`: when the lease ends, the key is deleted.
+   */
+  readonly grant: (ttl: Duration.DurationInput) => Effect.Effect<Leased, WriteError>
+  /** Renews a lease, so that it lasts for its whole time from now on. */
+  readonly keepAlive: (lease: number) => Effect.Effect<Leased, LeaseNotFound | WriteError>
+  /** Ends a lease, and deletes its keys. */
+  readonly revoke: (lease: number) => Effect.Effect<Leased, LeaseNotFound | WriteError>
+}
+
+export interface Store {
+  readonly get: (key: string, options?: ReadOptions) => Effect.Effect<Option.Option<string>, ReadError>
+  readonly put: (key: string, value: string) => Effect.Effect<void, WriteError>
+  /** Deletes a key. Returns whether the store had it. */
+  readonly delete: (key: string) => Effect.Effect<boolean, WriteError>
+  /** Writes `value` if the present value is `expected`. `null` expects an absent key. */
+  readonly compareAndSet: (
+    key: string,
+    expected: string | null,
+    value: string
+  ) => Effect.Effect<Comparison, WriteError>
+  /** Returns a key with its value and its revisions. */
+  readonly entry: (key: string, options?: ReadOptions) => Effect.Effect<Option.Option<Entry>, ReadError>
+  /** Executes `success` if all comparisons hold, and `failure` otherwise, as one command. */
+  readonly transact: (
+    transaction: typeof Transaction.Encoded
+  ) => Effect.Effect<Transacted, LeaseNotFound | WriteError>
+  readonly getBytes: (key: string, options?: ReadOptions) => Effect.Effect<Option.Option<Content>, ReadError>
+  readonly putBytes: (key: string, content: Content) => Effect.Effect<Transacted, LeaseNotFound | WriteError>
+  /**
+   * Returns the keys with a prefix, in order. For the next page, set `after` to the last key, and `revision` to that of
+   * the first page. Fails with `Compacted` after a minute, or if another member has to answer. Then start again.
+   */
+  readonly list: (prefix: string, options?: ListOptions) => Effect.Effect<Listed, Compacted | ReadError>
+  /**
+   * Emits the changes of a key, or of all keys with a prefix, from a revision or from the next one on. If a member is
+   * lost, the stream continues at another one, without missing or repeated changes.
+   */
+  readonly watch: (
+    options?: WatchOptions
+  ) => Stream.Stream<typeof Change.Type, BadRequest | Compacted | Forbidden | Unauthorized>
+  /** Leases, for keys that are deleted unless their lease is renewed. */
+  readonly leases: Leases
+}
+
+const readTransaction = Schema.decode(Transaction, { onExcessProperty: "error" })
+
+/** Each operation with the meaning of its results. */
+const entries = reading((done) => Option.fromNullable(withTag(done, "Get")?.entry), true)
+const values = reading((done) =>
+  typeof done === "string" ? Option.some(done) : Option.fromNullable(withTag(done, "Get")?.entry?.value)
+)
+const puts = writing(() => {})
+const deletions = writing((done) => done === true || withTag(done, "Delete")?.existed === true)
+const comparisons = writing((done): Comparison => {
+  const { found = null, written = false } = withTag(done, "CompareAndSet") ?? {}
+  return { written, found: Option.fromNullable(found) }
+})
+
+export const make = (members: Members, pipeline: Pipeline): Store => {
+  const read = <A, E>(kind: Kind<A, E>) => (key: string, options?: ReadOptions): Effect.Effect<A, E | BadRequest> => {
+    const level = options?.level
+    return check.text("key", key) ?? check.level(level) ?? pipeline.execute({ _tag: "Get", key, level }, kind)
+  }
+  const entry: Store["entry"] = read(entries)
+  const transact: Store["transact"] = (transaction) =>
+    members.ask(
+      ({ api }) =>
+        Effect.flatMap(Effect.mapError(readTransaction(transaction), invalid), (payload) =>
+          api.keys.transact({ payload, urlParams: {} })),
+      { isRepeatable: false }
+    )
+  return {
+    entry,
+    transact,
+    get: read(values),
+    put: (key, value) =>
+      check.text("key", key) ?? check.text("value", value) ?? pipeline.execute({ _tag: "Put", key, value }, puts),
+    delete: (key) => check.text("key", key) ?? pipeline.execute({ _tag: "Delete", key }, deletions),
+    compareAndSet: (key, expected, value) =>
+      check.text("key", key) ?? check.textOrNull("expected", expected) ?? check.text("value", value) ??
+        pipeline.execute({ _tag: "CompareAndSet", key, expected, value }, comparisons),
+    getBytes: (key, options) =>
+      Effect.flatMap(
+        entry(key, options),
+        (found) => check.asBytes(Option.getOrUndefined(found)?.value) ?? Effect.succeed(Option.map(found, contentOf))
+      ),
+    putBytes: (key, content) =>
+      check.bytes(content?.bytes) ?? transact({ success: [{ _tag: "Put", key, ...valueOf(content) }] }),
+    list: (prefix, options) => {
+      const { after, level, limit, revision } = options ?? {}
+      const urlParams = {
+        prefix,
+        ...after !== undefined && { after },
+        ...level !== undefined && { level },
+        ...limit !== undefined && { limit },
+        ...revision !== undefined && { revision }
+      }
+      return check.text("prefix", prefix) ?? check.inQuery("prefix", prefix) ?? check.inQuery("after", after) ??
+        onlyRead(members.ask(({ api }) => api.keys.list({ urlParams }), { isRepeatable: true }))
+    },
+    watch: (options) => {
+      const refusal = check.inQuery("key", options?.key) ?? check.inQuery("prefix", options?.prefix) ??
+        check.revision("from", options?.from)
+      return refusal === undefined ? watch(members, options ?? {}) : Stream.fromEffect(refusal)
+    },
+    leases: {
+      grant: (ttl) => grant(members, secondsOf(ttl)),
+      keepAlive: (lease) => members.askForChange(({ api }) => api.keys.keepAlive({ path: { lease }, urlParams: {} })),
+      revoke: (lease) =>
+        members.ask(({ api }) => api.keys.revokeLease({ path: { lease }, urlParams: {} }), { isRepeatable: false })
+    }
+  }
+}
+
+// Values as bytes. The store holds text: bytes that are not UTF-8 are stored in base 64.
+
+const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true })
+
+const textOf = (bytes: Uint8Array): string | undefined => {
+  try {
+    return strict.decode(bytes)
+  } catch {
+    return undefined
+  }
+}
+
+const valueOf = ({ bytes, contentType, lease }: Content) => {
+  const text = textOf(bytes)
+  return {
+    ...lease !== undefined && { lease },
+    ...contentType !== undefined && { contentType },
+    ...text === undefined
+      ? { value: Encoding.encodeBase64(bytes), encoding: "base64" as const }
+      : { value: text }
+  }
+}
+
+const contentOf = ({ contentType, encoding, lease, value }: Entry): Content => ({
+  bytes: encoding === undefined
+    ? new TextEncoder().encode(value)
+    : Either.getOrElse(Encoding.decodeBase64(value), () => new Uint8Array()), // the store has encoded it
+  contentType,
+  lease
+})

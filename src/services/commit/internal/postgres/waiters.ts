@@ -1,0 +1,56 @@
+/**
+ * The fibers that wait for the end of a branch. After a commit they run the callbacks of `sql.afterCommit`.
+ *
+ * No vote or commit waits for a callback, which may need the locks of another branch. The end of the node does, because
+ * the pool of the client closes next.
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import * as Fibers from "../../../../edition/Fibers.js"
+import { shielded } from "../../../../edition/Waits.js"
+import * as Durations from "../../../../edition/time/Durations.js"
+import type { TxId } from "../../AtomicCommit.js"
+
+const drainMillis = 5_000
+
+type Waiter = Parameters<typeof Fibers.exitOf<unknown, unknown>>[0]
+
+export class Waiters {
+  private readonly open = new Map<TxId, (isCommitted: boolean) => void>()
+  private readonly running = new Set<Waiter>()
+
+  /** Returns an Effect that waits for the end of the branch, and returns whether it has committed. */
+  begin(tx: TxId): Effect.Effect<boolean> {
+    let waiter: Waiter | undefined
+    const ended = new Promise<boolean>((resolve) =>
+      this.open.set(tx, (isCommitted) => {
+        if (waiter !== undefined) this.running.add(waiter)
+        resolve(isCommitted)
+      })
+    )
+    return Effect.withFiberRuntime<boolean>((fiber) => {
+      waiter = fiber
+      fiber.addObserver(() => this.running.delete(fiber))
+      return Effect.promise(() => ended)
+    })
+  }
+
+  end(tx: TxId, isCommitted: boolean): void {
+    this.open.get(tx)?.(isCommitted)
+    this.open.delete(tx)
+  }
+
+  /** Waits for the fibers of the branches that have ended. */
+  readonly drain: Effect.Effect<void> = Effect.suspend(() => {
+    if (this.running.size === 0) return Effect.void
+    const done = Effect.repeat(Effect.suspend(() => Effect.forEach([...this.running], Fibers.exitOf)), {
+      until: () => this.running.size === 0
+    })
+    const late = Effect.zipRight(
+      Durations.sleep(drainMillis),
+      Effect.logWarning("The node stops while a callback of sql.afterCommit still runs. Its statements may fail.")
+    )
+    return Effect.asVoid(shielded(Effect.raceFirst(done, late)))
+  })
+}

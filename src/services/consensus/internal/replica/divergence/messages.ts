@@ -1,0 +1,47 @@
+/**
+ * The messages of replicas apart from their protocol: the digest of a state, as a separate kind of message on the
+ * machine's channel, and the known version of the machine, in the declaration of the channel.
+ *
+ * @internal
+ */
+import { string, varint } from "../../../../../network/codec/combinators.js"
+import type { Codec } from "../../../../../network/Codec.js"
+import { sideKind, withSideMessages } from "../sideMessages.js"
+
+/** The state of a node at a mark. */
+export class Report {
+  constructor(
+    /** The log index of the mark. */
+    readonly index: number,
+    readonly digest: string,
+    /** How the digest was computed. Digests of different kinds cannot be compared. */
+    readonly kind: string,
+    /** The highest version of the machine that the node knows. */
+    readonly version: number,
+    /** The duration of the digest. */
+    readonly millis: number
+  ) {}
+}
+
+const kinds = [sideKind(250, Report, { index: varint, digest: string, kind: string, version: varint, millis: varint })]
+
+/** Adds reports to the codec of a protocol's messages. */
+export const withReports = <M>(messages: Codec<M>, version: number): Codec<M> => {
+  const { declaration } = messages
+  return {
+    ...withSideMessages(messages, kinds),
+    ...(declaration !== undefined && { declaration: declare(declaration, version) })
+  }
+}
+
+/** Adds the version that the node knows to the declaration of its Schemas. Version 1 is left out. */
+const declare = (schemas: string, version: number): string =>
+  version > 1 ? `${schemas.slice(0, -1)},"version":${version}}` : schemas
+
+const versionAtEnd = /,"version":(\d+)\}$/
+
+/** The version in a declaration. */
+export const versionIn = (declaration: string): number => Number(versionAtEnd.exec(declaration)?.[1] ?? 1)
+
+/** The Schemas in a declaration, without the version. */
+export const schemasIn = (declaration: string): string => declaration.replace(versionAtEnd, "}")

@@ -1,0 +1,155 @@
+/**
+ * Reads the image of a state that a release with other Schemas has written.
+ *
+ * A state loses the parts that a later Schema has removed. Unless the release declares that, the earlier state is kept aside
+ * (`KeptStates.ts`).
+ *
+ * @internal
+ */
+import * as Either from "effect/Either"
+import type { Difference } from "../../../../../network/codec/translation/differences.js"
+import { isUndeclared } from "../../../../../network/codec/translation/edits.js"
+import * as Sides from "../../../../../edition/Sides.js"
+import { type Codec, CodecError } from "../../../../../network/Codec.js"
+import { isDescribed } from "../../../../../network/SchemaChange.js"
+import type { Image } from "../../../../../protocols/replication/Types.js"
+import type { Machine } from "../../../ReplicatedStateMachine.js"
+import { Advised, type Results, type Versioned } from "../batch.js"
+import { headCodec, imageCodec } from "../batchMachine.js"
+import type { Decode } from "../snapshot/pagedImages.js"
+import { parse, partOf } from "./descriptions.js"
+import { findingsBetween, isRenaming, mergeRefusal, refusalsIn, returnedIn, undeclaredIn } from "./edits.js"
+import type { KeptStates } from "./KeptStates.js"
+import type { KnownSchemas } from "./KnownSchemas.js"
+import { bytesUnder } from "./otherLayout.js"
+import { isConverted, lacking, readerOf } from "./otherSchema.js"
+import type { SchemaHistory } from "./schemaHistory.js"
+import { versionCodec } from "./stagedCodecs.js"
+import { machineAt } from "./stages.js"
+import { assertFits } from "./storedValues.js"
+
+export type ImageOf<S, R> = Image<Versioned<S>, Results<R>>
+
+/** Reads an image with this codec for its state. */
+type ReadState<R> = <A>(state: Codec<A>) => ImageOf<A, R>
+
+interface Port<S, R> {
+  readonly schemaHistory: SchemaHistory
+  readonly kept: KeptStates
+  /** The codec that reads the results of the release of a text. */
+  readonly resultUnder: (text: string) => Codec<R>
+  /** The codec of the state without the lines of `removed` that had run before that release, if there are any. */
+  readonly spent: (text: string, version: number) => Codec<S> | undefined
+  /** Called if the state must be saved in its new form, because a later release might not convert it in the same way. */
+  readonly onConverted: () => void
+}
+
+export class ImageReader<S, C, R> {
+  constructor(
+    private readonly machine: Machine<S, C, R>,
+    private readonly known: KnownSchemas<S, C, R>,
+    private readonly port: Port<S, R>
+  ) {}
+
+  /**
+   * Reads an image under the Schemas that wrote it. Returns `undefined` if the codec of this node reads it as it is.
+   */
+  read(text: string, decode: Decode<ImageOf<S, R>>, isInitial = false): ImageOf<S, R> | undefined {
+    const version = versionIn(decode, this.machine)
+    this.known.assertMigrations(version, [...this.known.history, parse(text)])
+    const machine = machineAt(this.machine, version)
+    const written = this.known.completed(text, version)
+    const result = this.port.resultUnder(text)
+    const whole = readerOf("state", written, machine.state, false)
+    // also if the bytes stay the same, because the next release may lack the declaration
+    if (written !== null && isRenaming(written, machine.state)) this.port.onConverted()
+    const read: ReadState<R> = <A>(state: Codec<A>) => {
+      const reading = { ...machine, migration: undefined, result, state } as unknown as Machine<A, C, R> // only its codecs are used
+      const image = (decode as unknown as Decode<ImageOf<A, R>>)(imageCodec(reading, this.port.schemaHistory))
+      // this node is new, and the other one has had no other Schemas, so they are the earlier ones
+      if (this.known.history.length === 0) this.port.schemaHistory.learn([text])
+      return image
+    }
+    assertFits(written, partOf(this.known.own, version), machine.state, false, (description) => [
+      read(bytesUnder(description, machine.state)).state.state,
+      readerOf("state", description, machine.state, true)
+    ])
+    if (result === this.machine.result && whole === machine.state) return undefined
+    if (isConverted(written, machine.state)) this.port.onConverted()
+    if (written === null) return read(whole)
+    const image = this.state(read, whole, written, version, isInitial)
+    if (!isInitial) this.guardReturned(read, text, written, version)
+    return image
+  }
+
+  /**
+   * Reads a state whole, or without the parts that the Schema of this node has removed. The image itself may show which
+   * Schema is later, so it is read first.
+   */
+  private state(
+    read: ReadState<R>,
+    whole: Codec<S>,
+    written: string,
+    version: number,
+    isInitial: boolean
+  ): ImageOf<S, R> {
+    const { state } = machineAt(this.machine, version)
+    const found = Either.try(() => read(whole))
+    const findings = isDescribed(state) ? findingsBetween(written, state) : []
+    const [refusals, lost] = [refusalsIn(findings), undeclaredIn(findings)]
+    const merge = this.known.isLater(version, written) ? mergeRefusal(findings) : undefined
+    if (merge !== undefined) throw new CodecError({ reason: `state: ${merge}`, offset: -1 })
+    const unsafe = refusals.length === 0 ? undefined : refusals.map(({ message }) => message).join("\n")
+    // a node that goes back reads every state that its earlier Schema accepts
+    // if a field has vanished, the refusal of a single value would advise a default where a new name is meant
+    if (unsafe !== undefined && (Either.isRight(found) ? this.known.isOlder(version, written) : lost.length > 0)) {
+      throw new CodecError({ reason: `state: ${unsafe.replace(/\.$/, "")}`, offset: -1 })
+    }
+    const keepAside = () => {
+      if (!isInitial) this.keepAside(read, written, version, lost) // no command has stored the initial values
+    }
+    if (Either.isRight(found)) {
+      // a command may have stored the value that is the default
+      const hadDefault = findings.some((one) => isUndeclared(one) && one.skipped?.field.default !== undefined)
+      if (hadDefault && this.known.isOlder(version, written)) keepAside()
+      const removed = this.known.isLater(version, written) ? lacking(written, state) : undefined
+      if (removed === undefined) return Sides.right(found)
+      throw new CodecError({ reason: `state: ${removed}`, offset: -1 })
+    }
+    if (unsafe !== undefined) throw Sides.left(found)
+    const rest = Either.try(() => read(readerOf("state", written, state, true)))
+    const error = Sides.left(found)
+    if (Either.isLeft(rest) || !(error instanceof CodecError)) throw error
+    if (!this.known.isOlder(version, written)) throw new Advised(error, lost.map(({ message }) => message).join(" "))
+    keepAside()
+    return Sides.right(rest)
+  }
+
+  /**
+   * A field may return after its removal, and the earlier declaration does not name its new values. A node that goes back
+   * refuses them. Any other release may remove the field on purpose again, so it keeps the state aside.
+   */
+  private guardReturned(read: ReadState<R>, text: string, written: string, version: number): void {
+    const { state } = machineAt(this.machine, version)
+    const spent = this.port.spent(text, version)
+    const lost = spent === undefined ? [] : returnedIn(written, state, spent)
+    if (spent === undefined || lost.length === 0) return
+    if (Either.isRight(Either.try(() => read(readerOf("state", written, spent, false))))) return // it has no values
+    const own = this.known.indexOf(this.known.text)
+    if (own >= 0 && own < this.known.indexOf(text)) {
+      const reason = `state: ${lost.map(({ message }) => message).join(" ").replace(/\.$/, "")}`
+      throw new CodecError({ reason, offset: -1 })
+    }
+    this.keepAside(read, written, version, [...undeclaredIn(findingsBetween(written, state)), ...lost])
+  }
+
+  private keepAside(read: ReadState<R>, written: string, version: number, lost: ReadonlyArray<Difference>): void {
+    const { revision, state: bytes } = read(bytesUnder(written, machineAt(this.machine, version).state)).state
+    this.port.kept.add({ revision, description: written, bytes }, lost)
+  }
+}
+
+/** Returns the version in an image, if it can matter. */
+const versionIn = <S, C, R>(decode: Decode<ImageOf<S, R>>, machine: Machine<S, C, R>): number =>
+  // `decode` returns what its codec reads
+  (machine.version ?? 1) === 1 ? 1 : (decode as unknown as Decode<number>)(versionCodec(headCodec(machine)))

@@ -1,0 +1,169 @@
+/**
+ * Checks the state and the result that a command produces, so that a replica can store what it acknowledges.
+ *
+ * A log may have batches that were executed without this check, and must give the same state again. So the sequence of
+ * each batch says whether it is checked (`../sequences.ts`).
+ *
+ * @internal
+ */
+import { conform, isChecked, keyChangeOf, misfitIn } from "../../../../../network/codec/conformance/conformance.js"
+import { hasKeyFilter, maySkipKeys } from "../../../../../network/codec/conformance/keyLosses.js"
+import { type Conform, Misfit, nothing, Walk } from "../../../../../network/codec/conformance/Walk.js"
+import { derivations, originalOf } from "../../../../../network/codec/derivations.js"
+import type { Codec } from "../../../../../network/Codec.js"
+import { NodeHalted } from "../../../../../node/NodeError.js"
+import { type OtherTypes, Thrown, Unreadable, unwritten, withoutEncoding } from "../batch.js"
+import type { Machine } from "../machine.js"
+import { type Conformed, judged, noteKeyChange } from "../outcomes/verdicts.js"
+import { Guards, mutations } from "./mutations.js"
+import { StoredKeys } from "./storedKeys.js"
+import { warningOf } from "./Warnings.js"
+
+/** Whether a check could change anything. A state on disk has a check of its own. */
+export const needsCheck = <S, C, R>({ disk, result, state }: Machine<S, C, R>): boolean =>
+  disk === undefined && [isChecked(state), isChecked(result)].includes(true) // also prepares both codecs
+
+/** For each codec of a state. It is null if the state has no filter of the application on keys. */
+const storedKeys = new WeakMap<object, unknown>()
+
+const storedKeysOf = <S>(state: Codec<S>): StoredKeys<S> | null => {
+  if (!storedKeys.has(state)) storedKeys.set(state, hasKeyFilter(state) ? new StoredKeys(state) : null)
+  return storedKeys.get(state) as StoredKeys<S> | null // it was made for this codec
+}
+
+const guardsOf = new WeakMap<object, Guards>()
+
+type Applying<S, C, R> = Pick<Machine<S, C, R>, "apply" | "applyAll" | "name">
+
+/**
+ * Returns functions that give the states and results as they are after encoding and decoding. They throw for a state that
+ * has no encoding. `other` is set if the batch has other Schemas.
+ */
+export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherTypes): Applying<S, C, R> => {
+  const { apply, applyAll, name, state } = machine
+  const warn = warningOf(machine)
+  const guards = guardsOf.get(machine) ?? new Guards(warn)
+  guardsOf.set(machine, guards)
+  // the value of a codec that was written by hand may have caches
+  const isData = derivations.has(originalOf(state))
+  if (isData && mutations.areRefused) guards.next()?.(machine.initial)
+  const stored = storedKeysOf(state)
+  const stateOf = (after: S, before: S, revision: number | undefined): S => {
+    const conformed = stored === null ? ownStateOf(after, before, revision).value : judged({
+      run: () => ownStateOf(after, before, revision),
+      storedKeys: () => stored.find(after, revision === 1 ? nothing : before, before),
+      onFiltered: (value) => stored.passOn(before, value)
+    })
+    const misfit = other?.state?._tag === "Narrower" ? refusalBy(other.state.check, conformed, before) : undefined
+    if (misfit !== undefined) throw explained(misfit)
+    if (stored !== null) noteKeyChange(keyChangeOf(state, conformed, before))
+    return conformed
+  }
+  const ownStateOf = (after: S, before: S, revision: number | undefined): Conformed<S> => {
+    const walk = new Walk("state", warn)
+    walk.onPart = guards.next()
+    try {
+      // `initial` has not been checked
+      const value = conform(state, after, revision === 1 ? nothing : before, walk)
+      const earlier = walk.lost > 0 && revision !== 1 ? lostIn(before, after) : 0
+      const conformed = earlier === 0 ? { value, lost: walk.lost } : keepingKeys(after, before, walk, earlier)
+      if (isData) walk.onPart?.(conformed.value)
+      return conformed
+    } catch (error) {
+      // the repair of a state that an unchecked command has left may take several commands
+      if (error instanceof Misfit && isRepair(after, before, revision)) {
+        return { value: after, lost: 0, isLenient: true }
+      }
+      throw error instanceof Misfit && other?.state?._tag === "Wider" ? undecided(name, error) : explained(error)
+    }
+  }
+  /** Some refused keys were stored before. `judged` then tells them from the new ones, and this result stands only if it cannot. */
+  const keepingKeys = (after: S, before: S, walk: Walk, earlier: number): Conformed<S> => ({
+    isLenient: true,
+    // the sign tells it from a replica that has removed the same keys
+    lost: walk.lost > earlier && maySkipKeys(state) ? earlier - walk.lost : 0,
+    value: conform(state, after, before, walk.keepingKeys())
+  })
+  const lostIn = (value: S, other: S): number => {
+    const walk = new Walk("state")
+    try {
+      conform(state, value, other, walk)
+    } catch (error) {
+      if (!(error instanceof Misfit)) throw error
+    }
+    return walk.lost
+  }
+  const isRepair = (after: S, before: S, revision: number | undefined): boolean =>
+    misfitIn(state, before, revision === 1 ? nothing : after, false) !== undefined
+  const resultOf = resultCheckOf(machine, other)
+  return {
+    name,
+    apply: (before, command, version, revision) => {
+      const [after, one] = apply(before, command, version, revision)
+      return [stateOf(after, before, revision), resultOf(one)]
+    },
+    applyAll: applyAll && ((before, commands, version, revision, series) => {
+      // a draft of the series would change `before`, which is compared, and which remains if the check fails
+      const [after, all] = applyAll(before, commands, version, revision, isChecked(state) ? {} : series)
+      return [stateOf(after, before, revision), all.map(resultOf)]
+    })
+  }
+}
+
+const resultCheckOf = <S, C, R>({ name, result }: Machine<S, C, R>, other: OtherTypes | undefined) => (one: R): R => {
+  try {
+    const conformed = conform(result, one, nothing, new Walk("result"))
+    if (other?.result?._tag === "Narrower") other.result.check(conformed, nothing, new Walk("result"))
+    return conformed
+  } catch (error) {
+    if (!(error instanceof Misfit)) throw error
+    if (other?.result?._tag === "Wider") throw undecided(name, error)
+    // A release may widen the results and return new ones, so the state must not depend on their Schema.
+    return withoutEncoding(error.message, one) as R // `Results` has a `Thrown` in the place of any result
+  }
+}
+
+/** Returns why a narrower Schema refuses a step from one state to another. */
+const refusalBy = (narrower: Conform, after: unknown, before: unknown): Misfit | undefined => {
+  const misfit = Object.is(after, before) ? undefined : misfitBy(narrower, after, before)
+  // a state that had such a value before belongs to the wider Schema already
+  return misfit !== undefined && misfitBy(narrower, before, after) === undefined ? misfit : undefined
+}
+
+const misfitBy = (check: Conform, value: unknown, before: unknown): Misfit | undefined => {
+  try {
+    check(value, before, new Walk("state"))
+    return undefined
+  } catch (error) {
+    if (error instanceof Misfit) return error
+    throw error
+  }
+}
+
+/** This node cannot know whether the other replicas have executed a command. */
+export class Undecided extends NodeHalted {}
+
+export const undecided = (machine: string, { message }: { readonly message: string }): Undecided =>
+  new Undecided({
+    detail: `machine ${machine}: a command that was proposed under a wider Schema gives a value that the Schemas of ` +
+      `this node lack (${message}); start this node with the Schemas of the others`
+  })
+
+/** A command has produced a state that fails its check. */
+export class Unstorable extends TypeError {}
+
+/**
+ * Gives the failures among these results one encoding in all releases. Their details may name a Schema or a variable, and PBFT
+ * members that sign different results reach no checkpoint. The callers of this node still get the details.
+ */
+export const summarizeFailures = (results: ReadonlyArray<unknown>): void => {
+  for (const one of results) {
+    if (!(one instanceof Thrown)) continue
+    one.summary = `${one instanceof Unreadable ? unwritten : ""}only the members that have executed it know the details`
+  }
+}
+
+const explained = (error: unknown): unknown =>
+  error instanceof Misfit
+    ? new Unstorable(`the command produced a value that cannot be stored: ${error.message}`)
+    : error

@@ -1,0 +1,41 @@
+/**
+ * Takes part in the elections of a log for as long as a node runs.
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import * as Fibers from "../../../../edition/Fibers.js"
+import { CurrentProblems } from "../../../../node/internal/Problems.js"
+import * as Durations from "../../../../edition/time/Durations.js"
+import type { Log } from "./types.js"
+
+/** The pause after a refused campaign. */
+const pauseMillis = 1_000
+
+/**
+ * Campaigns again after each lost leadership, and after each refusal, whose cause an operator may remove. `leads` is
+ * called with the term, and with 0 when the leadership ends.
+ */
+export const keepCampaigning = (log: Log, node: string, leads: (term: number) => void): Effect.Effect<never> =>
+  Effect.flatMap(CurrentProblems, (problems) => {
+    let reported: string | undefined
+    const lead = Effect.scoped(Effect.flatMap(log.campaign(node), ({ lost, term }) => {
+      reported = undefined
+      leads(term)
+      return Effect.map(lost, () => leads(0))
+    }))
+    // Effect 3 forgets an interruption that arrives during a later finalizer of a scope, and this loop would then never end
+    const apart = Effect.acquireUseRelease(
+      Effect.fork(Effect.interruptible(lead)),
+      (fiber) => Effect.flatten(Fibers.exitOf(fiber)),
+      (fiber) => Effect.suspend(() => (Fibers.interrupt(fiber), Fibers.exitOf(fiber)))
+    )
+    return Effect.forever(Effect.catchAll(apart, ({ message }) => {
+      const problem = `${node} cannot take the lease of the log ${log.name}, and keeps trying: ${message}`
+      const report = message === reported ? Effect.void : Effect.logWarning(problem)
+      problems.set("lease", problem)
+      reported = message
+      // a campaign that is not refused may never end, so only the next refusal shows that the problem lasts
+      return Effect.map(Effect.zipRight(report, Durations.sleep(pauseMillis)), () => problems.set("lease", undefined))
+    }))
+  })

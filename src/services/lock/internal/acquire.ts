@@ -1,0 +1,101 @@
+/**
+ * Acquires locks in the cluster for a fiber that waits. An interrupted or impatient fiber leaves nothing behind.
+ *
+ * @internal
+ */
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Callers from "../../../edition/Callers.js"
+import * as Durations from "../../../edition/time/Durations.js"
+import type { LockClient } from "./client.js"
+import { watch } from "./forkDeadlock.js"
+import { Visit } from "./metrics.js"
+import type { Holding } from "./reentry.js"
+import type { Ask, Refused, Restore } from "./request.js"
+import { maxHoldsOf, refusal } from "./request.js"
+import type { LockSession, Outcome, Request } from "./session.js"
+
+/** The milliseconds that a caller will still wait. Undefined if it waits without a limit. */
+type Left = (() => number) | undefined
+
+/** Waits until the cluster has granted the locks. Without a session of this node, waits for one first. @internal */
+export const acquireInCluster = (client: LockClient, restore: Restore, ask: Ask, holder: string): Holding =>
+  Effect.suspend(() => {
+    const { mode, names, options: { timeout } } = ask
+    const visit = new Visit(client.port.now)
+    const refuse = refusal(ask, visit)
+    const left = timeout === undefined
+      ? undefined
+      : () => Math.max(0, Duration.toMillis(timeout) - visit.elapsed)
+    const attempt: Holding = Effect.flatMap(sessionOf(client, restore, visit, left), (lockSession) => {
+      if ("_tag" in lockSession) return refuse(lockSession)
+      const request = lockSession.acquire({ holder, names, mode, isTry: ask.isTry === true, maxHolds: maxHoldsOf(ask) })
+      const release = (onDone: () => void) => lockSession.release(request, onDone)
+      watch(client.port, lockSession, request)
+      return Effect.matchCauseEffect(restore(answerTo(lockSession, request, left)), {
+        onFailure: (cause) => { // the caller has left
+          visit.answered(false)
+          release(() => {})
+          request.end({ _tag: "Over" })
+          return Effect.failCause(cause)
+        },
+        onSuccess: (outcome): Holding => {
+          // a waiting request loses only its place in the queue with a session
+          if (outcome._tag === "Over") return attempt
+          if (outcome._tag !== "Granted") return refuse(outcome)
+          visit.answered(true)
+          return Effect.succeed({ lockSession, holder, grants: outcome.grants, visit, release, isLocal: false })
+        }
+      })
+    })
+    return attempt
+  })
+
+/** Returns the session of this node, which exists except at the first call. */
+const sessionOf = (
+  client: LockClient,
+  restore: Restore,
+  visit: Visit,
+  left: Left
+): Effect.Effect<LockSession | Refused> =>
+  Effect.suspend(() =>
+    client.current === undefined
+      ? Effect.onInterrupt(
+        restore(Effect.suspend(() => opened(client, left))),
+        () => Effect.sync(() => visit.answered(false))
+      )
+      : Effect.succeed(client.current)
+  )
+
+const opened = (client: LockClient, left: Left): Effect.Effect<LockSession | Refused> => {
+  const opened = Callers.callback<LockSession | Refused>((resume) =>
+    client.open((lockSession) =>
+      resume(
+        Effect.succeed(typeof lockSession === "string" ? { _tag: "Unavailable", reason: lockSession } : lockSession)
+      )
+    )
+  )
+  return left === undefined ? opened : Durations.patiently(Effect.timeoutTo(opened, {
+    duration: left(),
+    onSuccess: (lockSession): LockSession | Refused => lockSession,
+    onTimeout: (): Refused => ({ _tag: "Unavailable", reason: "NoLeader" })
+  }))
+}
+
+/**
+ * Waits for the outcome of a request. It is cancelled when the time has passed, and may still be granted before that.
+ */
+const answerTo = (lockSession: LockSession, request: Request, left: Left): Effect.Effect<Outcome> => {
+  const ended = Callers.callback<Outcome>((resume) => request.listen((outcome) => resume(Effect.succeed(outcome))))
+  return left === undefined ? ended : Effect.flatMap(
+    Durations.patiently(Effect.timeoutOption(ended, left())),
+    Option.match({
+      onSome: Effect.succeed,
+      onNone: () => {
+        lockSession.cancel(request)
+        return ended
+      }
+    })
+  )
+}

@@ -1,0 +1,272 @@
+/**
+ * The lock service on the client of a node. What is held ends with a Scope or a body, however that ends.
+ *
+ * @internal
+ */
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Option from "effect/Option"
+import type * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
+import { type AnyFiber, ended, interrupt, withFiber } from "../../../actor/internal/fiber.js"
+import * as Callers from "../../../edition/Callers.js"
+import * as Fibers from "../../../edition/Fibers.js"
+import {
+  type Command,
+  exclusive,
+  isReentrant,
+  type Mode,
+  type Owner,
+  permits,
+  type Result,
+  shared,
+  type State,
+  tokenOf
+} from "../../../protocols/lock/index.js"
+import * as Standstill from "../../../edition/time/Standstill.js"
+import { type LockError, SessionLost } from "../LockError.js"
+import type { Applied } from "../../consensus/ReplicatedStateMachine.js"
+import { acquireInCluster } from "./acquire.js"
+import type { LockClient } from "./client.js"
+import { Cohorts } from "./cohort.js"
+import { heldScoped, inSpan } from "./metrics.js"
+import { type Asker, askerOf, type Held, runIn, Section } from "./owner.js"
+import { entering, type Hold } from "./reentry.js"
+import { type Ask, cohortOf, type Restore } from "./request.js"
+import { ofOneSize } from "./sizes.js"
+import type { DistributedLockService, HoldOrUnavailable, LockEvent, LockGrant, LockInfo, LockOptions } from "./types.js"
+
+// Information about a lock for people, read from the machine and its log.
+
+/** @internal */
+const infoOf = (state: State, name: string): LockInfo => {
+  const lock = state.locks.get(name)
+  const said = ({ holder, session }: Owner) => ({
+    owner: { session, holder },
+    node: state.sessions.get(String(session))?.node ?? ""
+  })
+  return {
+    holders: lock?.holds.map((hold) => ({ ...said(hold), holds: hold.requests.length, token: tokenOf(hold) })) ?? [],
+    queue: lock?.queue.map((waiter) => ({ ...said(waiter), queuedAt: waiter.at })) ?? []
+  }
+}
+
+/** Returns the effects of a command on a name, first the one on its own owner. @internal */
+const eventsOf = (
+  { command, result: { answer, woken }, revision }: Applied<Command, Result>,
+  name: string
+): ReadonlyArray<LockEvent> => {
+  const event = (_tag: LockEvent["_tag"], { holder, session }: Owner, token?: bigint): LockEvent => ({
+    _tag,
+    revision,
+    owner: { session, holder },
+    token
+  })
+  const own = (): ReadonlyArray<LockEvent> => {
+    switch (command._tag) {
+      case "Acquire": {
+        if (!command.names.includes(name)) return []
+        if (answer._tag === "Queued") return [event("Queued", command)]
+        const grant = answer._tag === "Granted" ? answer.grants.find((one) => one.name === name) : undefined
+        return grant === undefined ? [] : [event("Granted", command, tokenOf(grant))]
+      }
+      case "Cancel":
+        return answer._tag === "Cancelled" && answer.names.includes(name) ? [event("Cancelled", command)] : []
+      case "Release":
+        return answer._tag === "Released" && answer.freed.includes(name) ? [event("Released", command)] : []
+      case "Close":
+      case "Expire": {
+        const { session } = command
+        const lost = answer._tag === "Ended" ? answer.lost.filter(({ names }) => names.includes(name)) : []
+        return lost.map(({ holder }) => event("Expired", { session, holder }))
+      }
+      default:
+        return []
+    }
+  }
+  const granted = woken.flatMap((one) =>
+    one.grants.filter((grant) => grant.name === name).map((grant) => event("Granted", one, tokenOf(grant)))
+  )
+  return [...own(), ...granted]
+}
+
+/** How long a stopping node waits for the release of its locks. After that its lease ends them. */
+const closeMillis = 1_000
+
+/** @internal */
+export const make = (client: LockClient): Effect.Effect<DistributedLockService, never, Scope.Scope> => {
+  const cohorts = new Cohorts(client)
+  const leaving: Section["leaving"] = new Map()
+  const hold = entering(client, leaving, (restore, ask, holder) => {
+    if (!isReentrant(ask.mode)) return ofOneSize(client, restore, ask, acquireInCluster(client, restore, ask, holder))
+    const fairness = cohortOf(ask)
+    return fairness === undefined
+      ? acquireInCluster(client, restore, ask, holder)
+      : cohorts.acquire(restore, ask, holder, fairness.cohort)
+  })
+  const scoped = untilScopeCloses(hold)
+  const within = aroundBody(hold, leaving)
+  return Effect.as(
+    Effect.addFinalizer(() => closing(client)),
+    {
+      acquire: (name, options = {}) =>
+        Effect.map(waiting(scoped({ names: [name], mode: modeOf(options), options })), ([grant]) => grant!),
+      tryAcquire: (name, options = {}) =>
+        scoped({ names: [name], mode: modeOf(options), options, isTry: true }).pipe(
+          Effect.map(([grant]) => Option.fromNullable(grant)),
+          Effect.catchAll((error): Effect.Effect<Option.Option<LockGrant>, HoldOrUnavailable> => {
+            if (error === "Busy") return Effect.succeedNone
+            return error._tag === "LockTimeout" || error._tag === "LockDeadlock"
+              ? Effect.die(error)
+              : Effect.fail(error)
+          })
+        ),
+      withLock: (name, options = {}) => within({ names: [name], mode: modeOf(options), options }),
+      acquireAll: (names, options = {}) => {
+        const all = [...new Set(names)]
+        if (all.length === 0) return Effect.succeed([])
+        return waiting(scoped({ names: all, mode: modeOf(options), options }))
+      },
+      semaphore: (name, limit) => ({
+        take: (units, options = {}) =>
+          Effect.suspend(() =>
+            Effect.map(
+              waiting(scoped({ names: [name], mode: permits(units, limit), options })),
+              ([grant]) => grant!
+            )
+          ),
+        withPermits: (units, options = {}) => (body) =>
+          Effect.suspend(() => within({ names: [name], mode: permits(units, limit), options })(() => body))
+      }),
+      inspect: (name) =>
+        Effect.zipRight(
+          Callers.callback<void>((resume) => client.afterReleases(name, () => resume(Effect.void))),
+          client.port.machine.read((state) => infoOf(state, name))
+        ),
+      watch: (name, from) => Stream.mapConcat(client.port.machine.watch({ from }), (applied) => eventsOf(applied, name))
+    }
+  )
+}
+
+/** Asks for locks on behalf of the current fiber, which is uninterruptible meanwhile. */
+const asking = <A, E, R>(
+  { options }: Ask,
+  then: (restore: Restore, who: Asker, fiber: AnyFiber) => Effect.Effect<A, E, R>
+): Effect.Effect<A, E, R> =>
+  Effect.uninterruptibleMask((restore) => withFiber((fiber) => then(restore, askerOf(fiber, options.owner), fiber)))
+
+/** Holds the locks until the Scope closes. */
+const untilScopeCloses = (hold: Hold) => (ask: Ask) =>
+  asking(ask, (restore, who) =>
+    Effect.flatMap(hold(restore, ask, who), (held) => {
+      const grants = grantsTo(held)
+      return Effect.as(heldScoped(grants, released(held)), grants)
+    }))
+
+/** Holds the lock while a body runs. */
+const aroundBody =
+  (hold: Hold, leaving: Section["leaving"]) =>
+  (ask: Ask) =>
+  <A, E, R>(body: (grant: LockGrant) => Effect.Effect<A, E, R>) =>
+    asking<A, E | LockError | SessionLost, R>(
+      ask,
+      (restore, who, fiber) =>
+        Effect.matchEffect(hold(restore, ask, who), {
+          onFailure: refused,
+          onSuccess: (held) => {
+            const grants = grantsTo(held)
+            const grant = grants[0]!
+            const section = held.section ?? new Section(ask.names[0]!, ask.mode, held, leaving)
+            const run = runIn(section, who, restore(Effect.suspend(() => body(grant))))
+            // the next request of this owner follows its release, so that both wait for the disk together
+            const leave = (): void => {
+              held.visit.left()
+              section.leave(() => {})
+            }
+            const guarded = ask.options.onSessionLost === "signal"
+              ? Effect.ensuring(run, Effect.sync(leave))
+              : whileOpen(restore, held, grant, run, leave)
+            return inSpan(Fibers.spanOf(fiber), guarded, grants)
+          }
+        })
+    )
+
+const released = ({ isLocal, release, visit }: Held): Effect.Effect<void> => {
+  const leave = (onDone: () => void): void => {
+    visit.left()
+    release(onDone)
+  }
+  return isLocal
+    ? Effect.sync(() => leave(() => {}))
+    : Standstill.untilDone(leave)
+}
+
+/** Ends the session of a stopping node, and with it all its locks. */
+const closing = (client: LockClient): Effect.Effect<void> =>
+  Standstill.untilDone((done) => {
+    const lockSession = client.close()
+    if (lockSession === undefined) return done()
+    client.port.machine.unsafePropose({ _tag: "Close", session: lockSession.id }, done, closeMillis)
+    lockSession.end()
+  })
+
+/** Runs a body that ends with the session, and then leaves. It has its own fiber, which costs half of a race. */
+const whileOpen = <A, E, R>(
+  restore: Restore,
+  { lockSession }: Held,
+  { name, token }: LockGrant,
+  body: Effect.Effect<A, E, R>,
+  leave: () => void
+): Effect.Effect<A, E | SessionLost, R> =>
+  Effect.flatMap(Effect.fork(body), (child) => {
+    let isLost = false
+    const forget = lockSession.onOver(Callers.ownResume<void>(() => {
+      isLost = true
+      interrupt(child)
+    }))
+    const end = (): void => {
+      forget()
+      leave()
+    }
+    return Effect.matchCauseEffect(restore(Fibers.exitOf(child)), {
+      onFailure: (cause) => { // the caller was interrupted
+        interrupt(child)
+        return Effect.flatMap(ended(child), () => {
+          end()
+          return Effect.failCause(cause)
+        })
+      },
+      onSuccess: (exit): Effect.Effect<A, E | SessionLost> => {
+        end()
+        return isLost && Exit.isFailure(exit) && Cause.isInterruptedOnly(exit.cause)
+          ? Effect.fail(new SessionLost({ name, token }))
+          : Effect.flatMap(Fibers.inheritAll(child), () => exit)
+      }
+    })
+  })
+
+const modeOf = ({ mode }: LockOptions): Mode => mode === "shared" ? shared : exclusive
+
+/** Only `tryAcquire` reports a busy lock. */
+const refused = (error: LockError | "Busy"): Effect.Effect<never, LockError> =>
+  error === "Busy" ? Effect.die(error) : Effect.fail(error)
+
+const waiting = <A, R>(held: Effect.Effect<A, LockError | "Busy", R>): Effect.Effect<A, LockError, R> =>
+  Effect.catchAll(held, refused)
+
+const grantsTo = ({ grants, holder, lockSession }: Held): ReadonlyArray<LockGrant> =>
+  grants.map((grant) => {
+    const { holds, name } = grant
+    const token = tokenOf(grant)
+    return {
+      name,
+      token,
+      owner: { session: lockSession.id, holder },
+      holds,
+      lost: Callers.callback<SessionLost>((resume) => {
+        const forget = lockSession.onOver(() => resume(Effect.succeed(new SessionLost({ name, token }))))
+        return Effect.sync(forget)
+      })
+    }
+  })

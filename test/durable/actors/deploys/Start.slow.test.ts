@@ -1,0 +1,503 @@
+import { Effect, Schema } from "effect"
+import { Actor, ActorStore, DurableActor } from "synod"
+import { expect } from "vitest"
+import { ask } from "../bank.js"
+import { outcomeOf, story } from "../stage.js"
+import { cart, change, ids, Int, optional, refusalOf, Text, under, visit, withDefault } from "./cart.js"
+
+const statuses = (literals, fields = {}) => cart({ status: Schema.Literal(...literals), ...fields }, { status: "open" })
+const [plain, gift] = [statuses(["open", "paid"]), statuses(["open", "paid", "gift"])]
+const hotfix = statuses(["open", "paid"], { note: optional(Text) })
+
+story("a literal that nobody has stored can be corrected", function*(stage) {
+  yield* visit(stage, statuses(["open", "paid", "gfit"]), { status: "paid" })
+  expect(yield* visit(stage, gift)).toEqual({ status: "paid" })
+})
+
+story("a Schema that has stored nothing can become any other", function*(stage) {
+  yield* visit(stage, cart({ n: Text }, { n: "" }))
+  expect(yield* visit(stage, plain)).toEqual({ status: "open" })
+})
+
+story("a new release that loses one actor is refused, names it, and changes nothing", function*(stage) {
+  yield* under(stage, gift, Effect.forEach(ids, (id) => change(gift, id, { status: id === "id9" ? "gift" : "paid" })))
+  const rows = yield* stage.keys("schemas")
+  expect(yield* refusalOf(stage, hotfix)).toMatch(/Cart "id9".*status.*"gift".*one of two remedies.*`migration`/s)
+  expect(yield* stage.keys("schemas")).toEqual(rows)
+})
+
+story("one unreadable actor stops neither a rollback nor its hotfix", function*(stage) {
+  yield* under(stage, plain, Effect.forEach(ids, (id) => change(plain, id, { status: "paid" })))
+  yield* visit(stage, gift, { status: "gift" })
+  for (const type of [plain, hotfix]) {
+    expect(yield* visit(stage, type, undefined, "id1")).toEqual({ status: "paid" })
+    expect(yield* under(stage, type, outcomeOf(change(type, "ann", { status: "open" })))).toBe("Unsupported")
+  }
+  expect(stage.logged(/refuses some actors of Cart.*Of 17 states that were read, 1 /)).toHaveLength(1)
+  expect(yield* visit(stage, gift)).toEqual({ status: "gift" })
+})
+
+story("a rollback that can read few actors is refused", function*(stage) {
+  yield* visit(stage, plain, { status: "paid" })
+  yield* under(stage, gift, Effect.forEach(ids, (id) => change(gift, id, { status: "gift" })))
+  expect(yield* refusalOf(stage, plain)).toMatch(/Of 17 states that were read, 16 cannot be used/)
+})
+
+story("a rollback looks beyond a short page", function*(stage) {
+  yield* under(stage, plain, Effect.forEach(ids, (id) => change(plain, id, { status: "paid" })))
+  yield* visit(stage, gift, { status: "gift" })
+  yield* visit(stage, plain, undefined, "id1")
+  expect(stage.logged(/Of 17 states that were read, 1 /)).toHaveLength(1)
+}, { wrap: (store) => ({ ...store, scan: (ranges) => store.scan(ranges.map((range) => ({ ...range, limit: 1 }))) }) })
+
+story("the advice for a renamed field keeps its value", function*(stage) {
+  yield* visit(stage, cart({ credit: Int }, { credit: 0 }), { credit: 500 })
+  const advice = yield* refusalOf(stage, cart({ balance: Int }, { balance: 0 }))
+  const renamed = JSON.parse(/`renamed: (.*?)`/.exec(advice)[1])
+  expect(yield* visit(stage, cart({ balance: Int }, { balance: 0 }, { renamed }))).toEqual({ balance: 500 })
+})
+
+story("a line of `renamed` cannot go while a state has the former name", function*(stage) {
+  const release = (options?) => cart({ balance: withDefault(0) }, { balance: 0 }, options)
+  yield* visit(stage, cart({ credit: Int }, { credit: 0 }), { credit: 500 })
+  yield* under(stage, release({ renamed: { credit: "balance" } }), Effect.void)
+  expect(yield* refusalOf(stage, release())).toMatch(
+    /Cart "ann" has a value in credit, and this release calls that field balance\. Keep `renamed: \{ "credit": "balance" \}`/
+  )
+})
+
+story("a name that two branches give different types is refused", function*(stage) {
+  yield* visit(stage, statuses(["open", "paid"], { note: optional(Int) }), { note: 1 })
+  yield* visit(stage, plain, { status: "paid" })
+  expect(yield* refusalOf(stage, hotfix)).toMatch(/note/)
+})
+
+story("a migration cannot go while only a reminder needs it", function*(stage) {
+  class Pay extends Actor.Message("Pay") {}
+  const release = (options?) => cart({ n: Int }, { n: 0 }, { messages: [Pay], ...options })
+  yield* visit(stage, release(), (_, self) => self.remind("pay", { after: "1 day" }, new Pay()))
+  yield* under(stage, release({ version: 2, migration: { from: release(), state: (state) => state } }), Effect.void)
+  expect(yield* refusalOf(stage, release({ version: 2 }))).toMatch(/reminder Pay for Cart "ann" has version 1.*migrate/)
+})
+
+const scanned = []
+const wrap = (store) => ({
+  ...store,
+  scan: (ranges) => (ranges.forEach(({ table }) => scanned.push(table)), store.scan(ranges))
+})
+
+story("only the start that narrows a Schema reads the actors", function*(stage) {
+  yield* visit(stage, gift, { status: "paid" })
+  const reads = []
+  for (const type of [plain, plain, hotfix]) {
+    scanned.length = 0
+    yield* under(stage, type, Effect.void)
+    reads.push(scanned.includes("actors"))
+  }
+  expect(reads).toEqual([true, false, false])
+}, { wrap })
+
+const named = (name, renamed?) => cart({ [name]: withDefault(0), n: Int }, { [name]: 0, n: 0 }, { renamed })
+
+const forgotten =
+  /If balance is the new name of credit, .*"credit": "balance".*If they are unrelated, keep credit in the Schema.*`removed: \["credit"\]`/
+
+const later = { balance: withDefault(0), n: Int }
+
+for (
+  const [remedy, type, state] of [
+    ["`renamed`", named("balance", { credit: "balance" }), { balance: 500, n: 0 }],
+    ["`removed`", cart(later, {}, { removed: ["credit"] }), { balance: 0, n: 0 }],
+    ["both fields", cart({ ...later, credit: optional(Int) }, {}), { balance: 0, credit: 500, n: 0 }]
+  ]
+) {
+  story(`a forgotten rename is refused, and a release with ${remedy} starts`, function*(stage) {
+    yield* visit(stage, named("credit"), { credit: 500 })
+    const rows = yield* stage.keys("schemas")
+    const refusal = yield* refusalOf(stage, named("balance"))
+    expect(refusal).toMatch(/Cart "ann" has a value in credit/)
+    expect(refusal).toMatch(forgotten)
+    expect(yield* stage.keys("schemas")).toEqual(rows)
+    expect(yield* visit(stage, type)).toEqual(state)
+  })
+}
+
+story("a forgotten rename is refused beside a running host, and not after its end", function*(stage) {
+  const a = yield* stage.host("a", [named("credit")])
+  expect(yield* refusalOf(stage, named("balance"))).toMatch(/host a can store a value in credit.*"credit": "balance"/)
+  yield* a.kill
+  yield* under(stage, named("balance"), Effect.void)
+})
+
+story("a forgotten rename is found in a list and in the rows of a collection", function*(stage) {
+  const lineOf = (name) => Schema.Struct({ [name]: optional(Int) })
+  const release = (inList, inRow) =>
+    cart({ lines: Schema.Array(lineOf(inList)) }, { lines: [] }, {
+      collections: { rows: DurableActor.map(Text, lineOf(inRow)) }
+    })
+  yield* visit(stage, release("qty", "qty"), (_, self) => {
+    self.collections.rows.set("a", { qty: 1 })
+    return { lines: [{}, { qty: 1 }] }
+  })
+  expect(yield* refusalOf(stage, release("count", "qty"))).toContain(`{ "lines.qty": "count" }`)
+  expect(yield* refusalOf(stage, release("qty", "count"))).toContain(`{ "rows.qty": "count" }`)
+})
+
+const inner = (fields) => optional(Schema.Struct({ n: Int, ...fields }))
+
+for (
+  const [what, fields] of Object.entries({
+    "is of another kind": { note: optional(Text) },
+    "is a struct with fields of other kinds": { owner: optional(Schema.Struct({ name: Text })) },
+    "has only got a default": { fee: withDefault(0) },
+    "replaces one without a value": { isNew: optional(Schema.Boolean) }
+  })
+) {
+  story(`a field that ${what} is not taken for a rename`, function*(stage) {
+    const kept = { fee: optional(Int), inner: inner({}) }
+    const gone = { credit: Int, tags: Schema.Array(Text), isOld: optional(Schema.Boolean) }
+    yield* visit(stage, cart({ ...kept, ...gone }, { credit: 500, tags: ["a"] }), { fee: 1 })
+    expect(yield* visit(stage, cart({ ...kept, ...fields }, {}))).toEqual({ fee: 1 })
+  })
+}
+
+const { Array: List, Struct } = Schema
+const Tree = Struct({ children: List(Schema.suspend(() => Tree)), size: Int })
+const byRename = /If funds is the new name of credit, write `renamed: \{ "credit": "funds" \}`/
+const byMigration = (present, former = "credit") =>
+  new RegExp(`If ${present} replaces ${former}, raise \`version\` and declare a \`migration\``)
+
+for (
+  const [what, before, value, fields, advice] of [
+    ["a narrower number", Int, 100, { funds: optional(Int.pipe(Schema.nonNegative())) }, byRename],
+    ["a wider number", Int, 100, { funds: optional(Schema.Number) }, byRename],
+    ["a branded number", Int, 100, { funds: optional(Int.pipe(Schema.brand("Cents"))) }, byRename],
+    ["a nullable number", Int, 100, { funds: optional(Schema.NullOr(Int)) }, byRename],
+    ["a string for a literal", Schema.Literal("a", "b"), "a", { funds: optional(Text) }, byRename],
+    [
+      "a larger struct",
+      Struct({ n: Int }),
+      { n: 1 },
+      { funds: optional(Struct({ n: Int, m: optional(Int) })) },
+      byRename
+    ],
+    ["a bigint", Int, 100, { funds: optional(Schema.BigIntFromSelf) }, byMigration("funds")],
+    ["a list of another type", List(Text), ["a"], { funds: optional(List(Int)) }, byMigration("funds")],
+    ["a field of another struct", Int, 100, { inner: inner({ funds: optional(Int) }) }, byMigration("inner.funds")],
+    [
+      "a field of a new struct",
+      Int,
+      100,
+      { fee: optional(Int), wallet: optional(Struct({ credit: Int })) },
+      byMigration("wallet.credit")
+    ],
+    ["a field of a new recursive struct", Int, 100, { tree: optional(Tree) }, byMigration("tree.size")],
+    ["one of its own fields", Struct({ n: Int }), { n: 1 }, { n: optional(Int) }, byMigration("n", "credit.n")]
+  ]
+) {
+  story(`a field that is replaced by ${what} is refused, with the remedy that fits`, function*(stage) {
+    yield* visit(stage, cart({ credit: before, inner: inner({}) }, { credit: value }), {})
+    const release = (options?) => cart({ inner: inner({}), ...fields }, {}, options)
+    const refusal = yield* refusalOf(stage, release())
+    expect(refusal).toMatch(advice)
+    expect(refusal).toMatch(/If they are unrelated, keep credit in the Schema.*`removed: \["credit"\]`/)
+    expect(refusal.includes("`renamed")).toBe(advice === byRename)
+    if (advice !== byRename) yield* visit(stage, release({ removed: ["credit"] }))
+    else expect(yield* visit(stage, release({ renamed: { credit: "funds" } }))).toEqual({ funds: value })
+  })
+}
+
+story("a migration moves a value into a new struct, unless its `from` already lacks the field", function*(stage) {
+  const [flat, fields] = [cart({ credit: Int }, { credit: 0 }), { wallet: optional(Struct({ credit: Int })) }]
+  const release = (from, state) => cart(fields, {}, { version: 2, migration: { from, state } })
+  yield* visit(stage, flat, { credit: 100 })
+  expect(yield* refusalOf(stage, release(cart(fields, {}), (state) => state))).toMatch(
+    /declare credit in `migration.from`, and move/
+  )
+  expect(yield* visit(stage, release(flat, (wallet) => ({ wallet })))).toEqual({ wallet: { credit: 100 } })
+})
+
+story("a field of a struct that an earlier release has added is not new", function*(stage) {
+  const wallet = (fields) => optional(Struct({ cents: Int, ...fields }))
+  yield* visit(stage, cart({ credit: Int }, { credit: 0 }), { credit: 100 })
+  yield* under(stage, cart({ credit: Int, wallet: wallet({}) }, { credit: 0 }), Effect.void)
+  expect(yield* refusalOf(stage, cart({ wallet: wallet({ funds: optional(Int) }) }, {}))).toContain("wallet.funds")
+  yield* under(stage, cart({ wallet: wallet({}) }, {}), Effect.void)
+})
+
+story("neither a rollback nor its successor is taken for a forgotten rename", function*(stage) {
+  yield* under(stage, named("balance"), Effect.void)
+  yield* visit(stage, named("credit"), { credit: 500 })
+  yield* under(stage, named("balance"), Effect.void)
+  yield* under(stage, cart({ balance: withDefault(0), n: Int, note: optional(Text) }, {}), Effect.void)
+})
+
+story("a new type cannot differ from a stored one only in capitals or blanks", function*(stage) {
+  const called = (name) => cart({ n: Int }, { n: 0 }, { name })
+  yield* visit(stage, called("Cart"), { n: 100 })
+  for (const name of ["cart", " Cart", "CART\n"]) {
+    expect(yield* refusalOf(stage, called(name))).toMatch(/actors of "Cart".*Name the type "Cart"/)
+  }
+  yield* under(stage, [called("Cart"), called("cart")], Effect.void)
+  yield* under(stage, called("cart"), Effect.void)
+})
+
+story("a forgotten rename can be declared later, also after writes and a rollback", function*(stage) {
+  yield* under(stage, named("balance"), Effect.void) // a release that has served is not refused
+  yield* visit(stage, named("credit"), { credit: 500 })
+  yield* visit(stage, named("balance"), { n: 1 })
+  yield* visit(stage, named("credit"), (state) => ({ ...state, credit: state.credit + 100 }))
+  expect(yield* visit(stage, named("balance", { credit: "balance" }))).toEqual({ balance: 600, n: 1 })
+  yield* visit(stage, named("balance", { credit: "balance" }), { n: 2 })
+  expect(yield* stage.keys("actors")).toEqual([expect.stringContaining("kept"), "Cart/ann"])
+})
+
+story("two values under the two names of a field need a migration", function*(stage) {
+  yield* under(stage, named("balance"), Effect.void)
+  yield* visit(stage, named("credit"), { credit: 500 })
+  yield* visit(stage, named("balance"), { balance: 10 })
+  const refusal = yield* refusalOf(stage, named("balance", { credit: "balance" }))
+  expect(refusal).toMatch(/two values are stored for this field, under the names balance and credit\. `renamed` makes/)
+  expect(refusal).toMatch(/To write that migration, raise `version`.*`migration.state`\.$/)
+  expect(refusal).not.toMatch(/accepts? the stored values/)
+  const from = cart({ credit: withDefault(0), balance: withDefault(0), n: Int }, {})
+  const migration = { from, state: ({ balance, credit, n }) => ({ balance: balance + credit, n }) }
+  expect(yield* visit(stage, cart({ balance: Int, n: Int }, {}, { version: 2, migration }))).toEqual({
+    balance: 510,
+    n: 0
+  })
+})
+
+story("a second rename cannot take the place of the first line", function*(stage) {
+  yield* visit(stage, named("credit"), { credit: 500 })
+  yield* under(stage, named("balance", { credit: "balance" }), Effect.void)
+  expect(yield* refusalOf(stage, named("funds", { balance: "funds" }))).toMatch(
+    /Keep `renamed: \{ "credit": "funds" \}`/
+  )
+})
+
+story("a release without the line is refused again after a rollback has written the former name", function*(stage) {
+  yield* under(stage, named("credit"), Effect.void)
+  yield* under(stage, named("balance", { credit: "balance" }), Effect.void)
+  yield* under(stage, named("balance"), Effect.void)
+  yield* visit(stage, named("credit"), { credit: 500 })
+  expect(yield* refusalOf(stage, named("balance"))).toMatch(/Keep `renamed/)
+})
+
+story("a new field cannot take the name of a rename that was taken back", function*(stage) {
+  yield* visit(stage, named("balance", { credit: "balance" }), { balance: 600 })
+  const both = cart({ credit: withDefault(0), balance: withDefault(0), n: Int }, {})
+  const refusal = yield* refusalOf(stage, both)
+  expect(refusal).toMatch(/another name/)
+  expect(refusal).not.toMatch(/two remedies/)
+})
+
+for (const path of ["events.credit", "Pay.credit", "Pay.success.credit"]) {
+  story(`the line for ${path} cannot go while a stored value has that name`, function*(stage) {
+    const release = (name, renamed?) => {
+      const fieldsOf = (own) => ({ [own === path ? name : "credit"]: withDefault(0) })
+      class Pay extends Actor.Request("Pay", {
+        payload: fieldsOf("Pay.credit"),
+        success: Schema.Struct(fieldsOf("Pay.success.credit"))
+      }) {}
+      const handlers = { Pay: (state) => Actor.reply({ credit: 500 }, state) }
+      return [
+        cart({ n: Int }, { n: 0 }, {
+          messages: [Pay],
+          events: Schema.Struct(fieldsOf("events.credit")),
+          handlers,
+          renamed
+        }),
+        Pay
+      ]
+    }
+    const [first, Pay] = release("credit")
+    yield* visit(stage, first, (_, self) => {
+      self.publish({ credit: 500 })
+      self.remind("pay", { after: "1 day" }, new Pay({ credit: 500 }))
+    })
+    yield* under(stage, first, ask(first, "ann", new Pay({ credit: 500 }), { key: "k" }))
+    yield* under(stage, release("amount", { [path]: "amount" })[0], Effect.void)
+    expect(yield* refusalOf(stage, release("amount")[0])).toContain(`Keep \`renamed: { "${path}": "amount" }\``)
+  })
+}
+
+const first = cart({ euros: Int }, { euros: 0 })
+const second = (fields, state) => cart(fields, {}, { version: 2, migration: { from: first, state } })
+
+story("a migration that fails for most states is refused", function*(stage) {
+  yield* visit(stage, first, { euros: 1 })
+  expect(yield* refusalOf(stage, second({ cents: Int }, ({ euros }) => ({ cents: euros / 3 })))).toMatch(
+    /cents.*Correct `migration`/s
+  )
+})
+
+story("a release that has restarted during a deploy is judged again", function*(stage) {
+  const next = second({ cents: Int }, ({ euros }) => ({ cents: 100 * euros }))
+  yield* visit(stage, first, { euros: 1 })
+  const node = yield* stage.host("a", [next])
+  yield* under(stage, first, Effect.void)
+  yield* node.run(change(next, "ann", { cents: 5 }))
+  yield* node.stop
+  expect(yield* refusalOf(stage, first)).toMatch(/version 2/)
+})
+
+story("another migration to a version that was taken back is refused, or named", function*(stage) {
+  yield* under(stage, first, Effect.forEach(ids, (id) => change(first, id, { euros: 6 })))
+  yield* visit(stage, second({ cents: Int }, ({ euros }) => ({ cents: 100 * euros })), { cents: 601 }, "id1")
+  yield* under(stage, first, Effect.void)
+  const mills = second({ mills: withDefault(0) }, ({ euros }) => ({ mills: 1_000 * euros }))
+  expect(yield* refusalOf(stage, mills)).toMatch(/Cart "id1" was converted.*version 3/)
+  yield* under(stage, second({ cents: Int }, ({ euros }) => ({ cents: 10 * euros })), Effect.void)
+  expect(stage.logged(/^durable actors: Cart "id1" was converted/)).toHaveLength(1)
+})
+
+story("a canary that only stops has been taken back", function*(stage) {
+  const old = yield* stage.host("a", [first])
+  yield* old.run(Effect.forEach(ids, (id) => change(first, id, { euros: 6 })))
+  const canary = yield* stage.host("b", [second({ cents: Int }, ({ euros }) => ({ cents: 100 * euros }))])
+  yield* Effect.delay(old.run(Effect.forEach(ids, (id) => change(first, id, { cents: 601 }))), 2_000)
+  yield* canary.stop
+  yield* Effect.sleep(2_000)
+  expect(yield* refusalOf(stage, second({ mills: withDefault(0) }, () => ({ mills: 0 })))).toMatch(/taken back/)
+})
+
+story("going back over a rename whose line has gone is refused", function*(stage) {
+  yield* under(stage, named("credit"), Effect.void)
+  yield* under(stage, named("balance", { credit: "balance" }), Effect.void)
+  yield* visit(stage, named("balance"), { balance: 500 })
+  expect(yield* refusalOf(stage, named("credit"))).toMatch(/`renamed: \{ "balance": "credit" \}`/)
+})
+
+story("a new required field of a message is refused while such a message is stored", function*(stage) {
+  const release = (fields) => {
+    class Pay extends Actor.Message("Pay", fields) {}
+    return [cart({ n: Int }, { n: 0 }, { messages: [Pay] }), Pay]
+  }
+  const [before, Pay] = release({})
+  yield* visit(stage, before, (_, self) => self.remind("pay", { after: "1 day" }, new Pay()))
+  expect(yield* refusalOf(stage, release({ fee: Int })[0])).toMatch(
+    /reminder Pay for Cart "ann".*fee is new and required/
+  )
+})
+
+class Ping extends Actor.Message("Ping") {}
+
+/** A type that shares no message with a cart. */
+const stranger = (name, fields) =>
+  DurableActor.make(name, { messages: [Ping], state: Struct(fields), initial: () => ({ euros: 0, text: "" }) })
+    .on({ Ping: (state) => state })
+
+story("stored actors of a type that the layer lacks are named", function*(stage) {
+  yield* visit(stage, first, { euros: 500 })
+  yield* under(stage, stranger("Basket", { text: Text }), Effect.void)
+  expect(stage.logged(/has actors of "Cart"/)).toHaveLength(1)
+})
+
+const carts = cart({ euros: Int }, { euros: 0 }, { name: "Carts" })
+
+for (
+  const [what, type, reason] of [
+    ["reads its states", stranger("Carts", { euros: Schema.Number }), /can read the states of "Cart"/],
+    ["has one of its messages", cart({ text: Text }, { text: "" }, { name: "Carts" }), /Both types have the class Run/]
+  ]
+) {
+  story(`a new type cannot replace a stored one in one deploy if it ${what}`, function*(stage) {
+    yield* visit(stage, first, { euros: 500 })
+    const rows = yield* stage.keys("schemas")
+    const refusal = yield* refusalOf(stage, type)
+    expect(refusal).toMatch(reason)
+    expect(refusal).toMatch(/keep the name "Cart".*unrelated, keep "Cart" in the list of types for this deploy/)
+    expect(yield* stage.keys("schemas")).toEqual(rows)
+    yield* under(stage, [first, type], Effect.void)
+    yield* under(stage, type, Effect.void)
+    expect(yield* visit(stage, first)).toEqual({ euros: 500 })
+  })
+}
+
+story("a new type can replace one without stored actors", function*(stage) {
+  yield* visit(stage, first)
+  expect(yield* visit(stage, carts)).toEqual({ euros: 0 })
+})
+
+story(
+  "a type that the last release lacked refuses no type that only reads its states, until it returns",
+  function*(stage) {
+    const carts = stranger("Carts", { euros: Int })
+    const other = stranger("Basket", { text: Text })
+    yield* under(stage, [first, other], change(first, "ann", { euros: 500 }))
+    yield* under(stage, other, Effect.void)
+    yield* under(stage, [first, other], Effect.void)
+    expect(yield* refusalOf(stage, [other, carts])).toMatch(/keep the name "Cart"/)
+    yield* under(stage, other, Effect.void)
+    yield* under(stage, [other, carts], Effect.void)
+  }
+)
+
+story("a type that was rolled back cannot return under another name", function*(stage) {
+  const other = stranger("Basket", { text: Text })
+  yield* under(stage, [first, other], change(first, "ann", { euros: 500 }))
+  yield* under(stage, other, Effect.void)
+  expect(yield* refusalOf(stage, [other, carts])).toMatch(/keep the name "Cart"/)
+})
+
+const show = (names, fields = {}, removed?) =>
+  cart({ n: Int, ...fields }, { n: 0 }, {
+    collections: Object.fromEntries(names.map((name) => [name, DurableActor.map(Text, Text)])),
+    removed
+  })
+
+story("a new collection cannot replace one with rows, unless that is declared as removed", function*(stage) {
+  yield* visit(stage, show(["seats", "unused"]), (_, self) => void self.collections.seats.set("1", "ann"))
+  expect(yield* refusalOf(stage, show(["places"]))).toMatch(/new collection places.*keep the name seats/)
+  yield* under(stage, show(["places"], {}, ["seats"]), Effect.void)
+})
+
+for (
+  const [what, schema, seats] of [
+    ["record", Schema.Record({ key: Text, value: Text }), { 1: "ann" }],
+    ["map", Schema.ReadonlyMapFromSelf({ key: Text, value: Text }), new Map([["1", "ann"]])],
+    ["array", List(Text), ["ann"]]
+  ]
+) {
+  story(`a new collection cannot replace a stored ${what} without a migration`, function*(stage) {
+    const fields = { seats: optional(schema) }
+    yield* visit(stage, show([], { ...fields, inner: inner({}) }), { seats, inner: { n: 1 } })
+    expect(yield* refusalOf(stage, show(["seats"]))).toMatch(/has a value in seats.*`migration.collections.seats`/)
+    yield* under(stage, show(["places"], fields), Effect.void)
+  })
+
+  story(`a new ${what} in the state cannot replace a collection with rows`, function*(stage) {
+    const field = optional(schema)
+    yield* visit(stage, show(["seats"]), (_, self) => void self.collections.seats.set("1", "ann"))
+    expect(yield* refusalOf(stage, show([], { seats: field }))).toMatch(/new field seats.*another name/)
+    expect(yield* refusalOf(stage, show([], { inner: inner({ places: field }) }))).toMatch(/new field inner.places/)
+    yield* under(stage, show([], { places: field }, ["seats"]), Effect.void)
+  })
+}
+
+story("a collection can go after a release that had both it and the field", function*(stage) {
+  const places = optional(List(Text))
+  yield* visit(stage, show(["seats"]), (_, self) => void self.collections.seats.set("1", "ann"))
+  yield* under(stage, show(["seats"], { places }), Effect.void)
+  yield* under(stage, show([], { places, note: optional(Text) }), Effect.void)
+})
+
+story("the advice for unrelated fields comes first if the last release lacked the field too", function*(stage) {
+  yield* visit(stage, named("credit"), { credit: 500 })
+  yield* under(stage, cart({ n: Int }, { n: 0 }), Effect.void)
+  expect(yield* refusalOf(stage, named("balance"))).toMatch(/If they are unrelated.*If balance is the new name/)
+})
+
+story("a start keeps its progress when calls of the store fail", function*(stage) {
+  for (const type of [plain, gift]) {
+    expect(yield* Effect.timeout(visit(stage, type), "1 minute")).toEqual({ status: "open" })
+  }
+}, {
+  wrap: (store) => {
+    let calls = 0
+    const lossy = (call) => (...given) =>
+      Effect.suspend(() => ++calls % 5 === 0 ? new ActorStore.ActorStoreError({ detail: "lost" }) : call(...given))
+    return { ...store, coordinate: lossy(store.coordinate), get: lossy(store.get), scan: lossy(store.scan) }
+  }
+})

@@ -1,0 +1,120 @@
+import { Clock, Effect, Exit, Fiber, Scope } from "effect"
+import * as Clocks from "synod/edition/Clocks"
+import { expect } from "vitest"
+import { outcomeOf, range, story, together } from "../actors/stage.js"
+import { Add, begin, collect, Negative, Note, Sum, Tills } from "./pages.js"
+
+const add = (client, by = 1, options?) => client.ask(Tills, "x", new Add({ by }), options)
+const note = (client, text, options?) => client.tell(Tills, "x", new Note({ text }), options)
+
+story("a call is executed once, whichever frame is lost", function*(stage) {
+  const { lose, net, page } = yield* begin(stage)
+  for (const [i, frame] of ["Hello", "Welcome", "Call", "Answer"].entries()) {
+    lose(frame)
+    expect(yield* add(yield* page())).toBe(i + 1)
+    expect(net.wires.splice(0).map(({ url }) => url)).toEqual(["g1", "g2"])
+  }
+  const twice = add(yield* page())
+  expect([yield* twice, yield* twice]).toEqual([5, 6])
+})
+
+story("a declared failure arrives typed, and a repeated call gets the same one", function*(stage) {
+  const { direct, lose, page } = yield* begin(stage)
+  lose("Declared")
+  const [error] = yield* together(
+    [Effect.flip(add(yield* page(), -1)), Effect.delay(direct(new Add({ by: 5 })), 50)],
+    (x) => x
+  )
+  expect(error).toBeInstanceOf(Negative)
+  expect([error.total, yield* direct(new Sum())]).toEqual([0, 5])
+})
+
+story("a call outlives its gateway, and a socket that only looks alive", function*(stage) {
+  const { direct, g1, net, page } = yield* begin(stage)
+  const client = yield* page()
+  yield* Effect.fork(Effect.delay(g1.stop, 500))
+  yield* note(client, "1000")
+  net.wires.at(-1).isMute = true
+  const before = yield* Clock.currentTimeMillis
+  expect(yield* add(client)).toBe(2)
+  expect((yield* Clock.currentTimeMillis) - before).toBeLessThan(11_000)
+  expect(yield* direct(new Sum())).toBe(2)
+})
+
+story("a call leaves a gateway that has lost its cluster", function*(stage) {
+  const { g1, host, page } = yield* begin(stage)
+  yield* stage.cluster.cut(g1.node, host)
+  expect(yield* add(yield* page())).toBe(1)
+})
+
+story("a refusal after a lost answer is an unknown outcome, whose key gets the answer later", function*(stage) {
+  let isAllowed = true
+  const { lose, page } = yield* begin(stage, { authorize: () => isAllowed })
+  const client = yield* page()
+  lose("Answer", () => isAllowed = false)
+  const error = yield* Effect.flip(add(client))
+  expect([error._tag, yield* outcomeOf(add(client))]).toEqual(["OutcomeUnknown", "Forbidden"])
+  isAllowed = true
+  expect(yield* add(client, 1, { key: error.key })).toBe(1)
+  expect(yield* outcomeOf(note(client, "crash"))).toBe("StepFailed")
+  lose("Call")
+  expect(yield* outcomeOf(note(client, "crash"))).toBe("Stopped")
+}, { crashes: true })
+
+story("a call is not repeated as another user, or after a long sleep of the computer", function*(stage) {
+  const { direct, lose, page } = yield* begin(stage)
+  let [user, slept] = ["ann", 0]
+  const client = yield* page({ token: () => user })
+  lose("Answer", () => user = "bob")
+  expect(yield* outcomeOf(add(client))).toBe("Stopped")
+  const real = yield* Effect.clock
+  const clock = Clocks.make(
+    () => Clocks.timeOfDay(real) + slept,
+    () => Clocks.monotonic(real),
+    (time) => real.sleep(time)
+  )
+  lose("Answer", () => slept = 86_400_000)
+  expect(yield* outcomeOf(Effect.withClock(add(client), clock))).toBe("SessionExpired")
+  expect(yield* direct(new Sum())).toBe(2)
+})
+
+story(
+  "at its deadline a call is refused only if it has never left, and all calls share the attempts to connect",
+  function*(stage) {
+    const { direct, lose, net, page } = yield* begin(stage)
+    const client = yield* page({ timeout: "5 seconds" })
+    lose("Answer", () => net.isDown = true)
+    expect(yield* outcomeOf(add(client))).toBe("Deadline")
+    expect(new Set(yield* together(range(20), () => outcomeOf(add(client))))).toEqual(new Set(["Unreachable"]))
+    expect(net.wires.length).toBeLessThan(25)
+    net.isDown = false
+    yield* Effect.sleep(5_000)
+    expect(yield* direct(new Sum())).toBe(1)
+  }
+)
+
+story("calls beyond a limit wait, and a large one is refused without harm to the socket", function*(stage) {
+  const { net, page } = yield* begin(stage, { limits: { maxCalls: 2 } })
+  const client = yield* page()
+  expect(yield* outcomeOf(note(client, "x".repeat(300_000)))).toBe("TooLarge")
+  expect(yield* outcomeOf(add(client, 1, { key: "x".repeat(300_000) }))).toBe("TooLarge")
+  expect(yield* outcomeOf(client.ask(Tills, 7, new Sum()))).toBe("Invalid")
+  yield* together(range(8), () => note(client, "50"))
+  expect([yield* client.ask(Tills, "x", new Sum()), net.wires.length]).toEqual([8, 1])
+})
+
+story("a socket is open only while it is needed, and the end of a client ends its calls", function*(stage) {
+  const { g1, g2, net, page } = yield* begin(stage)
+  const scope = yield* Scope.make()
+  const client = yield* Scope.extend(page(), scope)
+  const statuses = yield* collect(client.status)
+  expect(net.wires).toEqual([])
+  yield* add(client)
+  yield* Effect.sleep(35_000)
+  expect([...statuses, g1.totals.Sockets]).toEqual(["Idle", "Connecting", "Connected", "Idle", 0])
+  const waiting = yield* Effect.fork(outcomeOf(note(client, "3000")))
+  yield* Effect.delay(Scope.close(scope, Exit.void), 500)
+  expect([yield* Fiber.join(waiting), yield* outcomeOf(add(client))]).toEqual(["Stopped", "Unreachable"])
+  yield* Effect.sleep(10)
+  expect(g2.totals.Sockets).toBe(0)
+})

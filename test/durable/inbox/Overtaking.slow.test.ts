@@ -1,0 +1,144 @@
+/** Direct calls about executions whose rows still wait in the inbox. */
+import { Workflow } from "@effect/workflow"
+import { Effect, Fiber, Schema } from "effect"
+import * as ActorWorkflows from "synod/durable/ActorWorkflows"
+import { inTurn } from "synod/durable/inbox/internal/polls"
+import { interruptBody, startBody } from "synod/durable/inbox/internal/workflows"
+import { expect } from "vitest"
+import { notes, range, together } from "../actors/stage.js"
+import { body, finish, interrupt, Job, story } from "../workflows/office.js"
+import { Ledger, notesAfterDelivery, relayOf, row } from "./relay.js"
+import { makeTable } from "./table.js"
+
+const never = 3_600_000
+
+const shipping = (step) =>
+  body(function*() {
+    return yield* step("ship")
+  })
+
+const commitStart = (database, id) => Effect.map(startBody(Job, { id }), (start) => database.add(start.body))
+
+/** Gives the table a `rangesOf` whose answer takes this long, and notes the reads that are open. */
+const withSlowLookups = ({ table }, millis) => {
+  const reads = { count: 0, open: 0, most: 0 }
+  const rangesOf = (prefixes) =>
+    Effect.gen(function*() {
+      reads.count++
+      reads.most = Math.max(reads.most, ++reads.open)
+      const ranges = yield* table.rangesOf(prefixes)
+      yield* Effect.sleep(millis)
+      reads.open--
+      return ranges
+    })
+  return { reads, table: { ...table, rangesOf } }
+}
+
+story("an interruption right after the commit arrives with the start, so no activity begins", function*(office) {
+  const database = makeTable(3)
+  const a = yield* office.host("a", shipping(office.step), { actors: [relayOf(database, never)] })
+  const web = yield* office.caller("web")
+  yield* Effect.sleep(2_000)
+  for (const [id, node] of Object.entries({ a, web })) {
+    yield* commitStart(database, id)
+    yield* node.run(interrupt(id))
+    expect(yield* node.run(finish(id))).toBe("interrupted")
+  }
+  expect(office.log).toEqual([])
+
+  yield* a.run(interrupt("later"))
+  yield* commitStart(database, "later")
+  expect(yield* a.run(finish("later"))).toBe("ship")
+}, { seeds: 5 })
+
+story("an operator's interruption and termination arrive with the start too", function*({ host, log, step }) {
+  const database = makeTable(3)
+  const a = yield* host("a", shipping(step), { actors: [relayOf(database, never)] })
+  yield* Effect.sleep(2_000)
+  const { interrupt, terminate } = ActorWorkflows
+  for (const [action, stop] of Object.entries({ interrupt, terminate })) {
+    yield* commitStart(database, action)
+    expect(yield* a.run(stop(Job, action))).toBe(true)
+    yield* Effect.sleep(1_000)
+    expect(yield* a.run(stop(Job, action))).toBe(false)
+  }
+  expect(log).toEqual([])
+}, { seeds: 5 })
+
+story("a poll that takes the start during an interruption sends both", function*({ host, log, step }) {
+  const database = makeTable(3)
+  const a = yield* host("a", shipping(step), { actors: [relayOf(withSlowLookups(database, 500), 200)] })
+  yield* Effect.sleep(2_000)
+  const call = yield* Effect.fork(a.run(interrupt()))
+  yield* Effect.sleep(100)
+  yield* commitStart(database, "a")
+  yield* Fiber.join(call)
+  expect([yield* a.run(finish()), log]).toEqual(["interrupted", []])
+})
+
+story("a direct execute follows the committed start and interruption", function*({ host, log, step }) {
+  const Pay = Workflow.make({
+    name: "Pay",
+    payload: { cents: Schema.Number },
+    idempotencyKey: () => "order",
+    success: Schema.Number
+  })
+  const database = makeTable()
+  const workflows = [shipping(step), Pay.toLayer(({ cents }) => Effect.succeed(cents))]
+  const a = yield* host("a", workflows, { actors: [relayOf(database, never)] })
+  yield* Effect.sleep(2_000)
+  const start = yield* startBody(Job, { id: "a" })
+  database.add(start.body, yield* interruptBody(Job, "a"), (yield* startBody(Pay, { cents: 1 })).body)
+  expect([yield* a.run(finish()), log]).toEqual(["interrupted", []])
+  expect(yield* a.run(Pay.execute({ cents: 2 }))).toBe(1)
+})
+
+story("a direct execute works while the inbox does not answer", function*({ host, step }) {
+  const table = { ...makeTable().table, rangesOf: () => Effect.never }
+  const a = yield* host("a", shipping(step), { actors: [relayOf({ table })] })
+  expect(yield* Effect.timeout(Effect.delay(a.run(finish()), 2_000), 3_500)).toBe("ship")
+})
+
+story("a list by workflow and key has a committed start", function*({ host, step }) {
+  const database = makeTable()
+  const a = yield* host("a", shipping(step), { actors: [relayOf(database, never)] })
+  yield* Effect.sleep(2_000)
+  yield* commitStart(database, "a")
+  const { items } = yield* a.run(ActorWorkflows.list({ workflow: "Job", idempotencyKey: "a" }))
+  expect(items).toHaveLength(1)
+})
+
+story("lookups share their reads, use one connection, and hold up no row", function*({ host }) {
+  const database = makeTable()
+  const slow = withSlowLookups(database, 1_000)
+  const a = yield* host("a", [], { actors: [Ledger, relayOf(slow)] })
+  yield* Effect.sleep(2_000)
+  const calls = yield* Effect.fork(a.run(together(range(300), (n) => notesAfterDelivery(`${n}`))))
+  yield* Effect.sleep(100)
+  database.add(yield* row("ann", "beside"))
+  expect(yield* Effect.delay(a.run(notes(Ledger, "ann")), 500)).toEqual(["beside"])
+  yield* Fiber.join(calls)
+  expect(slow.reads).toMatchObject({ count: 3, most: 1 })
+})
+
+story("a lookup joins no read that has begun before it", function*({ host }) {
+  const database = makeTable()
+  const a = yield* host("a", [], { actors: [Ledger, relayOf(withSlowLookups(database, 500), never)] })
+  yield* Effect.sleep(2_000)
+  yield* Effect.fork(a.run(notesAfterDelivery("ann")))
+  yield* Effect.sleep(200)
+  database.add(yield* row("ann", "since"))
+  expect(yield* a.run(notesAfterDelivery("ann"))).toEqual(["since"])
+})
+
+story("a fiber that gives up waiting for its turn lets nobody pass", function*() {
+  const env = {}
+  const ended = []
+  const turn = (name, millis) => inTurn(env, Effect.map(Effect.sleep(millis), () => ended.push(name)))
+  yield* Effect.all([
+    turn("first", 100),
+    Effect.delay(Effect.timeoutOption(turn("impatient", 1), 10), 1),
+    Effect.delay(turn("last", 1), 2)
+  ], { concurrency: 3 })
+  expect(ended).toEqual(["first", "last"])
+})

@@ -1,0 +1,79 @@
+/** An operator who knows only the key of a task can find it and cancel it. */
+import { Effect, ManagedRuntime, Schedule } from "effect"
+import { ActorStore } from "synod/durable"
+import { shardIds } from "synod/durable/actors/internal/schemas/taskNames"
+import { shardOf } from "synod/durable/tasks/internal/names"
+import { expect, it, onTestFinished } from "vitest"
+import { buildFirst, operating, refusal, synod } from "../../cli/support.js"
+import { range } from "../actors/stage.js"
+import { Account, secretOf, served, tokens } from "../actors/operations/served.js"
+import { probe } from "./world.js"
+
+buildFirst()
+
+const start = async (types, wrap?) => {
+  const node = await served({ tokens }, wrap, {}, types)
+  const endpoint = `${node.url}/#token=${secretOf("admin")}`
+  return { ...node, actors: (words) => synod(operating(...words.split(" "), "--endpoint", endpoint)) }
+}
+
+const later = { after: "1 day" }
+
+it("the ids of the shards are those that keys can choose", () => {
+  expect(new Set(range(1_000).map((i) => shardOf(String(i))))).toEqual(new Set(shardIds))
+})
+
+it("describes and cancels a task by its keys", async () => {
+  const p = probe()
+  const { actors, run } = await start(p.types)
+  await run(p.add("x", { key: "order/37", serialKey: "ann", ...later }))
+  expect((await actors("task describe Probe order/37")).stdout).toMatch(/Unknown\n.*--serial-key/)
+  expect((await actors("task cancel Probe order/37")).stdout).toMatch(/not found.*--serial-key/)
+  expect((await actors("task describe Probe order/37 --serial-key ann --json")).stdout).toMatch(/"Delayed"/)
+  expect((await actors("task cancel Probe order/37 --serial-key ann")).stdout).toMatch(/is cancelled/)
+  expect(await run(p.status("order/37", "ann"))).toBe("Unknown")
+  expect(refusal(await actors("task describe Prob order/37"))).toMatch(/no task Prob; this node has Probe/)
+})
+
+it("prints the command that retries a failed task", async () => {
+  const p = probe({ retry: Schedule.recurs(0) }, (_, attempt) => attempt === 1 ? Effect.fail("no") : Effect.void)
+  const { actors, run } = await start(p.types)
+  await run(p.add("x", { key: "k" }))
+  await expect.poll(() => run(p.status("k")), { timeout: 20_000 }).toBe("Failed")
+  await actors(/synod actors (retry \S+)/.exec((await actors("task describe Probe k")).stdout)[1])
+  await expect.poll(() => p.ended, { timeout: 20_000 }).toEqual(["x"])
+})
+
+it("the commands for actors do not take the key of a task", async () => {
+  const { actors } = await start(probe().types)
+  const commands = ["describe Probe k", "rows Probe k tasks", "pause Probe 16", "purge Probe k --yes"]
+  for (const words of [...commands, `ask Probe k Probe.Describe {"key":"k","serialKey":""}`]) {
+    expect(refusal(await actors(words))).toMatch(/task describe NAME KEY/)
+  }
+  expect((await actors("describe Probe 15")).status).toBe(0)
+  expect((await actors("retry order/37")).stderr).toMatch(/task describe/)
+})
+
+it("purges all tasks of a kind, and no actor whose id is a number", async () => {
+  const p = probe()
+  const { actors, run } = await start([...p.types, Account])
+  await run(Effect.forEach(range(40), (i) => p.add("x", { key: `k${i}`, ...later })))
+  await actors(`ask Account 3 Deposit {"amount":5}`)
+  expect(refusal(await actors("task purge Account --yes"))).toMatch(/no task Account/)
+  expect(refusal(await actors("task purge Probe"))).toMatch(/--yes/)
+  expect((await actors("task purge Probe --yes")).stdout).toMatch(/are erased/)
+  expect((await actors("list Probe")).stdout).toBe("")
+})
+
+it("purges a kind of task that no node has any more", async () => {
+  const p = probe()
+  const memory = ManagedRuntime.make(ActorStore.layerMemoryWith({ partitions: 4 }))
+  onTestFinished(() => memory.dispose())
+  const store = await memory.runPromise(ActorStore.ActorStore)
+  const first = await start(p.types, () => store)
+  await first.run(Effect.forEach(range(5), (i) => p.add("x", { key: `k${i}`, ...later })))
+  await first.stop()
+  const { actors } = await start([Account], () => store)
+  expect((await actors("task purge Probe --yes")).stdout).toMatch(/are erased/)
+  expect(refusal(await actors("list Probe"))).toMatch(/no type "Probe"/)
+})

@@ -1,0 +1,76 @@
+/** The calls of an activity take effect once, whoever repeats it. */
+import { Activity } from "@effect/workflow"
+import { Clock, Effect } from "effect"
+import { expect } from "vitest"
+import { call, notes, puppet } from "../actors/stage.js"
+import { body, declare, finish, interrupt, start, story, wait } from "./office.js"
+
+const Child = declare("Child")
+
+story("a call takes effect once if Effect repeats its activity", function*({ host, step }) {
+  const Wallet = puppet("Wallet")
+  const layers = [
+    body(function*() {
+      return yield* step(
+        "pay",
+        Effect.zipRight(Effect.orDie(call(Wallet, "w", "note debit")), Child.execute({ id: "c" }))
+      )
+    }),
+    body(function*() {
+      return yield* wait("never")
+    }, Child)
+  ]
+  const a = yield* host("a", layers, { actors: [Wallet] })
+  yield* a.run(start())
+  yield* Effect.delay(a.run(interrupt("c", Child)), 300)
+  yield* a.run(finish())
+  expect(yield* a.run(notes(Wallet, "w"))).toEqual(["debit"])
+}, { crashes: true })
+
+story(
+  "a call takes effect once if its activity interrupts itself, and twice if the activity makes it twice",
+  function*({ host, log, step }) {
+    const Wallet = puppet("Wallet")
+    const debit = Effect.orDie(call(Wallet, "w", "note debit"))
+    const a = yield* host(
+      "a",
+      body(function*() {
+        const end = Effect.suspend(() => log.length < 3 ? Effect.interrupt : Effect.void)
+        return yield* step("pay", Effect.all([debit, Clock.currentTimeMillis, Effect.sleep(10), debit, end]))
+      }),
+      { actors: [Wallet] }
+    )
+    expect([yield* a.run(finish()), log.length, yield* a.run(notes(Wallet, "w"))]).toEqual(["pay", 3, [
+      "debit",
+      "debit"
+    ]])
+  }
+)
+
+for (const isNamedByAttempt of [false, true]) {
+  story(
+    `a retry around several activities repeats a call ${
+      isNamedByAttempt ? "under a new name" : "without effect, and warns"
+    }`,
+    function*({ host, log, logged, step }) {
+      const Wallet = puppet("Wallet")
+      const note = (text) => Effect.orDie(call(Wallet, "w", `note ${text}`))
+      const a = yield* host(
+        "a",
+        body(function*() {
+          const provider = Effect.suspend(() => log.includes("refund") ? Effect.void : Effect.fail("busy"))
+          const debit = Effect.flatMap(
+            Activity.CurrentAttempt,
+            (n) => step(isNamedByAttempt ? `debit ${n}` : "debit", note("debit"))
+          )
+          const send = Effect.tapError(step("send", provider), () => step("refund", note("refund")))
+          return yield* Activity.retry(Effect.zipRight(debit, send), { times: 1 })
+        }),
+        { actors: [Wallet] }
+      )
+      yield* a.run(finish())
+      expect([yield* a.run(notes(Wallet, "w")), logged(/retries the activity "debit"/).length])
+        .toEqual(isNamedByAttempt ? [["debit", "refund", "debit"], 0] : [["debit", "refund"], 1])
+    }
+  )
+}

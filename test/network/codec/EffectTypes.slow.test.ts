@@ -1,0 +1,202 @@
+/** Codecs for the data types of Effect. */
+import { assert, describe, it } from "@effect/vitest"
+import {
+  BigDecimal,
+  Cause,
+  Chunk,
+  Data,
+  DateTime,
+  Duration,
+  Either,
+  Equal,
+  Exit,
+  FiberId,
+  HashMap,
+  HashSet,
+  List,
+  Option,
+  Order,
+  Redacted,
+  Schema as S,
+  SortedSet
+} from "effect"
+import { edition } from "../../../src/edition/Schemas.js"
+import * as Codec from "../../../src/network/Codec.js"
+import * as SchemaChange from "../../../src/network/SchemaChange.js"
+
+/** Effect 4 has no SortedSet. */
+const hasSortedSet = edition === 3
+
+const utc = DateTime.unsafeMake("2024-01-01T00:00:00Z")
+const zoned = DateTime.unsafeMakeZoned(0, { timeZone: "Europe/London" })
+const second = Duration.seconds(1)
+const price = BigDecimal.unsafeFromString("1.23")
+const exit = { failure: S.String, success: S.Duration, defect: S.Defect }
+
+/** A Schema and some values. Each is tested alone, in a struct with a default, in a class, and in containers. */
+const types: Record<string, readonly [S.Schema.AnyNoContext, ...ReadonlyArray<unknown>]> = {
+  Duration: [S.Duration, second, Duration.infinity, Duration.nanos(5n)],
+  DurationFromMillis: [S.DurationFromMillis, second],
+  DurationFromSelf: [S.DurationFromSelf.pipe(S.lessThanDuration("5 seconds")), second],
+  DateTimeUtc: [S.DateTimeUtc, utc],
+  DateTimeUtcFromDate: [S.DateTimeUtcFromDate, utc],
+  DateTimeUtcFromNumber: [S.DateTimeUtcFromNumber, utc],
+  DateTimeZoned: [S.DateTimeZoned, zoned],
+  TimeZone: [S.TimeZone, DateTime.zoneMakeOffset(3_600_000), DateTime.zoneUnsafeMakeNamed("Europe/London")],
+  BigDecimal: [S.BigDecimal, price, BigDecimal.unsafeFromString("-1e40")],
+  URL: [S.URL, new URL("http://localhost/")],
+  Redacted: [S.Redacted(S.Duration), Redacted.make(second)],
+  Chunk: [S.Chunk(S.Duration), Chunk.make(second), Chunk.empty()],
+  List: [S.List(S.NumberFromString), List.make(1, 2)],
+  HashSet: [S.HashSet(S.Duration), HashSet.make(second)],
+  HashMap: [S.HashMap({ key: S.String, value: S.DateTimeUtc }), HashMap.make(["a", utc])],
+  ...hasSortedSet && { SortedSet: [S.SortedSet(S.Int, Order.number), SortedSet.fromIterable([2, 1], Order.number)] },
+  Map: [S.Map({ key: S.String, value: S.Duration }), new Map([["a", second]])],
+  Set: [S.Set(S.BigDecimal), new Set([price])],
+  Data: [S.Data(S.Struct({ at: S.DateTimeUtc })), Data.struct({ at: utc })],
+  Option: [S.Option(S.Duration), Option.some(second), Option.none()],
+  OptionFromNullOr: [S.OptionFromNullOr(S.Duration), Option.some(second), Option.none()],
+  Either: [S.Either({ left: S.BigDecimal, right: S.Duration }), Either.left(price), Either.right(second)],
+  Exit: [S.Exit(exit), Exit.succeed(second), Exit.fail("no"), Exit.die("bug"), Exit.interrupt(FiberId.none)],
+  Cause: [
+    S.Cause({ error: S.String, defect: S.Defect }),
+    Cause.empty,
+    Cause.parallel(Cause.fail("a"), Cause.sequential(Cause.die("b"), Cause.interrupt(FiberId.make(1, 2))))
+  ],
+  Symbol: [S.Symbol, Symbol.for("a")],
+  "entries named by symbols": [S.Record({ key: S.SymbolFromSelf, value: S.Duration }), { [Symbol.for("a")]: second }],
+  "entries named by a brand": [S.Record({ key: S.String.pipe(S.brand("Id")), value: S.Duration }), { a: second }]
+}
+
+const assertSame = (actual: unknown, expected: unknown): void => {
+  if (!Equal.equals(actual, expected)) assert.deepStrictEqual(actual, expected)
+}
+
+const again = <A, I>(schema: S.Schema<A, I>, value: A): A => {
+  const codec = Codec.fromSchema(schema)
+  return Codec.decodeSync(codec, Codec.encodeSync(codec, value))
+}
+
+const partOf = <A extends { readonly part: unknown }, I>(schema: S.Schema<A, I>, value: A): unknown =>
+  again(schema, value).part
+
+const note = { note: S.optionalWith(S.String, { default: () => "" }) }
+
+describe("Codec.fromSchema: the data types of Effect", () => {
+  for (const [name, [type, ...values]] of Object.entries(types)) {
+    it(`${name}, alone and inside other types`, () => {
+      class Holder extends S.Class<Holder>("Holder")({ part: type }) {}
+      class Outer extends S.Class<Outer>("Outer")({ inner: Holder, all: S.Array(Holder), ...note }) {}
+      for (const part of values) {
+        assertSame(again(type, part), part)
+        assertSame(partOf(S.Struct({ part: type, ...note }), { part, note: "" }), part)
+        assertSame(partOf(S.Struct({ part: S.optionalWith(type, { default: () => part }) }), { part }), part)
+        const option = Option.some(part)
+        const nullable = S.Struct({ part: S.optionalWith(type, { as: "Option", nullable: true }) })
+        assertSame(partOf(nullable, { part: option }), option)
+        const holder = new Holder({ part })
+        const outer = new Outer({ inner: holder, all: [holder], note: "" })
+        const read = again(Outer, outer)
+        assert.instanceOf(read, Outer)
+        assertSame(read.all[0]!.part, part)
+        assertSame(read.inner.part, part)
+        assertSame(Option.map(again(S.Option(Holder), Option.some(holder)), (one) => one.part), Option.some(part))
+      }
+    })
+
+    it(`${name} keeps its layout if a default is added, or a struct becomes a class`, () => {
+      class Holder extends S.Class<Holder>("Holder")({ part: type }) {}
+      const before = S.Struct({ part: type })
+      const filled = SchemaChange.check(before, S.Struct({ part: type, ...note }))
+      assert.deepStrictEqual(filled._tag === "Safe" && filled.filled.map(({ path }) => path), ["note"])
+      assert.strictEqual(SchemaChange.check(before, Holder)._tag, "Safe")
+    })
+  }
+
+  it("tagged errors with their cause", () => {
+    class Failed extends S.TaggedError<Failed>()("Failed", { why: S.String, cause: S.optional(S.Defect) }) {}
+    const cause = new TypeError("not a number")
+    const read = again(Failed, new Failed({ why: "x", cause }))
+    assert.instanceOf(read, Failed)
+    assert.instanceOf(read.cause, Error)
+    assert.deepStrictEqual([read.cause.name, read.cause.message], ["TypeError", "not a number"])
+  })
+
+  it("structs that contain themselves and have defaults, through any container", () => {
+    interface Node {
+      readonly value: number
+      readonly next: Option.Option<Node>
+      readonly all: ReadonlyArray<Node>
+      readonly both: Either.Either<Node, Leaf>
+      readonly count: number
+    }
+    interface Leaf {
+      readonly parent: Node | null
+      readonly since: Duration.Duration
+    }
+    interface EncodedNode {
+      readonly value: number
+      readonly next: S.OptionEncoded<EncodedNode>
+      readonly all: ReadonlyArray<EncodedNode>
+      readonly both: S.EitherEncoded<EncodedNode, EncodedLeaf>
+      readonly count?: number | undefined
+    }
+    interface EncodedLeaf {
+      readonly parent: EncodedNode | null
+      readonly since?: S.Schema.Encoded<typeof S.Duration> | undefined
+    }
+    const Node: S.Schema<Node, EncodedNode> = S.Struct({
+      value: S.Int,
+      next: S.Option(S.suspend((): S.Schema<Node, EncodedNode> => Node)),
+      all: S.Array(S.suspend((): S.Schema<Node, EncodedNode> => Node)),
+      both: S.Either({
+        right: S.suspend((): S.Schema<Node, EncodedNode> => Node),
+        left: S.suspend((): S.Schema<Leaf, EncodedLeaf> => Leaf)
+      }),
+      count: S.optionalWith(S.Int, { default: () => 1 })
+    })
+    const Leaf: S.Schema<Leaf, EncodedLeaf> = S.Struct({
+      parent: S.NullOr(S.suspend((): S.Schema<Node, EncodedNode> => Node)),
+      since: S.optionalWith(S.Duration, { default: () => second })
+    })
+    const end: Node = {
+      value: 1,
+      next: Option.none(),
+      all: [],
+      both: Either.left({ parent: null, since: second }),
+      count: 1
+    }
+    const node: Node = { value: 2, next: Option.some(end), all: [end, end], both: Either.right(end), count: 3 }
+    assertSame(again(Node, node), node)
+    assert.strictEqual(SchemaChange.check(SchemaChange.describe(Node), Node)._tag, "Safe")
+  })
+
+  it.runIf(hasSortedSet)(
+    "a SortedSet without its Schema is never written, so no edit of its elements can lose a field",
+    () => {
+      const order = Order.mapInput(Order.number, ({ n }: { readonly n: number }) => n)
+      const set = S.SortedSetFromSelf(S.Struct({ n: S.Int }), order, order)
+      assert.throws(() => again(S.Array(set), [SortedSet.make(order)({ n: 1 })]), "SortedSet without its Schema")
+      const numbers = S.SortedSetFromSelf(S.Int, Order.number, Order.number)
+      assert.throws(() => Codec.fromSchema(numbers), "a SortedSet without its Schema has no encoding")
+    }
+  )
+
+  it("a type without an encoding is refused when the codec is built, and the error names the part", () => {
+    const named = S.Struct({ [Symbol.for("id")]: S.Int })
+    assert.throws(() => Codec.fromSchema(named), "the field Symbol(id) has no encoding")
+    const nested = S.Struct({ list: S.Tuple(S.Struct({ pattern: S.instanceOf(RegExp) })) })
+    // `instanceOf` of Effect 4 does not tell its class, so only a value shows that it has no encoding
+    if (edition === 4) assert.throws(() => again(nested, { list: [{ pattern: /a/ }] }), "RegExp has no encoding")
+    else assert.throws(() => Codec.fromSchema(nested), "list[0].pattern: a RegExp has no")
+    assert.deepStrictEqual(again(S.Struct({ pattern: S.optional(S.instanceOf(RegExp)) }), {}), {})
+  })
+})
+
+describe("SchemaChange: the codec of a part", () => {
+  it("is part of the description, even if two codecs write similar bytes", () => {
+    const before = S.Chunk(S.StringFromBase64)
+    assert.strictEqual(SchemaChange.check(before, S.Chunk(S.StringFromBase64))._tag, "Safe")
+    assert.strictEqual(SchemaChange.check(before, S.Chunk(S.String))._tag, "Unsafe")
+  })
+})

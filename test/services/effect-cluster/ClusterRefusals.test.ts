@@ -1,0 +1,18 @@
+import { Sharding } from "@effect/cluster/Sharding"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import { it } from "synod/testing"
+import { withRemoteCalls } from "../../../src/services/effect-cluster/internal/departure.js"
+
+it.sim(
+  "a runner that stops and refuses a call also ends a read of the messages that has just begun",
+  { seeds: 20 },
+  Effect.gen(function*() {
+    const silent = { unprocessedMessages: () => Effect.never, unregisterReplyHandler: () => Effect.void }
+    const storage = withRemoteCalls(silent as never, new Set())
+    const read = yield* Effect.fork(storage.unprocessedMessages([]))
+    yield* Effect.yieldNow()
+    yield* Effect.exit(storage.registerReplyHandler({ _tag: "IncomingRequest", envelope: {} } as never))
+    yield* Fiber.join(read)
+  }).pipe(Effect.provideService(Sharding, { isShutdown: Effect.succeed(true) } as never))
+)

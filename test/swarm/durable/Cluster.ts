@@ -1,0 +1,119 @@
+/** The nodes of a run. It starts them, runs effects at them, and reports their defects, errors and leaks. */
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Logger from "effect/Logger"
+import type * as Option from "effect/Option"
+import type * as Scope from "effect/Scope"
+import * as ActorStore from "../../../src/durable/actors/ActorStore.js"
+import type { DurableActors } from "../../../src/durable/actors/DurableActors.js"
+import { machineOf } from "../../../src/lab/testing/internal/nodes/cluster.js"
+import type { Machine } from "../../../src/lab/testing/internal/nodes/Machine.js"
+import type { Process } from "../../../src/lab/testing/internal/Process.js"
+import * as Nodes from "../../../src/lab/testing/Nodes.js"
+import type { Network } from "../../../src/network/Network.js"
+import type { Storage } from "../../../src/storage/Storage.js"
+import type { Stage } from "./Setting.js"
+import { Stubborn } from "./Stubborn.js"
+
+/** The crashes that the application plants or the operator causes, and those with which the runtime enforces a limit. */
+const expectedCrash =
+  /planted|is a view|by the operator|stepTimeout|transactionTimeout|maxStepBytes|outboxCapacity|maxOutboxBytes/
+
+export class Cluster {
+  readonly nodes = new Map<string, Nodes.Node<DurableActors>>()
+  /** The logged errors that the run causes on purpose. */
+  expectedError: RegExp | undefined
+  /** The defects that the run causes on purpose, beside the planted ones. */
+  expectedDefect: RegExp | undefined
+  /** Gets the text of each log message. */
+  onLog: ((text: string) => void) | undefined
+
+  private readonly expected: Array<{ readonly text: string; isLogged: boolean }> = []
+
+  private constructor(private readonly stage: Stage, readonly network: Nodes.Cluster, readonly stubborn: Stubborn) {}
+
+  static make(stage: Stage): Effect.Effect<Cluster, never, Scope.Scope> {
+    const { tell, violation } = stage
+    const stubborn = new Stubborn()
+    let cluster: Cluster | undefined
+    const network = Nodes.make({
+      allowsDefect: (defect, node) => {
+        const isExpected = expectedCrash.test(String(defect)) || cluster?.expectedDefect?.test(String(defect)) === true
+        if (!isExpected) violation("no defect", `${node}: ${Cause.pretty(Cause.die(defect))}`)
+        return true
+      },
+      onEvent: ({ kind, leaks, node, text }) => {
+        tell(kind === "link" || kind === "fail" ? text : `${node} ${text}`)
+        if (kind === "fail") violation("nodes start", text)
+        if (kind === "start") stubborn.onStart(node)
+        const fibers = leaks === undefined || stubborn.explain(node, leaks.fibers.length) ? [] : leaks.fibers
+        // Effect does not cancel a sleep whose fiber is interrupted just as it begins
+        const leaked = [...fibers, ...leaks?.timers.filter((timer) => !timer.startsWith("a sleep")) ?? []]
+        if (leaked.length > 0) violation("no leak", `${node} has left behind: ${leaked.join("; ")}`)
+      }
+    })
+    return Effect.map(network, (made) => cluster = new Cluster(stage, made, stubborn))
+  }
+
+  /** Starts all nodes, each with the right time of day. */
+  start(
+    store: { readonly layer: (process: Process) => Layer.Layer<ActorStore.ActorStore, unknown, Network | Storage> },
+    actorsOf: (process: Process) => Layer.Layer<DurableActors, unknown, ActorStore.ActorStore>
+  ) {
+    const { beginning, callers, hosts, remote } = this.stage.setting
+    const replicas = hosts.filter((host) => !remote.includes(host))
+    return Effect.forEach([...hosts, ...callers], (name) =>
+      Effect.gen(this, function*() {
+        const blank = yield* this.network.start(name, Layer.empty)
+        const layer = Layer.suspend(() => {
+          const process = machineOf(blank).process! // it builds this layer
+          const own = remote.includes(name) ? ActorStore.layerRemote({ node: name, replicas }) : store.layer(process)
+          return actorsOf(process).pipe(Layer.provide(own), Layer.provide(Logger.add(this.loggerOf(name))))
+        })
+        yield* blank.skew({ offsetMillis: beginning })
+        this.nodes.set(name, yield* blank.restart({ layer }))
+      }), { discard: true })
+  }
+
+  private loggerOf(node: string): Logger.Logger<unknown, void> {
+    return Logger.make(({ cause, logLevel, message }) => {
+      const text = [message, ...Cause.isEmpty(cause) ? [] : [Cause.squash(cause)]].join(": ")
+      this.stage.tell(`${node} logs ${logLevel.label}: ${text}`)
+      this.stubborn.onLog(node, text)
+      this.onLog?.(text)
+      for (const warning of this.expected) warning.isLogged ||= text.includes(warning.text)
+      if (logLevel._tag === "Error" && !this.expectedError?.test(text)) {
+        this.stage.violation("no defect", `${node}: ${text}`)
+      }
+    })
+  }
+
+  /** Watches the logs of all nodes for a text, from now on. */
+  expectWarning(text: string): { readonly isLogged: boolean } {
+    const warning = { text, isLogged: false }
+    this.expected.push(warning)
+    return warning
+  }
+
+  get names(): ReadonlyArray<string> {
+    return [...this.nodes.keys()]
+  }
+
+  machine(name: string): Machine {
+    return machineOf(this.nodes.get(name)!) // names come from the setting
+  }
+
+  /** Starts a node unless it has a process. */
+  revive(name: string): void {
+    if (this.machine(name).process === undefined) this.machine(name).restart()
+  }
+
+  /** Runs an effect at a node. Returns `None` if the node is down, or ends first. */
+  at<A>(name: string, effect: Effect.Effect<A, never, DurableActors>): Effect.Effect<Option.Option<A>> {
+    return Effect.catchAllCause(Effect.asSome(this.nodes.get(name)!.run(effect)), (cause) => {
+      if (Cause.isDie(cause)) this.stage.violation("no defect", `at ${name}: ${Cause.pretty(cause)}`)
+      return Effect.succeedNone
+    })
+  }
+}

@@ -1,0 +1,106 @@
+/** The inbox's table of messages in memory. A row gets its `seq` when it is inserted, and becomes visible with its commit. */
+import type { SqlError } from "@effect/sql/SqlError"
+import type * as Effect from "effect/Effect"
+import type { Range, Selection, Table, Taken } from "../../../../src/durable/inbox/internal/Table.js"
+
+/** Runs a function as one statement at the database. It decides about delays and failures. */
+export type Statement = <A>(run: () => A) => Effect.Effect<A, SqlError>
+
+export interface Transaction {
+  readonly isCommitted: boolean
+  /** Returns the id of the row. */
+  insert(body: string): string
+  commit(): void
+  rollback(): void
+}
+
+interface Row {
+  readonly seq: string
+  readonly id: string
+  readonly body: string
+  readonly transaction: Transaction
+}
+
+const isIn = (listed: ReadonlyArray<Taken>, row: Row) => listed.some(({ id, seq }) => id === row.id && seq === row.seq)
+
+const isWithin = ([first, last]: Range, { seq }: Row) => Number(first) <= Number(seq) && Number(seq) <= Number(last)
+
+export class Messages {
+  owner: string | undefined
+  /** The bodies in the table of rejected rows. */
+  rejected: ReadonlyArray<string> = []
+  private rows: ReadonlyArray<Row> = []
+  private lastSeq = 0
+  /** Stands for random ids, so neither a reset nor a restore takes it back. */
+  private lastId = 0
+
+  /** The committed rows, in order. */
+  get waiting(): ReadonlyArray<Row> {
+    return this.rows.filter(({ transaction }) => transaction.isCommitted)
+  }
+
+  begin(): Transaction {
+    const transaction = {
+      isCommitted: false,
+      insert: (body: string) => {
+        const id = `00000000-0000-4000-8000-${String(++this.lastId).padStart(12, "0")}`
+        this.rows = [...this.rows, { seq: String(++this.lastSeq), id, body, transaction }]
+        return id
+      },
+      commit: () => {
+        transaction.isCommitted = true
+      },
+      rollback: () => {
+        this.rows = this.rows.filter((row) => row.transaction !== transaction)
+      }
+    }
+    return transaction
+  }
+
+  /** Drops the table, and creates it again. */
+  reset(): void {
+    this.rows = []
+    this.lastSeq = 0
+  }
+
+  /** Takes a backup, and returns the function that restores it. */
+  backUp(): () => void {
+    const { lastSeq, owner, rejected, waiting } = this
+    return () => void Object.assign(this, { lastSeq, owner, rejected, rows: waiting })
+  }
+
+  tableOn(statement: Statement): Table {
+    return {
+      owner: statement(() => this.owner),
+      claim: (token) => statement(() => void (this.owner ??= token)),
+      backlog: statement(() => ({ rows: this.waiting.length, seconds: 0 })),
+      oldest: (limit, _, only) =>
+        statement(() =>
+          this.select(only).slice(0, limit).map(({ body, id, seq }) => ({ seq, id, body, bytes: body.length }))
+        ),
+      rangesOf: (prefixes) => statement(() => this.rangesOf(prefixes)),
+      hasAnyIn: (ranges) => statement(() => this.waiting.some((row) => ranges.some((range) => isWithin(range, row)))),
+      hasAny: (listed) => statement(() => this.waiting.some((row) => isIn(listed, row))),
+      remove: (listed) => statement(() => this.remove(listed))
+    }
+  }
+
+  private rangesOf(prefixes: ReadonlyArray<string>): ReadonlyMap<string, Range> {
+    const ranges = new Map<string, Range>()
+    for (const prefix of prefixes) {
+      const rows = this.select({ prefix })
+      if (rows.length > 0) ranges.set(prefix, [rows[0]!.seq, rows.at(-1)!.seq])
+    }
+    return ranges
+  }
+
+  private select({ prefix = "", upTo }: Partial<Selection> = {}): ReadonlyArray<Row> {
+    return this.waiting.filter(({ body, seq }) => body.startsWith(prefix) && Number(seq) <= Number(upTo ?? seq))
+  }
+
+  private remove(listed: ReadonlyArray<Taken>): void {
+    const refused = listed.filter(({ isRejected }) => isRejected)
+    this.rejected = [...this.rejected, ...this.rows.filter((row) => isIn(refused, row)).map(({ body }) => body)]
+    this.rows = this.rows.filter((row) => !isIn(listed, row))
+  }
+}
