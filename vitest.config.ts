@@ -13,12 +13,6 @@ const named = (kind: string) => [`test/**/*.${kind}.test.ts`]
 /** These tests are written for Effect 4, and `node scripts/effect4.mjs test` runs them. */
 const plainEffect4 = ["test/**/*.e4.*"]
 
-/**
- * Node.js loads these itself. vitest would give each a source map that is too large for it to read back.
- * They end in `.js`, because vitest loads each `.mjs` file outside of node_modules, whatever this file says.
- */
-const releasedBundles = /\/build\/released\/.*(durable|gateway)-\w+\.js$/
-
 /** vitest would leave one processor free, which on two doubles the time. */
 const processors = availableParallelism()
 
@@ -39,7 +33,7 @@ export default defineConfig({
   plugins: [compiledSource, translatedExamples],
   test: {
     globalSetup: ["test/compiled.ts"],
-    server: { deps: { external: [compiledFiles, releasedBundles] } },
+    server: { deps: { external: [compiledFiles] } },
     forceRerunTriggers: ["**/src/**/*.ts", "**/package.json"],
     setupFiles: ["test/setup.ts"],
     fakeTimers: { toFake: undefined },

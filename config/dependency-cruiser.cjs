@@ -8,82 +8,63 @@ const ground = ["core"]
 const judged = [...ground, "lab/consistency"]
 const modelled = [...judged, "protocols", "lab/model"]
 const searched = [...modelled, "lab/simulation", "lab/checker"]
-const grounded = [...ground, "edition", "time"]
-const wired = ["codec", "postgres", "network"]
-const shell = [...grounded, "declare", "actor", ...wired, "storage", "protocols"]
-const served = [...shell, "node", "services"]
-const operated = [...served, "contract", "input", "http"]
-const clustered = [...operated, "cluster"]
-const tested = [
-  ...clustered,
-  "durable",
-  "gateway",
-  ...searched,
-  "catalogue",
-  "lab/explorer",
-  "lab/story",
-  "lab/testing",
-  "lab/applications",
-  "lab/benchmark",
-  "client",
-  "server"
-]
+const grounded = [...ground, "edition"]
+const shell = [...grounded, "postgres", "protocols", "network", "actor", "storage"]
+const driven = [...shell, "node", "services/internal"]
+const replicated = [...driven, "services/consensus"]
+const services = ["key-value", "commit", "lock", "detector", "algorithms", "effect-cluster"]
+  .map((name) => `services/${name}`)
+const served = [...replicated, ...services]
+const clustered = [...served, "cluster"]
+const durable = [...clustered, "durable/actors", "durable/tasks", "durable/workflows", "durable/inbox"]
+const told = [...durable, ...searched, "lab/explorer", "lab/story"]
+
+/** The rooms in the order of docs/internals/architecture.md. */
 const rooms = {
-  // the runtime: what a running application loads
   core: [],
-  protocols: ground,
   edition: [],
-  time: ["edition"],
-  declare: ["edition"],
-  actor: [...grounded, "declare", ...wired, "protocols"],
-  codec: [...ground, "edition"],
   postgres: grounded,
-  network: [...grounded, ...wired],
+  protocols: ground,
+  network: [...grounded, "postgres"],
+  actor: [...grounded, "postgres", "protocols", "network"],
   storage: grounded,
   node: shell,
-  services: served,
-  cluster: operated,
-  durable: clustered,
-  gateway: [...clustered, "durable"],
-  // the laboratory: models, their search and simulation, and the checkers of histories
+  "services/internal": [...shell, "node"],
+  "services/consensus": driven,
+  ...Object.fromEntries(services.map((room) => [room, replicated])),
+  cluster: served,
+  "durable/actors": clustered,
+  "durable/tasks": [...clustered, "durable/actors"],
+  "durable/workflows": [...clustered, "durable/actors"],
+  "durable/inbox": durable,
+  "durable/gateway": [...clustered, "durable/actors"],
   "lab/consistency": ground,
   "lab/model": modelled,
   "lab/simulation": modelled,
   "lab/checker": modelled,
-  "lab/story": [...clustered, "durable", ...searched, "lab/explorer"],
-  "lab/testing": [...clustered, "durable", ...searched, "lab/explorer", "lab/story"],
-  "lab/applications": [...clustered, "durable", ...searched, "lab/explorer", "lab/story", "lab/testing"],
-  "lab/benchmark": [...clustered, "durable", ...searched, "lab/explorer", "lab/story", "lab/testing"],
+  "lab/catalogue": searched,
   "lab/explorer": [...served, ...searched],
-  catalogue: searched,
-  // access over HTTP: the contract between a server and its clients, and clients that run no replica
-  contract: [...ground, "edition"],
-  client: [...grounded, "contract"],
-  inspector: [...ground, "edition", "contract"],
-  // the programs: the HTTP server of a node, the simulation of the whole system, the command line, and their input
-  input: [...grounded, ...wired],
-  http: [...served, "input"],
+  "lab/story": told,
+  "lab/testing": told,
+  "lab/applications": [...told, "lab/testing"],
+  "lab/benchmark": [...told, "lab/testing"],
   server: clustered,
-  swarm: tested,
-  cli: [...tested, "swarm"]
+  cli: [...told, "durable/gateway", "lab/catalogue", "lab/testing", "lab/applications", "lab/benchmark", "server"]
 }
 
-/** The eight groups of docs/internals/architecture.md. The table above must allow no import from a later group. */
-const groups = [
-  ["core", "edition", "time", "declare", "codec", "postgres"],
-  ["protocols"],
-  ["network", "storage", "actor", "node"],
-  ["services"],
-  ["input", "http", "contract", "cluster"],
-  ["durable", "gateway"],
-  ["lab", "catalogue"],
-  ["client", "inspector", "server", "swarm", "cli"]
-]
-const groupOf = (room) => groups.findIndex((group) => group.includes(room.split("/")[0]))
+const order = Object.keys(rooms)
 for (const [room, allowed] of Object.entries(rooms)) {
-  if (groupOf(room) < 0) throw new Error(`Add src/${room} to the table \`groups\`.`)
-  const later = allowed.find((other) => groupOf(other) > groupOf(room))
-  if (later !== undefined) throw new Error(`src/${room} must not import src/${later}, which is in a later group.`)
+  const later = allowed.find((other) => order.indexOf(other) > order.indexOf(room))
+  if (later !== undefined) throw new Error(`src/${room} must not import src/${later}, which comes after it.`)
+}
+
+/** Parts of a room that must stay light, such as those that browsers load, and all that they may import from src. */
+const lightParts = {
+  "actor/declare": ["edition"],
+  "network/codec": grounded,
+  "cluster/contract": grounded,
+  "cluster/inspector": [...grounded, "cluster/contract"],
+  "server/client": [...grounded, "cluster/contract"]
 }
 
 /** The folders below the features of durable actors. Each may import those before it, so none imports a feature. */
@@ -101,9 +82,9 @@ const durableCore = [
 ]
 const onCore = (...others) => [...durableCore, ...others]
 
-/** The folders of features in the `internal` folder of a room, and the other features that each may import. */
+/** The parts in the `internal` folder of a room, and the other parts that each may import. */
 const features = {
-  durable: {
+  "durable/actors": {
     ...Object.fromEntries(durableCore.map((folder, index) => [folder, durableCore.slice(0, index)])),
     keys: onCore(),
     fences: onCore(),
@@ -133,29 +114,11 @@ const features = {
       "reminders",
       "transactions"
     ),
-    queues: onCore("collections", "events", "jobs", "operations", "workflows"),
-    tasks: onCore("jobs", "keys", "results"),
-    inbox: onCore("jobs", "operations", "queues", "tasks", "workflows"),
-    "rate-limits": onCore("workflows"),
-    workflows: onCore("deploys", "events", "indexes", "jobs", "keys", "operations", "reminders"),
     admin: onCore("operations"),
     "actor-node": onCore("admin")
   },
-  services: {
-    "cluster-node": [],
-    replica: ["cluster-node"],
-    timelines: [],
-    "key-value": ["cluster-node", "replica"],
-    lock: ["replica"],
-    commit: ["cluster-node", "replica"],
-    "shared-log": ["cluster-node", "replica"],
-    cluster: ["replica"],
-    "mutual-exclusion": [],
-    detector: ["cluster-node"],
-    bulk: [],
-    sort: ["bulk"],
-    graph: ["bulk"]
-  },
+  "services/consensus": { replica: [], timelines: [], "shared-log": ["replica"] },
+  "services/algorithms": { bulk: [], sort: ["bulk"], graph: ["bulk"] },
   network: {
     channels: [],
     memory: ["channels"],
@@ -185,12 +148,9 @@ const features = {
 /** The internal files that other rooms may import: the start of their path, and of the paths of those importers. */
 const shared = {
   "core/internal/": [""],
-  "declare/internal/": [
-    "actor/",
-    "services/ReplicatedStateMachine",
+  "actor/declare/internal/": [
+    "services/consensus/ReplicatedStateMachine",
     "durable/",
-    "gateway/",
-    "swarm/",
     "lab/applications/",
     "lab/testing/DurableActorTest"
   ],
@@ -198,102 +158,93 @@ const shared = {
   "actor/internal/(?!untestedEffect)": [
     "lab/(testing|applications)/",
     "lab/story/values",
-    "services/internal/(cluster|detector|lock)/",
+    "services/(effect-cluster|detector|lock)/internal/",
     "cluster/internal/node",
-    "durable/",
-    "gateway/"
+    "durable/"
   ],
   "network/internal/(channels/|config|tls|version)": ["actor/", "node/", "services/", "durable/", "lab/testing/"],
   "network/internal/tcp/Admission": ["cluster/", "durable/"],
   "network/internal/(faults/links|memory/|tcp/(outbound|sockets|tcp))": ["lab/testing/"],
   "protocols/two-phase-commit/internal/(epochs|following|recovery)": [
-    "services/internal/commit/",
-    "catalogue/checked/"
+    "services/commit/internal/",
+    "lab/catalogue/checked/"
   ],
   "node/internal/identity/": [
-    "services/internal/(replica|commit)/",
-    "services/ReplicatedStateMachine",
+    "services/(consensus/internal/replica|commit/internal)/",
+    "services/consensus/ReplicatedStateMachine",
     "cluster/internal/(pastData|replicaHealth|rivalry|rivals)",
     "server/identity",
-    "swarm/",
     "lab/testing/internal/nodes/"
   ],
   "node/internal/HaltListener": ["cluster/"],
   "node/internal/Problems": ["cluster/", "services/"],
   "node/internal/(?!identity/|HaltListener|Problems)": [
-    "services/internal/(replica|key-value)/",
-    "services/internal/commit/formerLayer",
+    "services/(consensus/internal/replica|key-value/internal)/",
+    "services/commit/internal/formerLayer",
     "lab/testing/internal/actors/Observer"
   ],
   "storage/internal/": [
-    "services/internal/(replica|key-value|sort)/",
-    "durable/internal/stores/",
+    "services/(consensus/internal/replica|key-value/internal|algorithms/internal/sort)/",
+    "durable/actors/internal/stores/",
     "cluster/internal/(storeFolder|oneFolder|unfinishedRestore|fullLog|backup/files)",
     "cli/internal/admin/",
     "lab/testing/internal/Globals"
   ],
-  "services/internal/(replica|key-value)/": [
+  "services/(consensus/internal/replica|key-value/internal)/": [
     "cluster/",
-    "durable/(internal/stores/|DiskActorStore)",
-    "http/prometheus",
+    "services/",
+    "durable/actors/(internal/stores/|DiskActorStore)",
     "server/",
-    "swarm/",
     "cli/internal/admin/",
     "lab/testing/internal/(states/|Globals)"
   ],
-  "services/internal/timelines/": ["cluster/", "durable/internal/hosts/"],
-  "services/internal/cluster/(entityActor|occupancy|rpc)": ["durable/ActorEntity"],
-  "services/internal/cluster-node/": ["cluster/", "durable/"],
-  "services/internal/shared-log/(name|postgres/errors|postgres/service)": ["cluster/internal/(postgres|backup/)"],
-  "services/internal/(commit/storeCodec|lock/machine|shared-log/(import|postgres/(statements|tables)))": [
-    "cluster/internal/backup/"
-  ],
+  "services/consensus/internal/timelines/": ["cluster/", "durable/actors/internal/hosts/"],
+  "services/effect-cluster/internal/(entityActor|occupancy|rpc)": ["durable/actors/ActorEntity"],
+  "services/internal/": ["services/", "cluster/", "durable/"],
+  "services/consensus/internal/shared-log/(name|postgres/errors|postgres/service)": ["cluster/internal/(postgres|backup/)"],
+  "services/(commit/internal/storeCodec|lock/internal/machine)": ["cluster/internal/backup/"],
+  "services/consensus/internal/shared-log/(import|postgres/(statements|tables))": ["cluster/internal/backup/"],
   "cluster/internal/simulated": [
-    "durable/(ActorNode|internal/actor-node/store)",
+    "durable/actors/(ActorNode|internal/actor-node/store)",
     "lab/(testing|benchmark)/",
-    "swarm/Deployment"
   ],
-  "cluster/internal/algorithms": ["durable/", "server/member", "lab/testing/internal/nodes/", "swarm/"],
-  "cluster/internal/(members|purpose)": ["durable/", "lab/testing/", "swarm/"],
-  "cluster/internal/(harnessed|Services)": ["durable/", "server/member", "swarm/", "lab/benchmark/"],
+  "cluster/internal/algorithms": ["durable/", "server/member", "lab/testing/internal/nodes/",],
+  "cluster/internal/(members|purpose)": ["durable/", "lab/testing/",],
+  "cluster/internal/(harnessed|Services)": ["durable/", "server/member", "lab/benchmark/"],
   "cluster/internal/(?!simulated|algorithms|members|purpose|harnessed|Services)": [
     "durable/",
     "server/member",
-    "swarm/",
     "cli/internal/(actors|admin|node)/"
   ],
-  "durable/internal/(actor-node/|stores/archive/)": ["swarm/", "cli/internal/actors/"],
-  "durable/internal/journal/": ["lab/"],
-  "durable/internal/attachments": ["lab/applications/", "lab/testing/", "swarm/"],
+  "durable/actors/internal/(actor-node/|stores/archive/)": [ "cli/internal/actors/"],
+  "durable/actors/internal/journal/": ["durable/", "lab/"],
+  "durable/actors/internal/attachments": ["durable/", "lab/applications/", "lab/testing/",],
   "lab/explorer/internal/page/": ["lab/story/", "lab/benchmark/"],
-  "durable/internal/(?!actor-node/|stores/archive/|journal/|attachments)": [
+  "durable/(?!gateway)[^/]+/internal/(?!actor-node/|stores/archive/|journal/|attachments)": [
+    "durable/",
     "cli/internal/actors/(purge|states|tasks)", // they read stored formats without a node
     "lab/applications/",
     "lab/testing/internal/durable/",
-    "swarm/",
-    "gateway/",
     "lab/testing/internal/Globals"
   ],
-  "gateway/internal/": ["swarm/"],
-  "lab/testing/internal/": ["swarm/", "lab/applications/", "lab/benchmark/"],
+  "lab/testing/internal/": [ "lab/applications/", "lab/benchmark/"],
   "lab/benchmark/internal/": ["cli/"],
-  "client/internal/(failures|requests)": ["cli/internal/admin/"],
+  "server/client/internal/(failures|requests)": ["cli/internal/admin/"],
   "lab/applications/internal/(check|types)": ["lab/testing/Vitest"],
   "lab/applications/internal/portable": ["cli/"],
   "lab/checker/internal/(liveness/|search/|space/Space|tables/)": ["lab/applications/internal/search/"],
-  "services/internal/sort/scratchFile": ["swarm/"],
-  "services/internal/sort/replaceFile": ["cli/internal/output/"],
+  "services/algorithms/internal/sort/replaceFile": ["cli/internal/output/"],
   "lab/checker/internal/space/premises": ["cli/internal/check/"],
   "lab/checker/internal/vacuity": ["cli/Verify"],
   "lab/checker/internal/validation": ["cli/internal/models/"],
-  "lab/consistency/internal/registerHistory": ["lab/explorer/", "catalogue/published/"],
+  "lab/consistency/internal/registerHistory": ["lab/explorer/", "lab/catalogue/published/"],
   "lab/model/internal/Hooks": ["lab/(checker|explorer|simulation)/"],
   "lab/model/internal/TimerBudget": ["lab/(checker|simulation)/"],
   "lab/model/internal/Flight": ["lab/(checker|explorer)/"],
   "lab/model/internal/(?!Flight|Hooks|TimerBudget)": ["lab/checker/"]
 }
 
-const pure = "^src/(core|protocols|lab/(model|simulation|checker|consistency)|catalogue)/"
+const pure = "^src/(core|protocols|lab/(model|simulation|checker|consistency|catalogue))/"
 
 /** The simulator can run in worker threads of Node. Only the files that start there may import modules of Node. */
 const pureExceptions = "^src/lab/simulation/worker/"
@@ -307,12 +258,12 @@ const fiberInternals = [
 
 /** The files that may use fiber internals: two of the actors, one of the client, the runtime of `lab/testing`, and its reports. */
 const fiberOwners =
-  "^src/(edition/|actor/internal/(fiber|actorFiber)\\.ts|client/internal/callers\\.ts|lab/testing/internal/|lab/story/values\\.ts)"
+  "^src/(edition/|actor/internal/(fiber|actorFiber)\\.ts|server/client/internal/callers\\.ts|lab/testing/internal/|lab/story/values\\.ts)"
 
 /** `it.check` runs a check of actors, which builds on the rest of `lab/testing`. */
 const vitest = "^src/lab/testing/Vitest\\.ts$"
 
-const gatewayClient = "^src/gateway/(ActorClient|internal/(client/|rpc/group|routes/wire))"
+const gatewayClient = "^src/durable/gateway/(ActorClient|internal/(client/|rpc/group|routes/wire))"
 
 /** The check of Effect's version runs actors, and precedes the opening of a folder or a port. */
 const versionCheck = ["^src/actor/internal/untestedEffect\\.ts$"]
@@ -326,6 +277,14 @@ const direction = Object.entries(rooms).map(([room, allowed]) => ({
     ? { path: [`^src/${room}/`, vitest] }
     : { path: `^src/${room}/`, pathNot: vitest },
   to: { path: "^src/", pathNot: [`^src/(${[room, ...allowed].join("|")})/`, ...alsoAllowed[room] ?? []] }
+}))
+
+const lightRules = Object.entries(lightParts).map(([part, allowed]) => ({
+  name: "light-part",
+  comment: `src/${part} may import only: ${[part, ...allowed].join(", ")}`,
+  severity: "error",
+  from: { path: `^src/${part}/` },
+  to: { path: "^src/", pathNot: `^src/(${[part, ...allowed].join("|")})/` }
 }))
 
 const featureRules = Object.entries(features).flatMap(([room, table]) => [
@@ -346,7 +305,7 @@ const featureRules = Object.entries(features).flatMap(([room, table]) => [
 ])
 
 /** `$1` is the room of the importer. */
-const ofRoom = "^src/((?:lab/)?[^/]+)/"
+const ofRoom = `^src/(${order.join("|")})/`
 const foreignInternals = "Use the public modules of the other room, or add the import to the table `shared`."
 const internalRules = [
   {
@@ -369,6 +328,7 @@ const internalRules = [
 module.exports = {
   forbidden: [
     ...direction,
+    ...lightRules,
     ...featureRules,
     ...internalRules,
     {
@@ -377,9 +337,9 @@ module.exports = {
         "The core of durable actors reaches features only through Feature.ts, and not through their list or the node.",
       severity: "error",
       from: {
-        path: `^src/durable/internal/(Feature\\.ts|(${durableCore.filter((one) => one !== "calls").join("|")})/)`
+        path: `^src/durable/actors/internal/(Feature\\.ts|(${durableCore.filter((one) => one !== "calls").join("|")})/)`
       },
-      to: { path: "^src/durable/internal/(features|node)\\.ts$" }
+      to: { path: "^src/durable/actors/internal/(features|node)\\.ts$" }
     },
     {
       name: "known-room",
@@ -393,20 +353,20 @@ module.exports = {
       comment: "The index modules export only what users may import, so neither internal modules nor the command line.",
       severity: "error",
       from: { path: "^src/[^/]+\\.ts$" },
-      to: { path: "^src/(cli/|.*/internal/)", pathNot: "^src/gateway/internal/onDemand\\.ts$" }
+      to: { path: "^src/(cli/|.*/internal/)", pathNot: "^src/durable/gateway/internal/onDemand\\.ts$" }
     },
     {
       name: "entry-durable",
       comment: "synod/durable exports only modules of the runtime.",
       severity: "error",
       from: { path: "^src/durable\\.ts$" },
-      to: { pathNot: `^src/(${["durable", ...served].join("|")})/` }
+      to: { pathNot: `^src/(${["durable/actors", "durable/tasks", ...served].join("|")})/` }
     },
     {
       name: "declarations",
       comment: "Declarations run everywhere, so they import only Effect.",
       severity: "error",
-      from: { path: "^src/declare[/.]" },
+      from: { path: "^src/(actor/declare/|declare\\.ts)" },
       to: { pathNot: ["^src/", "(^|/)effect/"] }
     },
     {
@@ -414,7 +374,7 @@ module.exports = {
       comment: "synod/lab and synod/testing do not load the catalogue, also not through another index module.",
       severity: "error",
       from: { path: "^src/(lab|testing)\\.ts$" },
-      to: { path: "^src/(catalogue/|(catalogue|index)\\.ts$)" }
+      to: { path: "^src/(lab/catalogue/|(catalogue|index)\\.ts$)" }
     },
     {
       name: "optional-peers",
@@ -435,7 +395,7 @@ module.exports = {
       name: "browser",
       comment: "The client and the contract also run in browsers, so only NodeHttp.ts may import modules of Node.",
       severity: "error",
-      from: { path: "^src/(client|contract)/", pathNot: "^src/client/NodeHttp\\.ts$" },
+      from: { path: "^src/(server/client|cluster/contract)/", pathNot: "^src/server/client/NodeHttp\\.ts$" },
       to: { path: ["^[^/.]+$", "^[^/.]+/promises$", "@effect/platform-node/"] }
     },
     {
@@ -443,14 +403,14 @@ module.exports = {
       comment: "The client of a gateway runs in browsers, so it must not import the server or the runtime.",
       severity: "error",
       from: { path: gatewayClient },
-      to: { pathNot: [gatewayClient, "^src/(core|declare|edition|time)/", "/(effect|@effect/platform)/"] }
+      to: { pathNot: [gatewayClient, "^src/(core|actor/declare|edition)/", "/(effect|@effect/platform)/"] }
     },
     {
       name: "gateway-hooks",
       comment: "The hooks run in browsers too. They add only React to the client.",
       severity: "error",
-      from: { path: "^src/gateway/React\\.ts$" },
-      to: { pathNot: [gatewayClient, "^src/declare/", "/react/"] }
+      from: { path: "^src/durable/gateway/React\\.ts$" },
+      to: { pathNot: [gatewayClient, "^src/actor/declare/", "/react/"] }
     },
     {
       name: "fiber-internals",
@@ -492,7 +452,7 @@ module.exports = {
       name: "declared",
       comment: "src may import only dependencies and peer dependencies, because users do not install devDependencies.",
       severity: "error",
-      from: { path: "^src/", pathNot: "^src/inspector/" }, // it is bundled with its dependencies
+      from: { path: "^src/", pathNot: "^src/cluster/inspector/" }, // it is bundled with its dependencies
       to: { dependencyTypes: ["npm-dev", "npm-no-pkg", "npm-unknown"], dependencyTypesNot: ["npm", "npm-peer"] }
     },
     {

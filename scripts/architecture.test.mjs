@@ -9,38 +9,36 @@ import { fileURLToPath } from "node:url"
 
 const root = fileURLToPath(new URL("..", import.meta.url))
 
+const services = ["key-value", "commit", "lock", "detector", "algorithms", "effect-cluster"]
+  .map((name) => `services/${name}`)
 const arrows = {
-  cli: ["swarm"],
-  swarm: ["lab/applications", "lab/benchmark", "catalogue", "client", "server", "gateway"],
-  gateway: ["durable"],
+  cli: ["lab/applications", "lab/benchmark", "lab/catalogue", "server", "durable/gateway"],
   server: ["cluster"],
-  http: ["services", "input"],
-  inspector: ["contract"],
-  input: ["network"],
-  client: ["contract", "time"],
-  contract: ["core", "edition"],
-  "lab/explorer": ["services", "lab/simulation", "lab/checker"],
-  "lab/story": ["lab/explorer", "durable"],
+  "lab/explorer": [...services, "lab/simulation", "lab/checker"],
+  "lab/story": ["lab/explorer", "durable/inbox"],
   "lab/testing": ["lab/story"],
   "lab/applications": ["lab/testing"],
   "lab/benchmark": ["lab/testing"],
-  catalogue: ["lab/simulation", "lab/checker"],
+  "lab/catalogue": ["lab/simulation", "lab/checker"],
   "lab/simulation": ["lab/model"],
   "lab/checker": ["lab/model"],
   "lab/model": ["protocols", "lab/consistency"],
   "lab/consistency": ["core"],
-  durable: ["cluster"],
-  cluster: ["http", "contract"],
-  services: ["node", "protocols"],
-  node: ["actor", "network", "storage"],
-  actor: ["network", "protocols", "declare"],
-  declare: ["edition"],
-  network: ["codec", "postgres"],
-  codec: ["core", "edition"],
-  postgres: ["core", "time"],
-  storage: ["core", "time"],
+  "durable/gateway": ["durable/actors"],
+  "durable/inbox": ["durable/tasks", "durable/workflows"],
+  "durable/workflows": ["durable/actors"],
+  "durable/tasks": ["durable/actors"],
+  "durable/actors": ["cluster"],
+  cluster: services,
+  ...Object.fromEntries(services.map((room) => [room, ["services/consensus"]])),
+  "services/consensus": ["services/internal"],
+  "services/internal": ["node"],
+  node: ["actor", "storage"],
+  actor: ["network", "protocols"],
+  network: ["postgres"],
+  postgres: ["core", "edition"],
+  storage: ["core", "edition"],
   protocols: ["core"],
-  time: ["edition"],
   edition: [],
   core: []
 }
@@ -52,7 +50,7 @@ const pureRooms = [
   "lab/simulation",
   "lab/checker",
   "lab/consistency",
-  "catalogue"
+  "lab/catalogue"
 ]
 /** Returns the name of a room for use in the name of a file or rule. */
 const flat = (room) => room.replace("/", "-")
@@ -82,6 +80,7 @@ for (const room of rooms) {
   file(`src/${room}/Room.ts`)
   for (const other of rooms.filter((name) => name !== room)) {
     const rules = reachable(room).has(other) ? [] : [`direction-${flat(room)}`]
+    if (other === "services/internal" && !/^(services|cluster|durable)\b/.test(room)) rules.push("foreign-internals")
     const target = `${room.includes("/") ? "../.." : ".."}/${other}/Room.js`
     file(`src/${room}/To-${flat(other)}.ts`, target, ...rules)
     typeOnly(`src/${room}/TypesTo-${flat(other)}.ts`, target, "it", ...rules)
@@ -92,17 +91,17 @@ for (const room of pureRooms) {
   file(`src/${room}/UsesNode.ts`, "node:fs", "pure")
   file(`src/${room}/UsesPackage.ts`, "crc-32", "pure")
 }
-for (const room of ["client", "contract"]) {
+for (const room of ["server/client", "cluster/contract"]) {
   file(`src/${room}/UsesHttp.ts`, "@effect/platform/HttpClient")
   file(`src/${room}/UsesNode.ts`, "node:buffer", "browser")
   file(`src/${room}/UsesNodePlatform.ts`, "@effect/platform-node/NodeHttpClient", "browser")
 }
-file("src/gateway/ActorClient.ts", "../durable/Room.js", "gateway-client")
-file("src/gateway/React.ts", "../durable/Room.js", "gateway-hooks")
-file("src/services/ActorEntity.ts", "../durable/Room.js", "direction-services")
+file("src/durable/gateway/ActorClient.ts", "../actors/Room.js", "gateway-client")
+file("src/durable/gateway/React.ts", "../actors/Room.js", "gateway-hooks")
+file("src/server/client/Heavy.ts", "../Room.js", "light-part")
 file("src/lab/testing/Vitest.ts", "../applications/Room.js")
-file("src/declare/UsesSchema.ts", "effect/Schema")
-file("src/declare/UsesNode.ts", "node:buffer", "declarations")
+file("src/actor/declare/UsesSchema.ts", "effect/Schema")
+file("src/actor/declare/UsesNode.ts", "node:buffer", "declarations")
 file("src/lab/simulation/worker/main.ts", "node:worker_threads")
 file("src/actor/internal/fiber.ts", "effect/Fiber")
 file("src/actor/internal/actorFiber.ts", "effect/Runtime")
@@ -112,18 +111,18 @@ for (const name of ["Fiber", "FiberId", "Scheduler", "Supervisor"]) {
   file(`src/actor/internal/uses${name}.ts`, `effect/${name}`, "fiber-internals")
   typeOnly(`src/node/uses${name}.ts`, `effect/${name}`, name === "Fiber" ? "RuntimeFiber" : name, "fiber-internals")
 }
-file("src/services/internal/replica/host.ts")
-file("src/services/internal/lock/session.ts", "../replica/host.js")
-file("src/services/internal/replica/upward.ts", "../lock/session.js", "feature")
-file("src/services/internal/commit/sideways.ts", "../lock/session.js", "feature")
-file("src/services/internal/attic/box.ts", "../replica/host.js", "known-feature")
-file("src/durable/internal/jobs/Jobs.ts")
-file("src/durable/internal/features.ts", "./jobs/Jobs.js")
-file("src/durable/internal/step/withJobs.ts", "../jobs/Jobs.js", "feature")
-file("src/durable/internal/activation/withList.ts", "../features.js", "durable-core")
-file("src/server/status.ts", "../services/internal/replica/host.js")
-file("src/server/locks.ts", "../services/internal/lock/session.js", "foreign-internals")
-file("src/lab/explorer/Peek.ts", "../../services/internal/replica/host.js", "foreign-internals")
+file("src/services/consensus/internal/replica/host.ts")
+file("src/services/lock/internal/session.ts", "../../consensus/internal/replica/host.js")
+file("src/services/consensus/internal/shared-log/link.ts", "../replica/host.js")
+file("src/services/consensus/internal/replica/upward.ts", "../shared-log/link.js", "feature")
+file("src/services/consensus/internal/attic/box.ts", "../replica/host.js", "known-feature")
+file("src/durable/actors/internal/jobs/Jobs.ts")
+file("src/durable/actors/internal/features.ts", "./jobs/Jobs.js")
+file("src/durable/actors/internal/step/withJobs.ts", "../jobs/Jobs.js", "feature")
+file("src/durable/actors/internal/activation/withList.ts", "../features.js", "durable-core")
+file("src/server/status.ts", "../services/consensus/internal/replica/host.js")
+file("src/server/locks.ts", "../services/lock/internal/session.js", "foreign-internals")
+file("src/lab/explorer/Peek.ts", "../../services/consensus/internal/replica/host.js", "foreign-internals")
 file("src/network/Barrel.ts", "effect", "effect-leaf-modules")
 file("src/network/Leaf.ts", "effect/Effect")
 file("src/network/Socket.ts", "node:net")
@@ -132,16 +131,16 @@ file("src/storage/Second.ts", "./First.js")
 file("src/storage/internal/store.ts", "./types.js", "no-circles")
 typeOnly("src/storage/internal/types.ts", "./store.js", "it")
 file("src/storage/Nowhere.ts", "./Absent.js", "resolvable")
-file("src/services/Peer.ts", "@effect/platform/FileSystem")
-file("src/services/DevOnly.ts", "yaml", "declared")
-file("src/services/Optional.ts", "@effect/cluster/Entity")
-file("src/three.ts", "./services/Optional.js", "optional-peers")
-file("src/services/FromTest.ts", "../../test/setup.js", "inside-src")
+file("src/services/lock/Peer.ts", "@effect/platform/FileSystem")
+file("src/services/lock/DevOnly.ts", "yaml", "declared")
+file("src/services/lock/Optional.ts", "@effect/cluster/Entity")
+file("src/three.ts", "./services/lock/Optional.js", "optional-peers")
+file("src/services/lock/FromTest.ts", "../../../test/setup.js", "inside-src")
 file("test/setup.ts")
 file("src/cellar/Wine.ts", "../core/Room.js", "known-room")
 file("src/index.ts", "./actor/Room.js")
 file("src/durable.ts", "./lab/model/Room.js", "entry-durable")
-file("src/lab.ts", "./catalogue/Room.js", "entry-lab")
+file("src/lab.ts", "./lab/catalogue/Room.js", "entry-lab")
 file("src/one.ts", "./actor/internal/fiber.js", "barrel")
 file("src/two.ts", "./cli/Room.js", "barrel")
 

@@ -1,6 +1,7 @@
 // Runs an example with the library from src, without a build: npm run example -- NAME
 // It runs the form for Effect 3, which needs neither Node.js 22 nor the packages of Effect 4.
 import { build } from "esbuild"
+import { aliasesTo } from "./package/manifest.mjs"
 import { spawnSync } from "node:child_process"
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
@@ -22,7 +23,7 @@ if (!names.includes(name)) {
     platform: "node",
     format: "esm",
     target: "node20",
-    alias: { synod: "./src" },
+    alias: aliasesTo("./src"),
     packages: "external",
     plugins: [withInspector, examplesForEffect3],
     logLevel: "error"

@@ -3,7 +3,7 @@
 // The exit status is 1 if a bug is not found.
 // usage: node scripts/planted-bugs.mjs [--seeds 1..1000] [--strategy mixed|random] [--cpu SECONDS] [--gate | --renew] [NAME...]
 // --seeds     the range of seeds. Seeds that do not draw what a bug needs are skipped.
-// --strategy  as for `synod simulate`. The saved seeds are those of mixed, the default.
+// --strategy  as for `npm run swarm`. The saved seeds are those of mixed, the default.
 // --cpu       the seconds of processor time after which the search ends
 // --gate      plants the bugs of planted-bugs/seeds.json, and tries their saved seeds first
 // --renew     searches these bugs again, or the named ones, and saves their seeds

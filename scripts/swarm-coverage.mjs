@@ -18,21 +18,21 @@ const { values } = parseArgs({
 const [from, to = from] = values.seeds.split("..").map(Number)
 if (!(from >= 1 && to >= from)) throw new RangeError(`--seeds expects a range such as 1..1000, got ${values.seeds}`)
 
-const measured = /^(services|node|actor|server)\//
+const measured = /^src\/(services|node|actor|server)\//
 
 /** The code that only talks to a real system: a database, files, threads, TLS or the command line. */
 const adapters = [
   /(Postgres|Etcd)\w+\.js$|\/(postgres|etcd)\//,
-  /\/lmdb\/(file|check)\.js$|\/key-value\/(\w*[iI]nspection|identityFile|releasesFile)\.js$/,
+  /\/lmdb\/(file|check)\.js$|\/key-value\/internal\/(\w*[iI]nspection|identityFile)\.js$/,
   /\/sort\/(scratchFile|replaceFile)\.js$/,
-  /^server\/(config|security\/secrets)\.js$/
+  /^src\/server\/(config|security\/secrets)\.js$/
 ]
 
 // Each module stays a file, so that one which the swarm never loads counts as missed.
 const outdir = join(root, "build", `swarm-coverage-${process.pid}`)
 const { metafile } = await build({
-  entryPoints: [join(root, "src/**/*.ts")],
-  outbase: join(root, "src"),
+  entryPoints: ["src/**/*.ts", "test/swarm/**/*.ts"],
+  outbase: root,
   outdir,
   format: "esm",
   target: "es2022",
@@ -49,7 +49,7 @@ const run = async () => {
   await session.post("Profiler.enable")
   await session.post("Profiler.startPreciseCoverage", { callCount: true, detailed: true })
   const { runPromise } = await import("effect/Effect")
-  const { runRange } = await import(pathToFileURL(join(outdir, "swarm/run.js")).href)
+  const { runRange } = await import(pathToFileURL(join(outdir, "test/swarm/run.js")).href)
   for (let seed = from; seed <= to; seed++) {
     const [{ violations: [first] }] = await runPromise(runRange({ from: seed, to: seed }))
     if (first === undefined) continue
@@ -81,7 +81,7 @@ try {
   for (const path of Object.keys(metafile.outputs).map((output) => join(root, output))) {
     const name = relative(outdir, path).replaceAll("\\", "/")
     if (!/(?<!\.e4)\.js$/.test(name) || !measured.test(name) || adapters.some((adapter) => adapter.test(name))) continue
-    files.push({ file: `src/${name.replace(/js$/, "ts")}`, ...await branchesOf(path, counts) })
+    files.push({ file: name.replace(/js$/, "ts"), ...await branchesOf(path, counts) })
   }
 } finally {
   rmSync(outdir, { recursive: true })

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { existsSync, readdirSync, readFileSync } from "node:fs"
 
-const source = (path: string) => new URL(`../src/${path}`, import.meta.url)
+const source = (path: string) => new URL(path.startsWith("test/") ? `../${path}` : `../src/${path}`, import.meta.url)
 const page = readFileSync(new URL("../docs/internals/architecture.md", import.meta.url), "utf8")
 const named = [...page.matchAll(/`(?!(?:synod|dist|effect4?|house)\/)([\w/-]+)`/g)].map(([, path]) => path!)
 
@@ -19,10 +19,12 @@ describe("the page on the architecture", () => {
 
   it.each([
     "",
-    "services/internal/",
-    "services/internal/replica/",
+    "services/",
+    "services/consensus/internal/",
+    "services/consensus/internal/replica/",
+    "durable/",
     "network/internal/",
-    "codec/",
+    "network/codec/",
     "server/",
     "cli/internal/",
     "lab/checker/internal/"

@@ -46,7 +46,7 @@ const compile = (): void => {
     })
   }
   const bundle = `${folder}${bundleName}.js`
-  const edited = Math.max(...namesIn(`${src}inspector`).map((name) => changedAt(`${src}inspector/${name}`)))
+  const edited = Math.max(...namesIn(`${src}cluster/inspector`).map((name) => changedAt(`${src}cluster/inspector/${name}`)))
   if (stale.includes(path.normalize(bundleName)) || changedAt(bundle) <= edited) {
     fs.writeFileSync(bundle, bundleSource())
   }
@@ -61,10 +61,6 @@ export const setup = (project: TestProject): void => {
   project.onTestsRerun(compile)
 }
 
-/** In the copy for Effect 4 the swarm imports the adapters of the tests, which only vitest can load. */
-const needsVitest = (file: string): boolean =>
-  file.startsWith(path.join(src, "swarm", path.sep)) && fs.existsSync(`${src}edition/effect/Effect.ts`)
-
 /** Resolves `synod` and relative imports of src to the compiled files. */
 export const compiledSource: Plugin = {
   name: "compiled source",
@@ -74,7 +70,7 @@ export const compiledSource: Plugin = {
     if (id.startsWith("synod/")) return `${folder}${sourceOf(id.slice("synod/".length))}.js`
     if (!id.startsWith(".") || importer === undefined) return undefined
     const file = path.resolve(path.dirname(importer), id)
-    if (!file.startsWith(src) || needsVitest(file)) return undefined
+    if (!file.startsWith(src)) return undefined
     return folder + file.slice(src.length).replace(/\.ts$/, ".js")
   }
 }

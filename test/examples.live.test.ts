@@ -1,5 +1,6 @@
 /** Runs every program in examples/ on Effect 3, and compares its output with its last comment. */
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
+import { aliasesTo } from "../scripts/package/manifest.mjs"
 import { build } from "esbuild"
 import { execFile } from "node:child_process"
 import fs from "node:fs"
@@ -24,7 +25,7 @@ beforeAll(async () => {
     platform: "node",
     format: "esm",
     target: "node20",
-    alias: { synod: "./src" },
+    alias: aliasesTo("./src"),
     plugins: [examplesForEffect3],
     external: ["fs-native-extensions"],
     // a name that no module of the bundle uses

@@ -3,6 +3,7 @@ import { build, type Plugin } from "esbuild"
 import * as path from "node:path"
 import { fileURLToPath, pathToFileURL } from "node:url"
 import { examplesForEffect3 } from "../scripts/package/effect3.mjs"
+import { sourceOf } from "../scripts/package/manifest.mjs"
 import { repository } from "./edition/repository.js"
 
 const root = fileURLToPath(new URL("../", import.meta.url))
@@ -14,7 +15,7 @@ const compiled = (name: string) => ({ path: pathToFileURL(path.join(root, "build
 const withCompiledSource: Plugin = {
   name: "compiled source",
   setup: ({ onResolve }) => {
-    onResolve({ filter: /^synod(\/|$)/ }, ({ path: id }) => compiled(`${id.slice("synod/".length) || "index"}.js`))
+    onResolve({ filter: /^synod(\/|$)/ }, ({ path: id }) => compiled(`${sourceOf(id.slice("synod/".length) || "index")}.js`))
     onResolve({ filter: /^\./ }, ({ path: id, resolveDir }) => {
       const file = path.resolve(resolveDir, id)
       return file.startsWith(src) ? compiled(file.slice(src.length)) : undefined

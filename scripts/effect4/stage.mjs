@@ -2,7 +2,7 @@
 // - A file `name.e4.ts` replaces `name.ts`. Its imports of Effect stay as they are.
 // - In other files, an import of `effect/X` goes to the adapter `src/edition/effect/X.e4.ts` if that exists, and an
 //   import of `@effect/package/X` to `src/edition/effect/package/X.e4.ts`.
-// - Tests and the swarm prefer the adapters in `test/edition/effect`, which add the names that only they use.
+// - Tests prefer the adapters in `test/edition/effect`, which add the names that only they use.
 // - The examples are written for Effect 4, and stay as they are.
 // - Node.js itself loads a file `name.fixture.mjs` in a thread, so that gets the compiled adapters of src.
 import { spawnSync } from "node:child_process"
@@ -59,7 +59,7 @@ const isFixture = (file) => file.endsWith(".fixture.mjs")
 const redirected = (text, file, sources) =>
   text.replaceAll(imports, (module) => {
     const name = module === "effect" ? "index" : module.slice(module.indexOf("/") + 1)
-    const adapter = (/^src\/(?!swarm\/)/.test(file) || isFixture(file) ? ["src"] : ["test", "src"])
+    const adapter = (file.startsWith("src/") || isFixture(file) ? ["src"] : ["test", "src"])
       .map((folder) => `${folder}/edition/effect/${name}`).find((path) => sources.has(`${path}.ts`))
     if (adapter === undefined) return module
     const path = posix.relative(posix.dirname(file), isFixture(file) ? `build/${adapter}` : adapter)

@@ -15,7 +15,7 @@ import process from "node:process"
 import { parseArgs } from "node:util"
 import { checkOverloads } from "../package/editor.mjs"
 import { checkLoads } from "../package/loads.mjs"
-import { root } from "../package/manifest.mjs"
+import { aliasesTo, root } from "../package/manifest.mjs"
 import { install, stage, staged } from "./stage.mjs"
 import { installed, linked } from "./verify/applications.mjs"
 import { benchmarks } from "./verify/benchmarks.mjs"
@@ -120,7 +120,7 @@ const swarm = async (seeds) => {
     stdin: { contents, resolveDir: staged },
     outfile,
     tsconfig,
-    alias: { synod: join(staged, "src") },
+    alias: aliasesTo(join(staged, "src")),
     ...options
   })
   await node([outfile], staged)

@@ -37,7 +37,7 @@ export const writeDeclarations = async (home, modules, rewrite = (text) => text)
     const file = join(home, "dist", `${name}.d.ts`)
     mkdirSync(dirname(file), { recursive: true })
     // no name of such a module is public, so nobody reads its comments
-    const isHidden = /^((cluster|durable|services|lab\/\w+)\/internal|protocols\/durable-actors)\//.test(name) &&
+    const isHidden = /^((cluster|durable|services|lab)\/([\w-]+\/)?internal|protocols\/durable-actors)\//.test(name) &&
       !text.includes("@since")
     writeFileSync(file, withTabs(isHidden ? text.replaceAll(/^ *\/\*\*[^]*?\*\/\n/gm, "") : text))
   }

@@ -31,9 +31,7 @@ const programs = {
   "cli/workload": "src/cli/internal/demo/workload.ts"
 }
 
-const commandFolders = ["src/cli", "src/server"]
-
-const isOfCommand = (home, id) => commandFolders.some((folder) => id.startsWith(join(home, folder) + sep))
+const isOfCommand = (home, id) => /^(cli\/|server\/(?!client\/))/.test(nameOf(home, id))
 
 const write = (home, name, text) => {
   const file = join(home, "dist", name)
@@ -48,6 +46,9 @@ const reached = (first, getModuleInfo) => {
   return ids
 }
 
+/** Subfolders that some programs load without the rest of their folder. */
+const separateParts = ["declare", "time", "contract", "http", "input", "gateway"]
+
 /**
  * Returns the joined file of each module that `synod` imports. Other modules may need optional packages, and remain
  * apart. Each folder has up to three files, so that a module loads Effect and Schema only if it needs them. What
@@ -61,8 +62,7 @@ const filesOf = (home, getModuleInfo) => {
     if (!isAbsolute(id) || rest.length === 0) continue
     const packages = [...reached(id, getModuleInfo)].filter((other) => !isAbsolute(other))
     const weight = packages.length === 0 ? "pure" : packages.includes("effect/Schema") ? "schema" : "effect"
-    // the checker does not need the explorer, and the public modules of the codecs are in `network`
-    const folder = rest[0] === "explorer" ? rest[0] : room === "codec" ? "network" : room
+    const folder = separateParts.includes(rest[0]) ? rest[0] : room
     files.set(id, `${folder}-${weight}${durable.has(id) ? "" : "-rest"}`)
   }
   return files

@@ -7,9 +7,11 @@ import process from "node:process"
 
 /** The sources that durable actors do not need. Replicas share a few small files with Paxos and PBFT, and hosts one with their clients. */
 const unrelated = [
-  /^(lab|catalogue|server|swarm|cli|client|gateway|http|postgres|(cluster|durable)\/internal\/admin)\//,
-  /^contract\/(?!actors\/groups\.ts)/,
-  /^services\/(?!internal\/(replica|cluster-node|timelines)\/|(DiskState|Raft|ReplicaOptions|ReplicatedStateMachine|StateMachine)\.ts)/,
+  /^(lab|server|cli|postgres|cluster\/(http|internal\/admin))\//,
+  /^durable\/(gateway|actors\/internal\/admin)\//,
+  /^cluster\/contract\/(?!actors\/groups\.ts)/,
+  /^services\/(?!internal\/|consensus\/)/,
+  /^services\/consensus\/(?!internal\/(replica|timelines)\/|(DiskState|Raft|ReplicaOptions|ReplicatedStateMachine|StateMachine)\.ts)/,
   /^protocols\/(?!(actor-session|durable-actors|failure-detector|raft|replication|transactions|paxos|multi-paxos|pbft)\/)/
 ]
 
@@ -40,7 +42,7 @@ const sameModules = `
 /** Returns a line with the loaded bytes, or throws. `home` is the folder of an installed package. */
 export const checkLoads = (home) => {
   const { size, sources } = loadedBy(home, "durable")
-  if (!sources.includes("durable/DurableActor.ts")) throw new Error("the source maps of synod/durable are incomplete")
+  if (!sources.includes("durable/actors/DurableActor.ts")) throw new Error("the source maps of synod/durable are incomplete")
   const surplus = sources.filter((source) => unrelated.some((pattern) => pattern.test(source)))
   if (surplus.length > 0) {
     throw new Error(`synod/durable loads ${surplus.length} unrelated modules: ${surplus.slice(0, 10).join(", ")}`)

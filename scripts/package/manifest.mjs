@@ -16,7 +16,7 @@ export const namesIn = (folder, extension) =>
 
 /**
  * Returns the modules that users can import. `synod/PATH` is the file dist/PATH.js, and has the names of src/SOURCE.ts.
- * The two differ where a module lies in the folder of its feature, as `services/key-value/KeyValue` does.
+ * The two differ where a module lies in the folder of its feature, as that of "synod/services/KeyValue" does.
  */
 export const publicModules = (exports = manifest.exports) =>
   Object.values(exports).filter((to) => to.default !== undefined).map((to) => ({
@@ -28,3 +28,9 @@ export const publicModules = (exports = manifest.exports) =>
 export const sourceOf = (path) => sources.get(path) ?? path
 
 const sources = new Map(publicModules().map(({ path, source }) => [path, source]))
+
+/** Returns the option `alias` of esbuild that takes `synod` from src, or from a folder with its compiled files. */
+export const aliasesTo = (folder) => ({
+  synod: folder,
+  ...Object.fromEntries([...sources].map(([path, source]) => [`synod/${path}`, `${folder}/${source}`]))
+})

@@ -1,4 +1,4 @@
-/** Backups of whole nodes. `synod simulate system` draws them with faults. */
+/** Backups of whole nodes. `npm run swarm -- system` draws them with faults. */
 import { expect } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer, Option, Schema, Stream } from "effect"
 import {

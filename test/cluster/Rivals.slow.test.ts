@@ -1,4 +1,4 @@
-/** Two clusters of one name on simulated nodes. `synod simulate durable --scenario restores` draws further cases. */
+/** Two clusters of one name on simulated nodes. `npm run swarm -- durable --scenario restores` draws further cases. */
 import { afterEach, expect, vi } from "@effect/vitest"
 import { Effect, Option, Stream } from "effect"
 import { ClusterNode, DistributedLock, KeyValue } from "synod/cluster"

@@ -3,6 +3,7 @@
  * small heap, which an input cannot outgrow unnoticed. `SYNOD_SCALE=100` tries a hundred seeds.
  */
 import { afterAll, beforeAll, expect, it } from "@effect/vitest"
+import { aliasesTo } from "../../scripts/package/manifest.mjs"
 import { buildSync } from "esbuild"
 import { once } from "node:events"
 import { rmSync } from "node:fs"
@@ -24,7 +25,7 @@ beforeAll(() => {
     packages: "external",
     platform: "node",
     format: "esm",
-    alias: { synod: "./src" }
+    alias: aliasesTo("./src")
   })
 })
 

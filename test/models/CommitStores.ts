@@ -1,5 +1,5 @@
 /**
- * Two-phase commit with stores that outlive the nodes: `synod check commit-stores`. The protocol, its recovery and the
+ * Two-phase commit with stores that outlive the nodes: `npm run model commitStores`. The protocol, its recovery and the
  * replicated store are the files that run in production.
  *
  * Guarantee: the work of one transaction is applied at most once, and after a commit no part of it is lost.

@@ -1,5 +1,5 @@
 /**
- * Transactions in one commit, over up to three actors: `synod check one-commit`.
+ * Transactions in one commit, over up to three actors: `npm run model oneCommit`.
  *
  * The model leaves out actors that share a partition, reads that lag, timeouts, a full store, and keys that expire.
  */

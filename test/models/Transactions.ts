@@ -1,5 +1,5 @@
 /**
- * The chain, in which transactions store their locks, over up to three accounts: `synod check transactions`.
+ * The chain, in which transactions store their locks, over up to three accounts: `npm run model transactions`.
  *
  * Calls, parts, notices and commits happen in any order. No fault has to happen, so the claim that all transactions end does not
  * rely on timeouts. The model leaves out the contents of drafts, a full store, and keys that are automatic or have expired.

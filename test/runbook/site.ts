@@ -1,5 +1,6 @@
 /** The machines of the runbook, as folders and ports of this one. Their commands come from the page. */
 import { build } from "esbuild"
+import { aliasesTo } from "../../scripts/package/manifest.mjs"
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import fs from "node:fs"
@@ -34,7 +35,7 @@ export const buildPrograms = async (): Promise<string> => {
     minifyWhitespace: true,
     platform: "node",
     format: "esm",
-    alias: { synod: "./build/src" },
+    alias: aliasesTo("./build/src"),
     external: ["esbuild", "lmdb", "pg"],
     banner: {
       js: `import { createRequire as requireOf } from "node:module"; const require = requireOf(import.meta.url);`

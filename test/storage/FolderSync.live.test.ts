@@ -27,16 +27,16 @@ it.scopedLive("the folders of a state on disk are synced when they have their co
 it("only the file system of the storage changes the data of a node", () => {
   /** These write the results of a sort, an export or a command, and not the data of a node. */
   const others = [
-    "services/Datasets.ts",
-    "services/internal/sort/replaceFile.ts",
-    "services/internal/sort/scratchFile.ts",
+    "services/algorithms/Datasets.ts",
+    "services/algorithms/internal/sort/replaceFile.ts",
+    "services/algorithms/internal/sort/scratchFile.ts",
     "cluster/internal/backup/files.ts",
     "cluster/internal/backup/open.ts"
   ]
   // besides the file system: two parts of the lock, and `owners`, which only reads
   const own = ["FileSystem.ts", "KernelLock.ts", "LockHolder.ts", "owners.ts"].map((name) => `storage/internal/${name}`)
   const users = fs.readdirSync("src", { recursive: true }).map(String).filter((name) =>
-    /^(cluster\/internal\/backup|codec|durable|network|node|postgres|services|storage)\/.*\.ts$/.test(name) &&
+    /^(cluster\/internal\/backup|durable|network|node|postgres|services|storage)\/.*\.ts$/.test(name) &&
     /^import (?!\{ readFileSync \}).*"node:fs/m.test(fs.readFileSync(`src/${name}`, "utf8"))
   )
   assert.sameMembers(users, [...others, ...own, "network/internal/tcp/addressFile.ts"]) // the network does not know the storage

@@ -37,7 +37,7 @@ const root = fileURLToPath(new URL("../..", import.meta.url))
  * Effect on the first line of the string: the copy for Effect 4 redirects an import that begins a line of the file.
  */
 export const writeProgram = (folder: string, name: string, code: string): void => {
-  for (const part of ["core", "storage", "time"]) fs.symlinkSync(`${root}/build/src/${part}`, `${folder}/${part}`)
+  for (const part of ["core", "edition", "storage"]) fs.symlinkSync(`${root}/build/src/${part}`, `${folder}/${part}`)
   fs.writeFileSync(`${folder}/package.json`, `{ "type": "module" }`)
   fs.writeFileSync(`${folder}/${name}`, code)
   fs.symlinkSync(packages, `${folder}/node_modules`)

@@ -66,7 +66,7 @@ export class Summary {
     if (violations[0] !== undefined) add(this.failures, violations[0].property)
     if (violations.length === 0 || ++totals.failedSeeds > maxListedSeeds) return
     const flags = Object.entries(this.choice).map(([name, value]) => value === undefined ? "" : ` --${name} ${value}`)
-    const replay = `synod simulate ${this.profile}${flags.join("")} --seeds ${seed} --trace`
+    const replay = `npm run swarm -- ${this.profile}${flags.join("")} --seeds ${seed} --trace`
     for (const violation of violations) this.violations.push({ seed, ...violation, replay })
   }
 

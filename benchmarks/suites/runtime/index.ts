@@ -36,6 +36,6 @@ export const runtime: Suite = {
     atMost: { warmups: 0, rounds: 3 },
     expected: () => "0 failed seeds",
     settings: { seeds: "from 1 on" },
-    implementations: [{ name: "synod simulate system", role: "ours", version: versionOf("effect"), start: swarm }]
+    implementations: [{ name: "npm run swarm system", role: "ours", version: versionOf("effect"), start: swarm }]
   }]
 }

@@ -1,4 +1,4 @@
-/** `synod simulate system` in a process of its own, with its start and its compiler. */
+/** `npm run swarm system` in a process of its own, with its start and its compiler. */
 import { execFile } from "node:child_process"
 import { join } from "node:path"
 import process from "node:process"
@@ -8,7 +8,7 @@ import type { Round } from "../../harness/Suite.js"
 
 export const swarm = async () => ({
   run: async (seeds: number): Promise<Round> => {
-    const words = [join(root, "dist/cli/main.js"), "simulate", "system", "--seeds", `1..${seeds}`, "--json"]
+    const words = [join(root, "scripts/swarm.mjs"), "system", "--seeds", `1..${seeds}`, "--json"]
     const { stdout } = await promisify(execFile)(process.execPath, words, { maxBuffer: 1 << 24 })
     const report = JSON.parse(stdout) as { readonly seeds: number; readonly failedSeeds: number }
     return { operations: report.seeds, checksum: `${report.failedSeeds} failed seeds` }

@@ -5,28 +5,29 @@ import { staged } from "../stage.mjs"
 
 /**
  * What does not run, by reason. A name is a folder or a file below `test`. The name of a file has no tier, so
- * `gateway/Routes` is `Routes.test.ts` and `Routes.live.test.ts`. A fault of the product is no reason: fix it.
+ * `durable/gateway/Routes` is `Routes.test.ts` and `Routes.live.test.ts`. A fault of the product is no reason: fix it.
  */
 const exceptions = {
   "they check the repository, and not an edition": "Architecture Imports Tiers Variables benchmarks docs " +
-    "agent/Project lab/testing/Manual",
-  "their source imports no Effect, so it is the same in both editions": "catalogue core inspector protocols",
-  "they test the command, and have not been ported to the adapters of Effect 4": "cli fuzz operations/Looks runbook " +
-    "operations/Services transactions/Operators workflows/Commands",
-  "the edition has no `ClusterStorage` and no `ActorEntity`, which are made for @effect/cluster 3": "services/cluster",
-  "it runs the released code of 0.3.0, which has only Effect 3": "durable-actors/Upgrade",
-  "edition/Reuse checks the same with the APIs of Effect 4": "declare/Reuse",
-  "Effect 4 has no FiberRef that changes at a fork": "durable-actors/FiberRefs",
-  "other parts of verify.mjs check the same in the package": "examples released scheduler shop swarm",
-  "Effect 4 cannot rename a field of a struct that also has a record": "codec/RecordKeys"
+    "examples/agent/Project lab/testing/Manual",
+  "their source imports no Effect, so it is the same in both editions": "lab/catalogue core cluster/inspector protocols",
+  "they test the command, and have not been ported to the adapters of Effect 4": "cli fuzz runbook " +
+    "durable/actors/operations/Looks durable/actors/operations/Services durable/actors/transactions/Operators " +
+    "durable/workflows/Commands",
+  "the edition has no `ClusterStorage` and no `ActorEntity`, which are made for @effect/cluster 3": "services/effect-cluster",
+  "edition/Reuse checks the same with the APIs of Effect 4": "actor/declare/Reuse",
+  "Effect 4 has no FiberRef that changes at a fork": "durable/actors/FiberRefs",
+  "other parts of verify.mjs check the same in the package": "examples released swarm",
+  "Effect 4 cannot rename a field of a struct that also has a record": "network/codec/RecordKeys"
 }
 
 /** The files in those folders that do run. */
 const nevertheless = {
   "cli": "ActorBackups ActorMembers Actors Admin AdminChanges Backup Command Editions Explore FileGuesses Filters " +
     "GraphFormats Guesses Heap Help InputText OwnIndex Ports Removals Settings Usage",
+  "examples/agent": "Chat",
   "released": "Data",
-  "services/cluster": "ClusterEviction ClusterLocks"
+  "services/effect-cluster": "ClusterEviction ClusterLocks"
 }
 
 /** The gate runs the files of these names that are in `npm test`: the edition itself, and a central law of each part. */
@@ -35,9 +36,10 @@ const selected = [
   "actor/Lifecycle actor/Messaging actor/Remote actor/Supervision",
   "network/FaultInjection network/Tcp storage/Absence node/ProtocolNode",
   "services/WireFormats services/commit/TwoPhaseCommit services/key-value/KeyValue services/lock/DistributedLock",
-  "services/replica/ReplicatedStateMachine services/replica/upgrade/Upgrading services/shared-log/MemoryLog",
-  "cluster-node/Settings durable-actors/Outbox durable-actors/Steps transactions/Laws",
-  "workflows/Activities gateway/ClientCalls embedding lab/testing/ActorTest"
+  "services/consensus/replica/ReplicatedStateMachine services/consensus/replica/upgrade/Upgrading",
+  "services/consensus/shared-log/MemoryLog",
+  "cluster/Settings durable/actors/Outbox durable/actors/Steps durable/actors/transactions/Laws",
+  "durable/workflows/Activities durable/gateway/ClientCalls embedding lab/testing/ActorTest"
 ].flatMap((names) => names.split(" "))
 
 const isIn = (file, names) => names.some((name) => file.startsWith(`test/${name}/`) || file.startsWith(`test/${name}.`))

@@ -1,4 +1,5 @@
 import { buildSync } from "esbuild"
+import { aliasesTo } from "../../../scripts/package/manifest.mjs"
 import { fork } from "node:child_process"
 import { once } from "node:events"
 import { rmSync } from "node:fs"
@@ -13,7 +14,7 @@ const head = (...lines) => ["POST /actors/Desk/x/Echo HTTP/1.1", "Host: a", ...l
 it("stays within a small heap while clients send too much, stall, or read nothing", async () => {
   const [outfile, entryPoints] = [`./build/small-gateway-${process.pid}.mjs`, ["test/durable/gateway/small.fixture.ts"]]
   const options = { bundle: true, packages: "external", platform: "node", format: "esm", logLevel: "error" }
-  buildSync({ entryPoints, outfile, alias: { synod: "./build/src" }, ignoreAnnotations: true, ...options })
+  buildSync({ entryPoints, outfile, alias: aliasesTo("./build/src"), ignoreAnnotations: true, ...options })
   const child = fork(outfile, { execArgv: ["--max-old-space-size=128", "--expose-gc"] })
   onTestFinished(() => (child.kill("SIGKILL"), rmSync(outfile)))
   const [url] = await once(child, "message")

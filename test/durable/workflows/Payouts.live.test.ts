@@ -1,5 +1,6 @@
 /** Payouts on three processes with Raft on disk, which are killed and deployed while the provider has their requests. */
 import * as Effect from "effect/Effect"
+import { aliasesTo } from "../../../scripts/package/manifest.mjs"
 import { buildSync } from "esbuild"
 import { fork } from "node:child_process"
 import { once } from "node:events"
@@ -32,7 +33,7 @@ const bundle = (outfile) =>
     platform: "node",
     format: "esm",
     target: "node20",
-    alias: { synod: "./src" },
+    alias: aliasesTo("./src"),
     external: ["fs-native-extensions", "pg", "lmdb"],
     banner: {
       js: `import { createRequire as requireOf } from "node:module"; const require = requireOf(import.meta.url);`

@@ -3,7 +3,7 @@
  * its mutants.
  */
 import { describe, expect, it } from "@effect/vitest"
-import * as Catalog from "synod/lab/catalogue/Catalog"
+import * as Catalog from "../../models/Catalog.js"
 import type { Limits, Report } from "synod/lab/checker/Checker"
 import { check, checkSystem } from "synod/lab/checker/Checker"
 import { isLiveness } from "synod/lab/model/Property"

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as FastCheck from "effect/FastCheck"
-import * as Catalog from "synod/lab/catalogue/Catalog"
+import * as Catalog from "../../models/Catalog.js"
 import { networkOf } from "synod/lab/catalogue/published/RegisterClients"
 import { singleDecreePaxos } from "synod/lab/catalogue/published/SingleDecreePaxos"
 import { encode } from "synod/core/Canonical"

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as Catalog from "synod/lab/catalogue/Catalog"
+import * as Catalog from "../../models/Catalog.js"
 import { check } from "synod/lab/checker/Checker"
 import { inSoak } from "../../scale.js"
 

@@ -1,5 +1,5 @@
 import { expect, it } from "@effect/vitest"
-import * as Catalog from "synod/lab/catalogue/Catalog"
+import * as Catalog from "../../models/Catalog.js"
 import { production } from "../../models/DurableActors.js"
 import * as System from "../../models/DurableActorsSystem.js"
 import { maxTombstones } from "../../../src/protocols/durable-actors/Sessions.js"

@@ -1,4 +1,4 @@
-import * as Catalog from "synod/lab/catalogue/Catalog"
+import * as Catalog from "../../models/Catalog.js"
 import * as Checker from "synod/lab/checker/Checker"
 import { expect, it } from "vitest"
 import { inSoak } from "../../scale.js"

@@ -1,4 +1,5 @@
 import * as SqlClient from "@effect/sql/SqlClient"
+import { aliasesTo } from "../../../scripts/package/manifest.mjs"
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
@@ -29,7 +30,7 @@ const dies = (port: number, directory: string, moment: "prepared" | "committing"
     bundle: true,
     platform: "node",
     format: "esm",
-    alias: { synod: join(root, "src") },
+    alias: aliasesTo(join(root, "src")),
     packages: "external"
   })
   return spawnSync(process.execPath, ["--input-type=module", "-", String(port), directory, moment], {

@@ -1,5 +1,6 @@
 /** An Effect cluster of three processes, one of which is killed. */
 import { describe, expect, it } from "@effect/vitest"
+import { aliasesTo } from "../../../scripts/package/manifest.mjs"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
@@ -38,7 +39,7 @@ const runner = (folder: string, ports: Ports) =>
         platform: "node",
         format: "esm",
         target: "node20",
-        alias: { synod: "./src" },
+        alias: aliasesTo("./src"),
         external: ["fs-native-extensions"],
         banner: {
           js:

@@ -9,7 +9,6 @@ import { databaseOf, planOf } from "../../../cluster/internal/settings/plan.js"
 import { InvalidSettings, type Name } from "../../../cluster/internal/settings/settings.js"
 import {
   asVariables,
-  problemsOfNewStore,
   read,
   writtenAs,
   writtenIn
@@ -121,7 +120,7 @@ const planFor = (given: Target) =>
     ]
     const flags = read(writtenAs(given))
     const variables = read(writtenIn(process.env, names.filter((name) => flags.origins[name] === undefined)))
-    const problems = [flags, variables].flatMap(problemsOfNewStore)
+    const problems = [...flags.problems, ...variables.problems]
     if (problems.length > 0) return yield* new BadInput({ message: problems.join("; ") })
     const has = (name: keyof Target) => (flags.texts[name] ?? variables.texts[name]) !== undefined
     if (!has("data") && !has("postgresUrl")) {

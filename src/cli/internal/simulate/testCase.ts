@@ -8,9 +8,8 @@ export type Expectation = "fails" | "holds"
 export const testCase = (recording: Recording.Recording, property: string, expectation: Expectation): string => {
   const name = `${recording.scenario}, seed ${recording.seed}: ${property} ${expectation}`
   const inline = Recording.encode(recording).replace(/[\\`$]/g, "\\$&")
-  return `import * as Recording from "synod/lab/simulation/Recording"
-import * as Catalog from "synod/catalogue/scenarios/Catalog"
-import * as Simulation from "synod/lab/simulation/Simulation"
+  return `import { Scenarios } from "synod/catalogue"
+import { Recording, Simulation } from "synod/lab"
 import { expect, it } from "vitest"
 
 const text = \`${inline}\`
@@ -18,7 +17,7 @@ const text = \`${inline}\`
 it(${JSON.stringify(name)}, () => {
   const recording = Recording.decode(text)
   if (recording instanceof Error) throw recording
-  const scenario = Catalog.open(recording.scenario, recording.parameters)
+  const scenario = Scenarios.open(recording.scenario, recording.parameters)
   if (typeof scenario === "string") throw new Error(scenario)
   ${body[expectation](JSON.stringify(property))}
 })

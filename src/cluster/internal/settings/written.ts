@@ -150,8 +150,6 @@ const isWrapped = (secret: string): boolean =>
 /** The remedy for a store with a name that no variable can give. */
 export const byOption = (name: Name): string => `give it as the option ${name} in the code, which is taken literally`
 
-export const problemsOfNewStore = ({ problems }: Reading): ReadonlyArray<string> => problems
-
 /** Returns texts under the names of their variables. */
 export const asVariables = (texts: Texts): Variables =>
   Object.fromEntries(Object.entries(texts).map(([name, text]) => [variableOf(name as Name), text]))

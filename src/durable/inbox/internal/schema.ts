@@ -8,7 +8,7 @@ import * as Config from "effect/Config"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import { problemsOfNewStore, read } from "../../../cluster/internal/settings/written.js"
+import { read } from "../../../cluster/internal/settings/written.js"
 import { isOpenOn } from "../../../edition/OpenTransactions.js"
 import { sqlError } from "../../../edition/Postgres.js"
 import { checkedSchema } from "../../../postgres/schema.js"
@@ -27,7 +27,7 @@ const nameIn = (text: string): string => {
   if (text === defaultSchema) return text
   if (text === "") throw new RangeError(`${schemaVariable} is empty: give it a value, or remove it`)
   const reading = read([{ name: "postgresSchema", origin: schemaVariable, text }])
-  const problems = problemsOfNewStore(reading)
+  const { problems } = reading
   if (problems.length > 0) throw new RangeError(problems.join("; "))
   return checkedName(reading.texts.postgresSchema ?? text)
 }

@@ -8,11 +8,6 @@ import { echoEntry } from "./Echo.js"
 import { electionEntries } from "./Elections.js"
 import { exclusionEntries } from "./ExclusionEntries.js"
 import { failureDetectorEntry } from "./FailureDetector.js"
-import { actorSessionEntry } from "../../../../test/models/ActorSession.js"
-import { commitStoresEntry } from "../../../../test/models/CommitStores.js"
-import { durableActorsEntry } from "../../../../test/models/DurableActors.js"
-import { oneCommitEntry } from "../../../../test/models/OneCommit.js"
-import { transactionsEntry } from "../../../../test/models/Transactions.js"
 import { lockEntry } from "./Lock.js"
 import { lockHandOverEntry } from "./LockHandOver.js"
 import { lockLeaseEntry } from "./LockLease.js"
@@ -44,15 +39,10 @@ export const models: ReadonlyArray<Entry> = [
   sharedLogEntry,
   ...exclusionEntries,
   reliableLinkEntry,
-  actorSessionEntry,
-  durableActorsEntry,
-  transactionsEntry,
-  oneCommitEntry,
   lockEntry,
   lockLeaseEntry,
   lockHandOverEntry,
   twoPhaseCommitEntry,
-  commitStoresEntry,
   paxosCommitEntry,
   pbftEntry,
   pbftViewsEntry,

@@ -15,9 +15,6 @@ import type { Frame } from "../../../storage/Storage.js"
 import { cut } from "../Fragments.js"
 import type { Description, Disk, Lifetime, Mark } from "./rules.js"
 
-/** The first version of the network protocol in which nodes compare their disks. */
-export const firstComparing = 6
-
 /** Why a disk must not take part. */
 export interface Suspicion {
   readonly cause: string

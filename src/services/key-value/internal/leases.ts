@@ -16,7 +16,6 @@ import type { Command, Result, Store } from "../../../protocols/key-value/KeyVal
 import type { Leased, LeaseRequest } from "../../../protocols/key-value/Leases.js"
 import * as Durations from "../../../edition/time/Durations.js"
 import type {
-  MemberStatus,
   OutcomeUnknown,
   ProposeOptions,
   Replica,
@@ -67,9 +66,6 @@ export const leasesOf = (replica: Pick<StoreReplica, "propose">): Leases => ({
   keepAlive: (lease, options) => ask(replica, { _tag: "Renew", lease }, options),
   revoke: (lease, options) => ask(replica, { _tag: "Revoke", lease }, options)
 })
-
-/** No member runs an earlier release. */
-export const isEarlier = (_member: MemberStatus): boolean => false
 
 /** Grants a lease of `ttl` seconds. */
 export const grantTo = (

@@ -1,5 +1,6 @@
 /** A bank of durable actors on three processes, which are killed, paused and restarted while they move money. */
 import * as Effect from "effect/Effect"
+import { aliasesTo } from "../../../../scripts/package/manifest.mjs"
 import { buildSync } from "esbuild"
 import { fork } from "node:child_process"
 import { mkdtempSync, rmSync } from "node:fs"
@@ -111,7 +112,7 @@ describe("a bank on three processes keeps each cent", { concurrent: false }, () 
       platform: "node",
       format: "esm",
       target: "node20",
-      alias: { synod: "./src" },
+      alias: aliasesTo("./src"),
       external: ["fs-native-extensions", "pg", "lmdb"],
       banner: {
         js: `import { createRequire as requireOf } from "node:module"; const require = requireOf(import.meta.url);`

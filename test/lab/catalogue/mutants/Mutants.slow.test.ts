@@ -2,7 +2,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import fs from "node:fs"
 import process from "node:process"
-import * as Catalog from "synod/lab/catalogue/Catalog"
+import * as Catalog from "../../../models/Catalog.js"
 import { isSoak } from "../../../scale.js"
 import type { Finding } from "./finding.js"
 import { find } from "./finding.js"

@@ -58,15 +58,6 @@ export class Membership {
     private readonly observer: Observer
   ) {}
 
-  /** @deprecated Each host is current. Only `transactions` still reads it. */
-  readonly areAllCurrent: boolean = true
-  /** @deprecated As above. */
-  readonly earlierForMillis: number = 0
-  /** @deprecated As above. */
-  upgrade(): boolean {
-    return true
-  }
-
   /** True if the store was empty when it got its format, and has never been restored. It then has no rows to migrate. */
   get isFresh(): boolean {
     return (this.dueFormat ?? this.notes.get(formatKey)) === freshFormat && !this.notes.has(identityKey)

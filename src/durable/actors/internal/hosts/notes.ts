@@ -28,8 +28,6 @@ export interface Host extends Candidate {
   readonly isWaiting: boolean
   readonly isLeaving: boolean
   readonly address: Address | undefined
-  /** @deprecated It is never set. Only `transactions` still reads it. */
-  readonly isEarlier?: boolean
   /** True if its commits or reads keep failing, so that it could not take over the actors of another host. */
   readonly isFailing: boolean
 }

@@ -129,7 +129,7 @@ export const environmentOf = (sandbox: Sandbox, { journal, now, rows, tasks, typ
     }),
     releases: part<Environment["releases"]>({ forAll: (_, value) => value, hasEarlier: constFalse }),
     unknown: part<Environment["unknown"]>({ typeOf: (name) => types.get(name)!.type }),
-    membership: part<Environment["membership"]>({ others: [], upgrade: constTrue, notes: new Map() }),
+    membership: part<Environment["membership"]>({ others: [], notes: new Map() }),
     driver: part<Environment["driver"]>({ link: part<Environment["driver"]["link"]>({ commitMillis: 0 }) }),
     counters: part<Environment["counters"]>({ steps: 0, crashes: 0, deadLetters: 0 }),
     // the key of a reminder then shows when its step has set it
