@@ -201,24 +201,26 @@ const shared = {
   "services/consensus/internal/timelines/": ["cluster/", "durable/actors/internal/hosts/"],
   "services/effect-cluster/internal/(entityActor|occupancy|rpc)": ["durable/actors/ActorEntity"],
   "services/internal/": ["services/", "cluster/", "durable/"],
-  "services/consensus/internal/shared-log/(name|postgres/errors|postgres/service)": ["cluster/internal/(postgres|backup/)"],
+  "services/consensus/internal/shared-log/(name|postgres/errors|postgres/service)": [
+    "cluster/internal/(postgres|backup/)"
+  ],
   "services/(commit/internal/storeCodec|lock/internal/machine)": ["cluster/internal/backup/"],
   "services/consensus/internal/shared-log/(import|postgres/(statements|tables))": ["cluster/internal/backup/"],
   "cluster/internal/simulated": [
     "durable/actors/(ActorNode|internal/actor-node/store)",
-    "lab/(testing|benchmark)/",
+    "lab/(testing|benchmark)/"
   ],
-  "cluster/internal/algorithms": ["durable/", "server/member", "lab/testing/internal/nodes/",],
-  "cluster/internal/(members|purpose)": ["durable/", "lab/testing/",],
+  "cluster/internal/algorithms": ["durable/", "server/member", "lab/testing/internal/nodes/"],
+  "cluster/internal/(members|purpose)": ["durable/", "lab/testing/"],
   "cluster/internal/(harnessed|Services)": ["durable/", "server/member", "lab/benchmark/"],
   "cluster/internal/(?!simulated|algorithms|members|purpose|harnessed|Services)": [
     "durable/",
     "server/member",
     "cli/internal/(actors|admin|node)/"
   ],
-  "durable/actors/internal/(actor-node/|stores/archive/)": [ "cli/internal/actors/"],
+  "durable/actors/internal/(actor-node/|stores/archive/)": ["cli/internal/actors/"],
   "durable/actors/internal/journal/": ["durable/", "lab/"],
-  "durable/actors/internal/attachments": ["durable/", "lab/applications/", "lab/testing/",],
+  "durable/actors/internal/attachments": ["durable/", "lab/applications/", "lab/testing/"],
   "lab/explorer/internal/page/": ["lab/story/", "lab/benchmark/"],
   "durable/(?!gateway)[^/]+/internal/(?!actor-node/|stores/archive/|journal/|attachments)": [
     "durable/",
@@ -227,7 +229,7 @@ const shared = {
     "lab/testing/internal/durable/",
     "lab/testing/internal/Globals"
   ],
-  "lab/testing/internal/": [ "lab/applications/", "lab/benchmark/"],
+  "lab/testing/internal/": ["lab/applications/", "lab/benchmark/"],
   "lab/benchmark/internal/": ["cli/"],
   "server/client/internal/(failures|requests)": ["cli/internal/admin/"],
   "lab/applications/internal/(check|types)": ["lab/testing/Vitest"],

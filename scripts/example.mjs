@@ -1,12 +1,12 @@
 // Runs an example with the library from src, without a build: npm run example -- NAME
 // It runs the form for Effect 3, which needs neither Node.js 22 nor the packages of Effect 4.
 import { build } from "esbuild"
-import { aliasesTo } from "./package/manifest.mjs"
 import { spawnSync } from "node:child_process"
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
 import { examplesForEffect3 } from "./package/effect3.mjs"
 import { withInspector } from "./package/inspector.mjs"
+import { aliasesTo } from "./package/manifest.mjs"
 
 const root = fileURLToPath(new URL("..", import.meta.url))
 const names = fs.readdirSync(`${root}/examples`).filter((file) => file.endsWith(".ts")).map((file) => file.slice(0, -3))

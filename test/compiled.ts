@@ -46,7 +46,9 @@ const compile = (): void => {
     })
   }
   const bundle = `${folder}${bundleName}.js`
-  const edited = Math.max(...namesIn(`${src}cluster/inspector`).map((name) => changedAt(`${src}cluster/inspector/${name}`)))
+  const edited = Math.max(
+    ...namesIn(`${src}cluster/inspector`).map((name) => changedAt(`${src}cluster/inspector/${name}`))
+  )
   if (stale.includes(path.normalize(bundleName)) || changedAt(bundle) <= edited) {
     fs.writeFileSync(bundle, bundleSource())
   }

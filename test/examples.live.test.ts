@@ -1,12 +1,12 @@
 /** Runs every program in examples/ on Effect 3, and compares its output with its last comment. */
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
-import { aliasesTo } from "../scripts/package/manifest.mjs"
 import { build } from "esbuild"
 import { execFile } from "node:child_process"
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import { examplesForEffect3 } from "../scripts/package/effect3.mjs"
+import { aliasesTo } from "../scripts/package/manifest.mjs"
 import { childFlags } from "./flags.js"
 
 const root = fileURLToPath(new URL("..", import.meta.url))

@@ -15,7 +15,10 @@ const compiled = (name: string) => ({ path: pathToFileURL(path.join(root, "build
 const withCompiledSource: Plugin = {
   name: "compiled source",
   setup: ({ onResolve }) => {
-    onResolve({ filter: /^synod(\/|$)/ }, ({ path: id }) => compiled(`${sourceOf(id.slice("synod/".length) || "index")}.js`))
+    onResolve(
+      { filter: /^synod(\/|$)/ },
+      ({ path: id }) => compiled(`${sourceOf(id.slice("synod/".length) || "index")}.js`)
+    )
     onResolve({ filter: /^\./ }, ({ path: id, resolveDir }) => {
       const file = path.resolve(resolveDir, id)
       return file.startsWith(src) ? compiled(file.slice(src.length)) : undefined

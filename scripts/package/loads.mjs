@@ -42,7 +42,9 @@ const sameModules = `
 /** Returns a line with the loaded bytes, or throws. `home` is the folder of an installed package. */
 export const checkLoads = (home) => {
   const { size, sources } = loadedBy(home, "durable")
-  if (!sources.includes("durable/actors/DurableActor.ts")) throw new Error("the source maps of synod/durable are incomplete")
+  if (!sources.includes("durable/actors/DurableActor.ts")) {
+    throw new Error("the source maps of synod/durable are incomplete")
+  }
   const surplus = sources.filter((source) => unrelated.some((pattern) => pattern.test(source)))
   if (surplus.length > 0) {
     throw new Error(`synod/durable loads ${surplus.length} unrelated modules: ${surplus.slice(0, 10).join(", ")}`)

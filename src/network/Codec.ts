@@ -6,15 +6,15 @@
  * @since 0.1.0
  */
 import type * as Schema from "effect/Schema"
+import type { PageName, PageReader } from "../core/Pages.js"
+import type { PersistentMap } from "../core/PersistentMap.js"
+import { astOf } from "../edition/Schemas.js"
+import { CodecError, Reader, Writer } from "./Bytes.js"
 import { combinations, composed, derivations, original } from "./codec/derivations.js"
 import { mapCodec } from "./codec/pages/mapCodec.js"
 import { condensedBy } from "./codec/pages/shortForm.js"
 import { compile } from "./codec/schema/schemaCodec.js"
 import type { Codec } from "./codec/types.js"
-import type { PageName, PageReader } from "../core/Pages.js"
-import type { PersistentMap } from "../core/PersistentMap.js"
-import { astOf } from "../edition/Schemas.js"
-import { CodecError, Reader, Writer } from "./Bytes.js"
 import { pagedBy } from "./Paging.js"
 
 /** @since 0.1.0 */

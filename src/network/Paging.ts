@@ -4,10 +4,10 @@
  *
  * @since 0.2.0
  */
-import { readName, readPage, writeName } from "./codec/pages/content.js"
-import type { Codec, Paged } from "./codec/types.js"
 import type { PageName, PageReader, PageWriter } from "../core/Pages.js"
 import { Reader, Writer } from "./Bytes.js"
+import { readName, readPage, writeName } from "./codec/pages/content.js"
+import type { Codec, Paged } from "./codec/types.js"
 
 /** The length of the pages of a value that is written whole. */
 const pieceBytes = 65_536

@@ -19,15 +19,15 @@
 import * as Data from "effect/Data"
 import * as Either from "effect/Either"
 import type * as Schema from "effect/Schema"
+import { type Reader, Writer } from "./Bytes.js"
+import type { Codec } from "./Codec.js"
+import { fromSchema } from "./Codec.js"
 import * as composition from "./codec/description/composition.js"
 import type * as description from "./codec/description/description.js"
 import { describeEdited, editedSideOf, readEdited } from "./codec/translation/declared.js"
 import { type Difference, differenceOf, isUnsafe, refusalOf } from "./codec/translation/differences.js"
 import { type Finding, findingsOf, has, pathOf, Refusal, some } from "./codec/translation/relation.js"
 import { codecErrorOf, isSameSide, relateSides, runOf, translatedBy } from "./codec/translation/sides.js"
-import { type Reader, Writer } from "./Bytes.js"
-import type { Codec } from "./Codec.js"
-import { fromSchema } from "./Codec.js"
 
 /**
  * Describes what the bytes of a codec mean. It is plain JSON, so store it with `JSON.stringify`. Two descriptions with

@@ -11,8 +11,8 @@ import * as ActorSystem from "synod/actor/ActorSystem"
 import type { Cell } from "synod/actor/internal/Cell"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
-import { scaled } from "../scale.js"
 import { type Machine, machine } from "../edition/time/machine.js"
+import { scaled } from "../scale.js"
 import { crash, Do, hold, isDone, listen, local, pass, settle, type Step, type Words } from "./instances.js"
 
 const behaviorOf = (initial: (self: Self<Do>) => void = () => {}) =>

@@ -6,8 +6,8 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { describe, expect, it, onTestFinished } from "vitest"
 import { ask } from "../durable/actors/bank.js"
-import { range } from "../durable/actors/stage.js"
 import { Account, Deposit, secretOf, served } from "../durable/actors/operations/served.js"
+import { range } from "../durable/actors/stage.js"
 import { call, operating, refusal } from "./support.js"
 
 const start = async () => {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Http from "node:http"
+import { make } from "synod/cli/internal/explore/explorerServer"
 import { networkOf } from "synod/lab/catalogue/published/RegisterClients"
 import { singleDecreePaxos } from "synod/lab/catalogue/published/SingleDecreePaxos"
-import { make } from "synod/cli/internal/explore/explorerServer"
 import { ofSystem } from "synod/lab/explorer/Explorer"
 
 interface Answer {

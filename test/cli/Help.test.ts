@@ -1,7 +1,6 @@
 /** The help texts of the commands. */
 import { describe, expect, it } from "@effect/vitest"
 import { readFileSync } from "node:fs"
-import { entries } from "synod/lab/catalogue/Catalog"
 import { adminOf } from "synod/cli/Admin"
 import { benchCommand } from "synod/cli/Bench"
 import { checkOf } from "synod/cli/Check"
@@ -16,6 +15,7 @@ import { replay } from "synod/cli/Replay"
 import { shrink } from "synod/cli/Shrink"
 import { sort } from "synod/cli/Sort"
 import { theory } from "synod/cli/Theory"
+import { entries } from "synod/lab/catalogue/Catalog"
 import { call } from "./support.js"
 
 const widest = (text: string) => Math.max(...text.split("\n").map((line) => line.length))

@@ -13,10 +13,10 @@ import {
 import { Decoder } from "synod/cluster/internal/backup/format"
 import * as DiskKeyValue from "synod/services/DiskKeyValue"
 import { Nodes } from "synod/testing"
-import { addMember, restore } from "../swarm/workloads/backups/application.js"
 import { scaled } from "../scale.js"
 import { books, counts, strand } from "../services/commit/books.js"
 import { it } from "../simulated.js"
+import { addMember, restore } from "../swarm/workloads/backups/application.js"
 import { actors, add, count, on, soon, Total, total } from "./support.js"
 
 const sim = () => ({ seeds: scaled(1), timeout: 170_000 })

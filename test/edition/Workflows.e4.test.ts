@@ -2,7 +2,18 @@
 import { Clock, Effect, Exit, Fiber, Schedule, Schema } from "effect"
 import { Activity, Workflow, WorkflowEngine } from "effect/workflow"
 import { expect } from "vitest"
-import { body, declare, finish, interrupt, Job, signal, start, stateOf, story, wait } from "../durable/workflows/office.js"
+import {
+  body,
+  declare,
+  finish,
+  interrupt,
+  Job,
+  signal,
+  start,
+  stateOf,
+  story,
+  wait
+} from "../durable/workflows/office.js"
 
 const Child = declare("Child")
 

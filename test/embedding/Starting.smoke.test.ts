@@ -3,8 +3,8 @@ import { assert, it } from "@effect/vitest"
 import { Deferred, Effect, Fiber, Layer } from "effect"
 import { Storage } from "synod/cluster"
 import * as MemoryDisk from "synod/storage/MemoryDisk"
-import { folder } from "../durable/actors/actor-node/live.js"
 import { actors, add, on, Total } from "../cluster/support.js"
+import { folder } from "../durable/actors/actor-node/live.js"
 import { quiet } from "../services/support.js"
 
 it.live("durable actors run on a storage in memory, and find their data on the same memory disk again", () =>

@@ -3,13 +3,13 @@
  * small heap, which an input cannot outgrow unnoticed. `SYNOD_SCALE=100` tries a hundred seeds.
  */
 import { afterAll, beforeAll, expect, it } from "@effect/vitest"
-import { aliasesTo } from "../../scripts/package/manifest.mjs"
 import { buildSync } from "esbuild"
 import { once } from "node:events"
 import { rmSync } from "node:fs"
 import process from "node:process"
 import { Worker } from "node:worker_threads"
 import { onTestFailed } from "vitest"
+import { aliasesTo } from "../../scripts/package/manifest.mjs"
 import { seedsTo } from "../scale.js"
 import type { Order } from "./fuzzers.fixture.js"
 

@@ -4,9 +4,9 @@ import { ActorNode, ClusterNode, DistributedLock, KeyValue } from "synod/cluster
 import { ActorStore, DurableActors } from "synod/durable"
 import { describe, expect, it } from "vitest"
 import { binaries } from "../../benchmarks/suites/commit/postgres.js"
-import { Counter } from "../durable/actors/actor-node/support.js"
 import { once, patient, start } from "../cluster/live.js"
 import { actors, add, count, isReady, on, portableInRealTime, soon, usePortable } from "../cluster/support.js"
+import { Counter } from "../durable/actors/actor-node/support.js"
 import { database, eventually, networks } from "./guest.js"
 
 const many = <A, E, R>(times: number, use: (i: number) => Effect.Effect<A, E, R>) =>

@@ -3,8 +3,8 @@ import { Effect } from "effect"
 import { ActorNode, DurableActors } from "synod/durable"
 import { describe, it } from "vitest"
 import { binaries } from "../../benchmarks/suites/commit/postgres.js"
-import { Counter } from "../durable/actors/actor-node/support.js"
 import { start } from "../cluster/live.js"
+import { Counter } from "../durable/actors/actor-node/support.js"
 import { database, eventually, networks } from "./guest.js"
 
 describe.skipIf(binaries() === undefined)("a host that cannot reach the others", () => {

@@ -11,11 +11,11 @@ import * as ActorRateLimits from "synod/durable/ActorRateLimits"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect, it, onTestFinished } from "vitest"
 import * as Postgres from "../../benchmarks/suites/commit/postgres.js"
-import { folder } from "../durable/actors/actor-node/live.js"
 import { call, refusal } from "../cli/support.js"
-import { repository } from "../edition/repository.js"
+import { folder } from "../durable/actors/actor-node/live.js"
 import { soon, startReady } from "../durable/actors/operations/services.js"
 import { body, declare, start } from "../durable/workflows/office.js"
+import { repository } from "../edition/repository.js"
 
 /** The page says "ann", which other words contain too. */
 const customer = "Zacharias7Q"

@@ -1,6 +1,5 @@
 /** The machines of the runbook, as folders and ports of this one. Their commands come from the page. */
 import { build } from "esbuild"
-import { aliasesTo } from "../../scripts/package/manifest.mjs"
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import fs from "node:fs"
@@ -10,6 +9,7 @@ import { fileURLToPath } from "node:url"
 import { expect, vi } from "vitest"
 import { freePorts } from "../../benchmarks/harness/Ports.js"
 import { binaries, type Server } from "../../benchmarks/suites/commit/postgres.js"
+import { aliasesTo } from "../../scripts/package/manifest.mjs"
 
 const root = fileURLToPath(new URL("../..", import.meta.url))
 const token = "the-token-of-the-operator"

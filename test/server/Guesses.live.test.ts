@@ -1,8 +1,8 @@
 /** Law: input that a node would ignore or guess is refused, with its true cause. */
 import { expect, it } from "@effect/vitest"
 import { Effect, Either } from "effect"
-import { certificatesIn } from "synod/core/internal/certificates"
 import { Tokens } from "synod/cluster/http/tokens"
+import { certificatesIn } from "synod/core/internal/certificates"
 import { parseFile } from "synod/server/config"
 import { quiet } from "../services/support.js"
 import { serveStore } from "./realStore.js"

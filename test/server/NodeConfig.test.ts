@@ -2,8 +2,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
-import * as NodeId from "synod/core/NodeId"
 import { formatAddress, isLoopback, parseAddress } from "synod/cluster/input/address"
+import * as NodeId from "synod/core/NodeId"
 import type { Given } from "synod/server/config"
 import { complete, parseFile } from "synod/server/config"
 

@@ -6,8 +6,8 @@ import * as Stream from "effect/Stream"
 import * as fs from "node:fs"
 import { tmpdir } from "node:os"
 import * as Files from "synod/cluster/internal/backup/files"
-import * as Datasets from "synod/services/algorithms/Datasets"
 import { turn } from "synod/edition/time/EventLoop"
+import * as Datasets from "synod/services/algorithms/Datasets"
 
 const temporary = Effect.acquireRelease(
   Effect.sync(() => fs.mkdtempSync(`${tmpdir()}/synod-interrupted-`)),

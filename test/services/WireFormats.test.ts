@@ -5,9 +5,9 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Buffer } from "node:buffer"
 import { readFileSync } from "node:fs"
-import { union, varint } from "../../src/network/codec/combinators.js"
 import * as Prng from "../../src/core/Prng.js"
 import { CodecError, decodeSync, encodeSync } from "../../src/network/Codec.js"
+import { union, varint } from "../../src/network/codec/combinators.js"
 import { scaled } from "../scale.js"
 import { codecs, plain, valuesOf } from "./wireFormats.js"
 

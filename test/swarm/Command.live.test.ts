@@ -8,8 +8,12 @@ const script = fileURLToPath(new URL("../../scripts/swarm.mjs", import.meta.url)
 
 const swarm = (words: ReadonlyArray<string>, options = { timeout: 60_000 }) =>
   new Promise<{ status: unknown; stdout: string; stderr: string }>((resolve) =>
-    execFile(process.execPath, [script, ...words], { ...options, maxBuffer: 1 << 24 }, (error, stdout, stderr) =>
-      resolve({ status: error === null ? 0 : error.code, stdout, stderr }))
+    execFile(
+      process.execPath,
+      [script, ...words],
+      { ...options, maxBuffer: 1 << 24 },
+      (error, stdout, stderr) => resolve({ status: error === null ? 0 : error.code, stdout, stderr })
+    )
   )
 
 describe("npm run swarm system", () => {

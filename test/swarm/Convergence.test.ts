@@ -3,9 +3,9 @@ import { KeyValue, Raft } from "synod"
 import { Nodes } from "synod/testing"
 import { expect, it } from "vitest"
 import { Consensus } from "../../src/services/consensus/ReplicatedStateMachine.js"
+import { simulate } from "../lab/testing/nodesSupport.js"
 import { health } from "./convergence.js"
 import { Deployment } from "./Deployment.js"
-import { simulate } from "../lab/testing/nodesSupport.js"
 
 it("a node is not healthy while one of its replicas is closed", () =>
   simulate(

@@ -1,10 +1,10 @@
 import * as Effect from "effect/Effect"
 import { describe, expect, it } from "vitest"
+import { scaled } from "../scale.js"
 import { rareEvents as ofInbox } from "./durable/inbox/inbox.js"
 import { rareEvents as ofTasks } from "./durable/tasks/tasks.js"
 import { rareEvents } from "./durable/work/work.js"
 import { runRange } from "./run.js"
-import { scaled } from "../scale.js"
 
 const run = (scenario, from: number, to: number, trace = false) =>
   Effect.runPromise(runRange({ from, to }, { profile: "durable", scenario, trace }))

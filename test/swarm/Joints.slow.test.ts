@@ -1,9 +1,9 @@
 import * as Effect from "effect/Effect"
 import { describe, expect, it } from "vitest"
+import { isSoak, scaled } from "../scale.js"
 import { designOf } from "./durable/joints/setting.js"
 import { drawsOf, profiles, runRange } from "./run.js"
 import { Summary } from "./Summary.js"
-import { isSoak, scaled } from "../scale.js"
 
 const run = async (seed: number, options = {}) => {
   const all = runRange({ from: seed, to: seed }, { profile: "durable", scenario: "joints", ...options })

@@ -3,11 +3,11 @@ import * as Effect from "effect/Effect"
 import { setFlagsFromString } from "node:v8"
 import { runInNewContext } from "node:vm"
 import { expect, it } from "vitest"
+import { simulate } from "../lab/testing/nodesSupport.js"
+import { sized } from "../scale.js"
 import { runRange } from "./run.js"
 import type { Workload } from "./Workload.js"
 import { http } from "./workloads/http/http.js"
-import { simulate } from "../lab/testing/nodesSupport.js"
-import { sized } from "../scale.js"
 
 const countSurvivors = async (references: ReadonlyArray<WeakRef<object>>) => {
   setFlagsFromString("--expose-gc")

@@ -2,11 +2,11 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { describe, expect, it } from "vitest"
 import { Consensus } from "../../src/services/consensus/ReplicatedStateMachine.js"
+import { isSoak } from "../scale.js"
 import { raft } from "./foundations/algorithms.js"
 import { runRange } from "./run.js"
 import type { Foundation } from "./Workload.js"
 import { store } from "./workloads/store.js"
-import { isSoak } from "../scale.js"
 
 /** Raft whose clients propose each command twice. */
 const doubling: Foundation = {

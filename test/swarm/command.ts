@@ -58,7 +58,9 @@ const readArguments = () => {
   const range = { from: Number(first), to: Number(last) }
   if (!(range.from <= range.to)) throw new RangeError(`--seeds expects A..B with A <= B, got ${values.seeds}`)
   const workers = Number(values.workers)
-  if (!Number.isInteger(workers) || workers < 1) throw new RangeError(`--workers expects a count, got ${values.workers}`)
+  if (!Number.isInteger(workers) || workers < 1) {
+    throw new RangeError(`--workers expects a count, got ${values.workers}`)
+  }
 
   const settings = { profile, trace: values.trace, scenario, feature, strategy }
   return { coverage: values.coverage, json: values.json, range, settings, workers }
@@ -119,7 +121,9 @@ const printCoverage = (report: Report, cpuMillis: number): void => {
   const kinds = Object.keys(rareEvents).length
   const rate = (1_000 * seeds / cpuMillis).toFixed(1)
   console.log(`${Math.round(virtualMillis / 1_000)} virtual seconds, ${rate} seeds a CPU second, trace ${traceHash}`)
-  console.log(`${Object.keys(features).length} features took effect, and ${Object.keys(pairs).length} pairs of them met`)
+  console.log(
+    `${Object.keys(features).length} features took effect, and ${Object.keys(pairs).length} pairs of them met`
+  )
   console.log(`${kinds - missing.length} of ${kinds} kinds of rare events happened; --json counts each`)
   if (report.cells !== undefined) printCells(report.cells)
 }

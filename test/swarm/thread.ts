@@ -1,8 +1,8 @@
 /** The entry of a worker thread that runs chunks of seeds of the swarm on request. */
 import * as Effect from "effect/Effect"
 import { parentPort, workerData } from "node:worker_threads"
-import { type Options, runRange } from "./run.js"
 import type { Chunk } from "../../src/cli/internal/simulate/pool.js"
+import { type Options, runRange } from "./run.js"
 
 const options: Options = workerData
 

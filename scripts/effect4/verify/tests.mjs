@@ -10,11 +10,13 @@ import { staged } from "../stage.mjs"
 const exceptions = {
   "they check the repository, and not an edition": "Architecture Imports Tiers Variables benchmarks docs " +
     "examples/agent/Project lab/testing/Manual",
-  "their source imports no Effect, so it is the same in both editions": "lab/catalogue core cluster/inspector protocols",
+  "their source imports no Effect, so it is the same in both editions":
+    "lab/catalogue core cluster/inspector protocols",
   "they test the command, and have not been ported to the adapters of Effect 4": "cli fuzz runbook " +
     "durable/actors/operations/Looks durable/actors/operations/Services durable/actors/transactions/Operators " +
     "durable/workflows/Commands",
-  "the edition has no `ClusterStorage` and no `ActorEntity`, which are made for @effect/cluster 3": "services/effect-cluster",
+  "the edition has no `ClusterStorage` and no `ActorEntity`, which are made for @effect/cluster 3":
+    "services/effect-cluster",
   "edition/Reuse checks the same with the APIs of Effect 4": "actor/declare/Reuse",
   "Effect 4 has no FiberRef that changes at a fork": "durable/actors/FiberRefs",
   "other parts of verify.mjs check the same in the package": "examples released swarm",

@@ -4,8 +4,8 @@
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import { Answered } from "../declare/internal/Answered.js"
 import type { Address, Terminated } from "../DeathWatch.js"
+import { Answered } from "../declare/internal/Answered.js"
 import type { Deadlines } from "./Deadlines.js"
 import { isRequest } from "./DeclaredFailures.js"
 import type { Ring } from "./Ring.js"

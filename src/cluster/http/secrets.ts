@@ -13,9 +13,9 @@ import type { Mistake } from "../../core/internal/certificates.js"
 import { certificatesIn, mistakeIn } from "../../core/internal/certificates.js"
 import * as Clocks from "../../edition/Clocks.js"
 import * as Sides from "../../edition/Sides.js"
+import type { TlsOptions } from "../../network/Network.js"
 import { BadInput } from "../input/BadInput.js"
 import { readText } from "../input/files.js"
-import type { TlsOptions } from "../../network/Network.js"
 import { Tokens } from "./tokens.js"
 
 /** PEM texts. With `ca`, a client needs a certificate of this authority. */

@@ -5,10 +5,10 @@
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import { isNodeId, type NodeId } from "../../core/NodeId.js"
+import * as Durations from "../../edition/time/Durations.js"
 import * as Changes from "../../services/consensus/internal/replica/members/changes.js"
 import type { Listing, MemberChange } from "../../services/consensus/internal/replica/members/machines.js"
 import type { Removal } from "../../services/consensus/internal/replica/members/removal.js"
-import * as Durations from "../../edition/time/Durations.js"
 
 /**
  * A member of the cluster, as the node that was asked sees it.

@@ -11,8 +11,8 @@ import * as Queue from "effect/Queue"
 import * as Scope from "effect/Scope"
 import type { NodeId } from "../../core/NodeId.js"
 import * as Fibers from "../../edition/Fibers.js"
-import type { Use } from "../../services/internal/types.js"
 import { areSame } from "../../services/consensus/internal/replica/members/nodeDeclaration.js"
+import type { Use } from "../../services/internal/types.js"
 import type { Membership } from "./membership.js"
 
 interface Instance<S> {

@@ -1,7 +1,7 @@
 /** What the status of a replica means for the health of its service, apart from the reason why it cannot serve. */
 import { foreignData } from "../../node/internal/identity/policy.js"
-import type { Health } from "../../services/internal/types.js"
 import type { Status } from "../../services/consensus/ReplicatedStateMachine.js"
+import type { Health } from "../../services/internal/types.js"
 
 export const including = (health: Health, problems: ReadonlyArray<string | undefined>): Health => ({
   ...health,

@@ -7,7 +7,11 @@ import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as NodeId from "../../core/NodeId.js"
 import type { Administered } from "../../services/consensus/internal/replica/members/changes.js"
-import { CurrentSiblings, type Newcomer, type Siblings } from "../../services/consensus/internal/replica/members/Founding.js"
+import {
+  CurrentSiblings,
+  type Newcomer,
+  type Siblings
+} from "../../services/consensus/internal/replica/members/Founding.js"
 import type { Listing, MemberChange } from "../../services/consensus/internal/replica/members/machines.js"
 import * as Removal from "../../services/consensus/internal/replica/members/removal.js"
 import type { Status } from "../../services/consensus/ReplicatedStateMachine.js"

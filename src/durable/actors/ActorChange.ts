@@ -26,8 +26,8 @@
  */
 import * as Either from "effect/Either"
 import * as Schema from "effect/Schema"
-import type { Edition } from "../../network/codec/description/editions.js"
 import { edition } from "../../edition/Schemas.js"
+import type { Edition } from "../../network/codec/description/editions.js"
 import { InvalidDescription } from "../../network/SchemaChange.js"
 import {
   type Difference,

@@ -25,12 +25,12 @@ import type { OutcomeUnknown } from "../../services/consensus/ReplicatedStateMac
 import type { Refused, StepFailed } from "../actors/internal/errors.js"
 import { DurableActors } from "../actors/internal/node.js"
 import { assertKnown } from "../actors/internal/stores/options.js"
+import type { Behavior, Type } from "../actors/internal/types.js"
 import type { Code } from "./internal/attempt.js"
 import { behaviorOf } from "./internal/behavior.js"
 import * as calls from "./internal/calls.js"
 import { define, type Definition, type Settings, titleOf } from "./internal/declaration.js"
 import { type AddOptions, type Address, keysOf, millisOf } from "./internal/options.js"
-import type { Behavior, Type } from "../actors/internal/types.js"
 
 /** @since 0.8.0 */
 export type { AddOptions, Address } from "./internal/options.js"

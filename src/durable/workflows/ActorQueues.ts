@@ -5,9 +5,9 @@
  * @since 0.6.0
  */
 import type { Services } from "../../edition/Queues.js"
+import type { Behavior } from "../actors/internal/types.js"
 import { behaviorOf } from "./internal/queues/behavior.js"
 import { type Options, settingsOf } from "./internal/queues/settings.js"
-import type { Behavior } from "../actors/internal/types.js"
 
 export type { Options } from "./internal/queues/settings.js"
 

@@ -5,9 +5,9 @@
  * @since 0.6.0
  */
 import type { Services } from "../../edition/RateLimits.js"
+import type { Behavior } from "../actors/internal/types.js"
 import { RateLimit } from "./internal/rate-limits/RateLimit.js"
 import { attachment } from "./internal/rate-limits/store.js"
-import type { Behavior } from "../actors/internal/types.js"
 
 /**
  * The type of actors that has one actor for each key of a rate limit.

@@ -6,13 +6,13 @@
  */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import { Purpose } from "../../cluster/internal/purpose.js"
 import type {
   ExecutionDescription,
   ExecutionName,
   ExecutionPage,
   RestartPreview
 } from "../../cluster/contract/actors/executions.js"
+import { Purpose } from "../../cluster/internal/purpose.js"
 import { type AnyWorkflow, nameOf, type WorkflowEngine, type WorkflowInstance } from "../../edition/Workflows.js"
 import {
   type ExecutionQuery,

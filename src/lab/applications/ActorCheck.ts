@@ -26,8 +26,8 @@
  * @since 0.4.0
  */
 import * as Effect from "effect/Effect"
-import type { Tagged } from "../../actor/internal/types.js"
 import type { Type } from "../../actor/declare/internal/types.js"
+import type { Tagged } from "../../actor/internal/types.js"
 import { show } from "../story/text.js"
 import { applicationOf } from "./internal/Application.js"
 import { check, checkAsPromise, promiseOf } from "./internal/check.js"

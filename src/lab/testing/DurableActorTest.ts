@@ -11,9 +11,9 @@ import type * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import type { AnyRequest, Failure, Success, Tagged } from "../../actor/Actor.js"
-import { Purpose } from "../../cluster/internal/purpose.js"
 import type { JobWork, Needs as NeedsOfAll } from "../../actor/declare/internal/generators.js"
 import type { NeedsOf } from "../../actor/declare/internal/types.js"
+import { Purpose } from "../../cluster/internal/purpose.js"
 import type {
   Behavior,
   CallOptions,

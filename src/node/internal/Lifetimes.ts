@@ -6,8 +6,8 @@
  */
 import * as Effect from "effect/Effect"
 import * as Scope from "effect/Scope"
-import { shielded } from "../../edition/Waits.js"
 import * as Standstill from "../../edition/time/Standstill.js"
+import { shielded } from "../../edition/Waits.js"
 
 /** It follows the 5 seconds that the actor gives its finalizers. */
 const closingMillis = 20_000

@@ -4,7 +4,14 @@
  * @since 0.2.0
  */
 import * as Data from "effect/Data"
-import type { BadRequest, Forbidden, MaybeExecuted, NotExecuted, TooLarge, Unauthorized } from "../../cluster/contract/terms.js"
+import type {
+  BadRequest,
+  Forbidden,
+  MaybeExecuted,
+  NotExecuted,
+  TooLarge,
+  Unauthorized
+} from "../../cluster/contract/terms.js"
 
 /**
  * Why a read fails.

@@ -11,8 +11,8 @@ import * as Schema from "effect/Schema"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as Api from "../../cluster/contract/api.js"
-import { statusOf } from "../../edition/Annotations.js"
 import type { Answer } from "../../cluster/http/answer.js"
+import { statusOf } from "../../edition/Annotations.js"
 import { badRequest } from "./refusals.js"
 
 export type Headers = { readonly [name: string]: string | undefined }

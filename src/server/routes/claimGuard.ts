@@ -8,10 +8,10 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { type Entry, entryOf, EntryStore } from "../../protocols/key-value/Entries.js"
 import type { Command, Result, Store } from "../../protocols/key-value/KeyValue.js"
+import { Unavailable } from "../../services/consensus/ReplicatedStateMachine.js"
 import { claimType } from "../../services/key-value/internal/claimMarks.js"
 import { firstKeyOf } from "../../services/key-value/internal/commandCodecs.js"
 import { type KeyValueService, make, type Transaction } from "../../services/key-value/KeyValue.js"
-import { Unavailable } from "../../services/consensus/ReplicatedStateMachine.js"
 
 type Write = Exclude<Command, { readonly _tag: "Delete" | "Lease" }>
 

@@ -4,9 +4,9 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Api from "../../cluster/contract/api.js"
 import * as Sides from "../../edition/Sides.js"
+import type { Compacted, OutcomeUnknown, Unavailable } from "../../services/consensus/ReplicatedStateMachine.js"
 import { contentOf } from "../../services/key-value/internal/bytes.js"
 import type { KeyValueService, Leased, LeaseNotFound } from "../../services/key-value/KeyValue.js"
-import type { Compacted, OutcomeUnknown, Unavailable } from "../../services/consensus/ReplicatedStateMachine.js"
 import type { Transaction } from "../http/refusals.js"
 import {
   badRequest,

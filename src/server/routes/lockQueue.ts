@@ -19,9 +19,6 @@ import { claimKey } from "../../protocols/key-value/Claims.js"
 import type { Entry } from "../../protocols/key-value/Entries.js"
 import { entryOf, EntryStore } from "../../protocols/key-value/Entries.js"
 import type { Store } from "../../protocols/key-value/KeyValue.js"
-import { claimType, isClaim } from "../../services/key-value/internal/claimMarks.js"
-import type { KeyValueService } from "../../services/key-value/KeyValue.js"
-import { LeaseNotFound } from "../../services/key-value/KeyValue.js"
 import type {
   OutcomeUnknown,
   ProposeOptions,
@@ -29,6 +26,9 @@ import type {
   ReadOptions,
   Unavailable
 } from "../../services/consensus/ReplicatedStateMachine.js"
+import { claimType, isClaim } from "../../services/key-value/internal/claimMarks.js"
+import type { KeyValueService } from "../../services/key-value/KeyValue.js"
+import { LeaseNotFound } from "../../services/key-value/KeyValue.js"
 
 /** A claim to a lock. */
 export interface Claim {

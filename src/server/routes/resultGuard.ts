@@ -6,8 +6,8 @@
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import type { KeyValueService } from "../../services/key-value/KeyValue.js"
 import { Unavailable } from "../../services/consensus/ReplicatedStateMachine.js"
+import type { KeyValueService } from "../../services/key-value/KeyValue.js"
 
 const maxCharacters = 33_554_432
 

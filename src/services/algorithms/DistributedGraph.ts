@@ -34,10 +34,10 @@ import * as Layer from "effect/Layer"
 import { configured } from "../../network/internal/config.js"
 import type { Network } from "../../network/Network.js"
 import type { Storage } from "../../storage/Storage.js"
+import type { StartError } from "../consensus/ReplicatedStateMachine.js"
 import { type NodeLayer, rebuiltOnNode } from "../internal/onNode.js"
 import { make } from "./internal/graph/node.js"
 import type { DistributedGraphService, Options } from "./internal/graph/types.js"
-import type { StartError } from "../consensus/ReplicatedStateMachine.js"
 
 export type { DistributedGraphService, JobError, JobOptions, Options, Progress } from "./internal/graph/types.js"
 

@@ -52,12 +52,12 @@ import * as Sort from "../../protocols/sort/Sort.js"
 import { ascending, type Plain } from "../../protocols/sort/Splitters.js"
 import type { Algorithm, Words } from "../../protocols/sort/Words.js"
 import * as Storage from "../../storage/Storage.js"
-import type { DatasetError, Datasets } from "./Datasets.js"
+import type { StartError } from "../consensus/ReplicatedStateMachine.js"
 import { stretched } from "../internal/lostAfter.js"
 import { type NodeLayer, rebuiltOnNode } from "../internal/onNode.js"
+import type { DatasetError, Datasets } from "./Datasets.js"
 import { codecs, Details } from "./internal/sort/codec.js"
 import * as Tasks from "./internal/sort/tasks.js"
-import type { StartError } from "../consensus/ReplicatedStateMachine.js"
 
 /**
  * The job failed, and nothing was written under the output's name. `reason` names the cause: for example a missing

@@ -38,10 +38,12 @@ import type { Reply, Request, Words } from "../../protocols/two-phase-commit/Sto
 import { protocol } from "../../protocols/two-phase-commit/StoreNode.js"
 import { firstAlone, make as txId } from "../../protocols/two-phase-commit/TxId.js"
 import type { Storage } from "../../storage/Storage.js"
-import type { Participant, TxId } from "./AtomicCommit.js"
-import { Transient, VoteNo } from "./AtomicCommit.js"
+import { haltOf } from "../consensus/internal/replica/status/obstacle.js"
+import type { Consensus, StartError } from "../consensus/ReplicatedStateMachine.js"
 import { isPlaced, type Unplaced } from "../internal/onNode.js"
 import { ClusterNode, type InvalidSettings } from "../internal/types.js"
+import type { Participant, TxId } from "./AtomicCommit.js"
+import { Transient, VoteNo } from "./AtomicCommit.js"
 import { includeLocalStore } from "./internal/backup.js"
 import type { ClusterWide } from "./internal/clusterWide.js"
 import { direct } from "./internal/direct.js"
@@ -49,8 +51,6 @@ import type { OwnStore } from "./internal/ownStore.js"
 import { clusterWideKey, ownStoreKey } from "./internal/participantKeys.js"
 import { asking, branchesOf, conclude, replicate } from "./internal/replicatedStore.js"
 import { operationsCodec, recordCodec, storeCodec } from "./internal/storeCodec.js"
-import { haltOf } from "../consensus/internal/replica/status/obstacle.js"
-import type { Consensus, StartError } from "../consensus/ReplicatedStateMachine.js"
 
 export type {
   /**

@@ -37,12 +37,12 @@ import type { Network } from "../../network/Network.js"
 import * as Heartbeat from "../../protocols/failure-detector/Heartbeat.js"
 import * as Patience from "../../protocols/failure-detector/Patience.js"
 import * as Swim from "../../protocols/failure-detector/Swim.js"
+import type { StartError } from "../consensus/ReplicatedStateMachine.js"
 import { scaled } from "../internal/lostAfter.js"
 import { type NodeLayer, onNode } from "../internal/onNode.js"
 import { heartbeatCodecs, swimCodecs } from "./internal/codec.js"
 import { decide, detect, followMembers } from "./internal/node.js"
 import type { FailureDetectorService, Options, TimeoutOptions } from "./internal/types.js"
-import type { StartError } from "../consensus/ReplicatedStateMachine.js"
 
 export type { FailureDetectorService, Options, TimeoutOptions, View } from "./internal/types.js"
 

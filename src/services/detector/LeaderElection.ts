@@ -21,9 +21,9 @@ import * as Stream from "effect/Stream"
 import type { NodeId } from "../../core/NodeId.js"
 import { onEach } from "../../edition/Instances.js"
 import { leaderOf } from "../../protocols/failure-detector/Omega.js"
+import type { Replica, Status } from "../consensus/ReplicatedStateMachine.js"
 import type { View } from "./FailureDetector.js"
 import { EventuallyPerfect } from "./FailureDetector.js"
-import type { Replica, Status } from "../consensus/ReplicatedStateMachine.js"
 
 /**
  * The leader that this node knows.

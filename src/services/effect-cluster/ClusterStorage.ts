@@ -37,9 +37,9 @@ import type * as Config from "effect/Config"
 import type { ConfigError } from "effect/ConfigError"
 import * as Layer from "effect/Layer"
 import { configured } from "../../network/internal/config.js"
+import type { Consensus, StartError } from "../consensus/ReplicatedStateMachine.js"
 import * as Messages from "./internal/messageStorage.js"
 import * as Runners from "./internal/runnerStorage.js"
-import type { Consensus, StartError } from "../consensus/ReplicatedStateMachine.js"
 
 /**
  * @since 0.2.0

@@ -29,11 +29,11 @@
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { onEach } from "../../edition/Instances.js"
+import type { StartError } from "../consensus/ReplicatedStateMachine.js"
+import { Consensus } from "../consensus/ReplicatedStateMachine.js"
 import { onDisk } from "./internal/diskMachine.js"
 import { expire } from "./internal/leases.js"
 import { KeyValue, make } from "./KeyValue.js"
-import type { StartError } from "../consensus/ReplicatedStateMachine.js"
-import { Consensus } from "../consensus/ReplicatedStateMachine.js"
 
 /**
  * The store over an algorithm, such as `Raft.layer`.

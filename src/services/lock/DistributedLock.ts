@@ -36,14 +36,14 @@ import * as Layer from "effect/Layer"
 import { configured } from "../../network/internal/config.js"
 import { Network } from "../../network/Network.js"
 import type { Command, Owner, Result, State } from "../../protocols/lock/index.js"
+import { sole } from "../consensus/internal/replica/soleReplica.js"
+import { Consensus, machine, type Replica, type StartError } from "../consensus/ReplicatedStateMachine.js"
 import { currentLostAfter, scaled } from "../internal/lostAfter.js"
 import { local, replicated } from "./internal/client.js"
 import { definition } from "./internal/machine.js"
 import { make } from "./internal/service.js"
 import type { DistributedLockService, LockGrant, LockOptions } from "./internal/types.js"
-import { sole } from "../consensus/internal/replica/soleReplica.js"
 import type { LockError, SessionLost } from "./LockError.js"
-import { Consensus, machine, type Replica, type StartError } from "../consensus/ReplicatedStateMachine.js"
 
 export type {
   DistributedLockService,

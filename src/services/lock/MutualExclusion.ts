@@ -46,12 +46,12 @@ import * as SuzukiKasami from "../../protocols/mutual-exclusion/SuzukiKasami.js"
 import { recoverable, resume } from "../../protocols/reliable-link/Recoverable.js"
 import { reliable } from "../../protocols/reliable-link/ReliableLink.js"
 import type { Storage } from "../../storage/Storage.js"
+import type { StartError } from "../consensus/ReplicatedStateMachine.js"
 import { type NodeLayer, onNode } from "../internal/onNode.js"
 import type { Hosted, Schemas } from "./internal/mutual-exclusion/codec.js"
 import * as Codecs from "./internal/mutual-exclusion/codec.js"
 import type { Waiter } from "./internal/mutual-exclusion/Turnstile.js"
 import { Turnstile } from "./internal/mutual-exclusion/Turnstile.js"
-import type { StartError } from "../consensus/ReplicatedStateMachine.js"
 
 /**
  * This node has stopped: its layer was released, or its disk failed. It never grants the lock again.

@@ -3,8 +3,8 @@ import { Layer } from "effect"
 import { chromium as driver } from "playwright-core"
 import { MutualExclusion } from "synod/cluster"
 import { expect, it, onTestFinished } from "vitest"
-import { chromium, skipped } from "../../lab/explorer/chromium.js"
 import { actors, halt, machines, startReady } from "../../durable/actors/operations/services.js"
+import { chromium, skipped } from "../../lab/explorer/chromium.js"
 
 it.skipIf(chromium === undefined)(
   `the overview has the services, with and without durable actors${skipped}`,

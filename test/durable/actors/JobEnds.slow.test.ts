@@ -2,8 +2,8 @@ import { Data, Effect, Schedule, Schema } from "effect"
 import { Actor, DurableActor, DurableActors } from "synod"
 import { textOf } from "synod/durable/actors/internal/errors"
 import { describe, expect, it } from "vitest"
-import { operatorAt } from "./operations/operator.js"
 import { tell } from "./bank.js"
+import { operatorAt } from "./operations/operator.js"
 import { call, deadLetters, message, notes, outcomeOf, post, puppet, range, story, together, work } from "./stage.js"
 
 const Bank = puppet("Bank")

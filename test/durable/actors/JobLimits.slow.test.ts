@@ -1,8 +1,8 @@
 import { Effect, Schedule, Schema } from "effect"
 import { Actor, DurableActor } from "synod"
 import { describe, expect } from "vitest"
-import { operatorAt } from "./operations/operator.js"
 import { tell } from "./bank.js"
+import { operatorAt } from "./operations/operator.js"
 import { call, deadLetters, mail, notes, puppet, range, story, work } from "./stage.js"
 
 describe("the next owner of a job with a Schedule", () => {

@@ -2,8 +2,8 @@ import { Effect, Random, Schema } from "effect"
 import { Actor, DurableActor } from "synod"
 import { timeOfDay } from "synod/edition/Clocks"
 import { expect } from "vitest"
-import { outcomeOf, range, story, together } from "../actors/stage.js"
 import { scaled } from "../../scale.js"
+import { outcomeOf, range, story, together } from "../actors/stage.js"
 import { Add, begin, collect, Sum, Tills, Twice } from "./pages.js"
 
 const one = new Add({ by: 1 })

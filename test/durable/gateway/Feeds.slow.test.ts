@@ -3,9 +3,9 @@ import { Actor, DurableActor, DurableActors } from "synod"
 import { makeFeeds } from "synod/durable/gateway/internal/feeds/Feeds"
 import { eventReader, incrementalReader, viewReader } from "synod/durable/gateway/internal/feeds/readers"
 import { expect } from "vitest"
+import { scaled } from "../../scale.js"
 import { ask } from "../actors/bank.js"
 import { call, message, metric, notes, post, puppet, range, request, story, together } from "../actors/stage.js"
-import { scaled } from "../../scale.js"
 
 class Add extends Actor.Request("Add", { payload: { isSilent: Schema.Boolean }, success: Schema.Int }) {}
 class Total extends Actor.Request("Total", { success: Schema.Int }) {}

@@ -1,11 +1,11 @@
 import { buildSync } from "esbuild"
-import { aliasesTo } from "../../../scripts/package/manifest.mjs"
 import { fork } from "node:child_process"
 import { once } from "node:events"
 import { rmSync } from "node:fs"
 import { connect } from "node:net"
 import process from "node:process"
 import { expect, it, onTestFinished, vi } from "vitest"
+import { aliasesTo } from "../../../scripts/package/manifest.mjs"
 
 const until = (test) => vi.waitUntil(test, { timeout: 60_000, interval: 5 })
 

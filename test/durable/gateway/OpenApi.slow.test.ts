@@ -1,7 +1,7 @@
 import { Schema } from "effect"
 import { Actor, DurableActor } from "synod"
-import { edition } from "synod/edition/Schemas"
 import { openApiOf } from "synod/durable/gateway/internal/routes/httpApi"
+import { edition } from "synod/edition/Schemas"
 import { expect, it } from "vitest"
 import { Desks } from "./desk.js"
 import { validated } from "./validated.js"

@@ -5,8 +5,8 @@ import { shardIds } from "synod/durable/actors/internal/schemas/taskNames"
 import { shardOf } from "synod/durable/tasks/internal/names"
 import { expect, it, onTestFinished } from "vitest"
 import { buildFirst, operating, refusal, synod } from "../../cli/support.js"
-import { range } from "../actors/stage.js"
 import { Account, secretOf, served, tokens } from "../actors/operations/served.js"
+import { range } from "../actors/stage.js"
 import { probe } from "./world.js"
 
 buildFirst()

@@ -6,10 +6,10 @@ import { shardOfAdd } from "synod/durable/tasks/internal/calls"
 import { shardOf, shardOfKeys } from "synod/durable/tasks/internal/names"
 import { addOf } from "synod/durable/tasks/internal/options"
 import { describe, expect } from "vitest"
+import { it } from "../../simulated.js"
 import { operator } from "../actors/cronTasks.js"
 import { deadLetters, range, story, together } from "../actors/stage.js"
 import { makeTable } from "../inbox/table.js"
-import { it } from "../../simulated.js"
 import { keysOfOneShard, probe } from "./world.js"
 
 const { sleep } = Effect

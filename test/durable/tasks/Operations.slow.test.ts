@@ -4,9 +4,9 @@ import { ActorChange, DurableActor, DurableActors, Task } from "synod"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { shardOf } from "synod/durable/tasks/internal/names"
 import { describe, expect } from "vitest"
+import { it } from "../../simulated.js"
 import { operator } from "../actors/cronTasks.js"
 import { deadLetters, post, puppet, range, story, together, work } from "../actors/stage.js"
-import { it } from "../../simulated.js"
 import { keysOfOneShard, probe } from "./world.js"
 
 const { sleep } = Effect

@@ -1,7 +1,7 @@
 /** Tasks in the transactions of a real PostgreSQL server. */
 import { Effect } from "effect"
-import { shardOf } from "synod/durable/tasks/internal/names"
 import * as SqlInbox from "synod/durable/SqlInbox"
+import { shardOf } from "synod/durable/tasks/internal/names"
 import { describe, expect, it } from "vitest"
 import { binaries } from "../../../benchmarks/suites/commit/postgres.js"
 import { operator } from "../actors/cronTasks.js"

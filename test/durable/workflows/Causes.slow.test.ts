@@ -3,11 +3,11 @@ import { Activity, Workflow } from "@effect/workflow"
 import { Clock, Effect, Schedule } from "effect"
 import { DurableActors } from "synod"
 import { causesOf, filterOf } from "synod/cluster/contract/actors/troubles"
-import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { makeScrape } from "synod/durable/actors/internal/admin/scrape"
+import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
-import { post, puppet, range } from "../actors/stage.js"
 import { operatorAt } from "../actors/operations/operator.js"
+import { post, puppet, range } from "../actors/stage.js"
 import { body, declare, finish, start, story } from "./office.js"
 
 /** The first request begins the count. */

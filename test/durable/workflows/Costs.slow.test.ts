@@ -4,8 +4,8 @@ import { Effect } from "effect"
 import { DurableActors } from "synod"
 import * as Fibers from "synod/edition/Fibers"
 import { expect } from "vitest"
-import { range, together } from "../actors/stage.js"
 import { sized } from "../../scale.js"
+import { range, together } from "../actors/stage.js"
 import { body, finish, signal, sleep, start, story, wait } from "./office.js"
 
 /** `rows` and `bytes` count what is written, and `reads` the calls of `get` and `scan`. A commit without writes does not count. */

@@ -10,8 +10,8 @@ import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { details } from "synod/durable/workflows/internal/defects"
 import { detailOfExit, exitOf, failureText, textOfExit } from "synod/durable/workflows/internal/exits"
 import { expect, test } from "vitest"
-import { range } from "../actors/stage.js"
 import { operatorAt } from "../actors/operations/operator.js"
+import { range } from "../actors/stage.js"
 import { body, declare, finish, interrupt, Job, signal, sleep, start, stateOf, story, wait } from "./office.js"
 
 const troubles = (node, list = "stuck") =>

@@ -6,8 +6,8 @@ import { AsyncLocalStorage } from "node:async_hooks"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { edition } from "synod/edition/Workflows"
 import { expect } from "vitest"
-import { alone } from "../actors/bank.js"
 import { expectOwnContexts } from "../../embedding/requests.js"
+import { alone } from "../actors/bank.js"
 import { body, finish, story } from "./office.js"
 
 const endings = {

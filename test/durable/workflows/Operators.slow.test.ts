@@ -2,11 +2,11 @@
 import { Activity, Workflow } from "@effect/workflow"
 import { Effect, Fiber, Layer, Schema } from "effect"
 import { DurableActor, DurableActors } from "synod"
-import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { findWorkflows } from "synod/durable/actors/internal/attachments"
+import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
-import { call, outcomeOf, puppet, range, together } from "../actors/stage.js"
 import { operatorAt } from "../actors/operations/operator.js"
+import { call, outcomeOf, puppet, range, together } from "../actors/stage.js"
 import { body, declare, finish, Job, race, signal, sleep, start, story, wait } from "./office.js"
 
 const Child = declare("a/Child")

@@ -1,6 +1,5 @@
 /** Payouts on three processes with Raft on disk, which are killed and deployed while the provider has their requests. */
 import * as Effect from "effect/Effect"
-import { aliasesTo } from "../../../scripts/package/manifest.mjs"
 import { buildSync } from "esbuild"
 import { fork } from "node:child_process"
 import { once } from "node:events"
@@ -10,9 +9,10 @@ import { join } from "node:path"
 import { json } from "node:stream/consumers"
 import { fileURLToPath } from "node:url"
 import { expect, it, onTestFinished } from "vitest"
-import { addresses } from "../actors/actor-node/live.js"
+import { aliasesTo } from "../../../scripts/package/manifest.mjs"
 import { childFlags } from "../../flags.js"
 import { sized } from "../../scale.js"
+import { addresses } from "../actors/actor-node/live.js"
 import type { Settings } from "./payouts.fixture.js"
 
 const root = fileURLToPath(new URL("../../../", import.meta.url))

@@ -4,8 +4,8 @@ import { Effect, Fiber, Schema } from "effect"
 import { DurableActors } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import { expect } from "vitest"
-import { range, story, together } from "../actors/stage.js"
 import { sized } from "../../scale.js"
+import { range, story, together } from "../actors/stage.js"
 
 const types = [ActorQueues.store()]
 const queueOf = (maxAttempts = 10) => {

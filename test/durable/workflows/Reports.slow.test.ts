@@ -3,9 +3,9 @@ import { DurableClock } from "@effect/workflow"
 import { Effect, Fiber, Random } from "effect"
 import { ActorStore, DurableActors } from "synod"
 import { describe, expect } from "vitest"
+import { scaled, sized } from "../../scale.js"
 import { range, together } from "../actors/stage.js"
 import { all } from "../actors/worker.js"
-import { scaled, sized } from "../../scale.js"
 import { body, declare, finish, interrupt, race, signal, start, stateOf, story, wait } from "./office.js"
 
 const [Child, Late] = [declare("Child"), declare("Late")]

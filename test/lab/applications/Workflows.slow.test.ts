@@ -1,7 +1,7 @@
 /** The check executes the body of a workflow without the numbers of its run, and the real runtime with them. */
 import { expect, it } from "@effect/vitest"
-import { scaled } from "../../scale.js"
 import { payoutCheck } from "../../durable/workflows/payouts.js"
+import { scaled } from "../../scale.js"
 import { walkerOf } from "./walks.js"
 
 it("the real runtime repeats random runs of a workflow with two faults", async () => {

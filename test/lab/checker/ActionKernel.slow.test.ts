@@ -1,7 +1,7 @@
 /** A search that expands many states together gives the same result as one that expands them one at a time. */
 import { describe, expect, it, vi } from "@effect/vitest"
-import { twoPhaseCommit } from "synod/lab/catalogue/published/TwoPhaseCommit"
 import * as Choice from "synod/core/Choice"
+import { twoPhaseCommit } from "synod/lab/catalogue/published/TwoPhaseCommit"
 import type { Options } from "synod/lab/checker/Checker"
 import { check, start } from "synod/lab/checker/Checker"
 import { runsOf } from "synod/lab/checker/internal/kernel/ActionTables"

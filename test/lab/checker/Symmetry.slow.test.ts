@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as FastCheck from "effect/FastCheck"
-import { twoPhaseCommit } from "synod/lab/catalogue/published/TwoPhaseCommit"
 import { encode } from "synod/core/Canonical"
+import { twoPhaseCommit } from "synod/lab/catalogue/published/TwoPhaseCommit"
 import { check, start } from "synod/lab/checker/Checker"
 import type { ActionModel, Assignment } from "synod/lab/model/ActionModel"
 import { assign, make } from "synod/lab/model/ActionModel"

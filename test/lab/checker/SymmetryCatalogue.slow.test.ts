@@ -3,10 +3,10 @@
  * its mutants.
  */
 import { describe, expect, it } from "@effect/vitest"
-import * as Catalog from "../../models/Catalog.js"
 import type { Limits, Report } from "synod/lab/checker/Checker"
 import { check, checkSystem } from "synod/lab/checker/Checker"
 import { isLiveness } from "synod/lab/model/Property"
+import * as Catalog from "../../models/Catalog.js"
 import { isSoak, sized } from "../../scale.js"
 
 /**

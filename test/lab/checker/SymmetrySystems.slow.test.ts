@@ -1,11 +1,11 @@
 /** Symmetry reduction for systems of nodes. */
 import { describe, expect, it } from "@effect/vitest"
+import * as NodeId from "synod/core/NodeId"
+import type * as Protocol from "synod/core/Protocol"
 import * as Catalog from "synod/lab/catalogue/Catalog"
 import { raft } from "synod/lab/catalogue/checked/Raft"
 import { singleCopyRegister } from "synod/lab/catalogue/published/SingleCopyRegister"
 import { singleDecreePaxos } from "synod/lab/catalogue/published/SingleDecreePaxos"
-import * as NodeId from "synod/core/NodeId"
-import type * as Protocol from "synod/core/Protocol"
 import type { Report } from "synod/lab/checker/Checker"
 import { check, checkSystem } from "synod/lab/checker/Checker"
 import * as ActionModel from "synod/lab/model/ActionModel"

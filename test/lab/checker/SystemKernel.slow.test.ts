@@ -1,8 +1,8 @@
 /** The kernel finds in a system of nodes what a search finds that expands one state at a time. */
 import { describe, expect, it } from "@effect/vitest"
+import type * as Protocol from "synod/core/Protocol"
 import { abdRegister } from "synod/lab/catalogue/published/AbdRegister"
 import { singleDecreePaxos } from "synod/lab/catalogue/published/SingleDecreePaxos"
-import type * as Protocol from "synod/core/Protocol"
 import type { Options } from "synod/lab/checker/Checker"
 import { startSystem } from "synod/lab/checker/Checker"
 import { insideOf } from "synod/lab/checker/internal/search/exploration"

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
-import { singleDecreePaxos } from "synod/lab/catalogue/published/SingleDecreePaxos"
 import * as NodeId from "synod/core/NodeId"
 import type * as Protocol from "synod/core/Protocol"
+import { singleDecreePaxos } from "synod/lab/catalogue/published/SingleDecreePaxos"
 import { checkSystem } from "synod/lab/checker/Checker"
 import * as NetworkModel from "synod/lab/model/NetworkModel"
 import * as SystemModel from "synod/lab/model/SystemModel"

@@ -1,11 +1,11 @@
 /** Temporal properties of published models. */
 import { describe, expect, it } from "@effect/vitest"
+import { encode } from "synod/core/Canonical"
 import { alternatingBit } from "synod/lab/catalogue/published/AlternatingBit"
 import { changRoberts } from "synod/lab/catalogue/published/ChangRoberts"
 import { ewd840, syncTerminationDetection } from "synod/lab/catalogue/published/Ewd840"
 import { peterson } from "synod/lab/catalogue/published/Peterson"
 import { twoPhaseCommit } from "synod/lab/catalogue/published/TwoPhaseCommit"
-import { encode } from "synod/core/Canonical"
 import type { Verdict } from "synod/lab/checker/Checker"
 import { check } from "synod/lab/checker/Checker"
 import type { ActionModel, Property } from "synod/lab/model/ActionModel"

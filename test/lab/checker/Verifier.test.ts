@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as Rows from "synod/lab/catalogue/packs/Rows"
 import * as NodeId from "synod/core/NodeId"
 import type * as Protocol from "synod/core/Protocol"
+import * as Rows from "synod/lab/catalogue/packs/Rows"
 import { begin, isAsDocumented, verify } from "synod/lab/checker/Verifier"
 import * as ActionModel from "synod/lab/model/ActionModel"
 import * as NetworkModel from "synod/lab/model/NetworkModel"

@@ -7,8 +7,8 @@ import { multiPaxosMembersEntry } from "synod/lab/catalogue/checked/MultiPaxosMe
 import { operations } from "synod/lab/catalogue/checked/Operations"
 import { checkSystem } from "synod/lab/checker/Checker"
 import * as NetworkModels from "synod/lab/model/NetworkModel"
-import { asOne } from "../catalogue/mutants/finding.js"
 import { inSoak, scaled, sized } from "../../scale.js"
+import { asOne } from "../catalogue/mutants/finding.js"
 
 describe("Multi-Paxos, the production code, to exhaustion", () => {
   /** Checks that every claim holds in every state, and that some leader can decide. Returns the number of states. */

@@ -7,8 +7,8 @@ import { raftEntry, raftOf } from "synod/lab/catalogue/checked/RaftEntry"
 import { checkSystem } from "synod/lab/checker/Checker"
 import * as NetworkModel from "synod/lab/model/NetworkModel"
 import type { SystemModel } from "synod/lab/model/SystemModel"
-import { asOne } from "../catalogue/mutants/finding.js"
 import { inSoak, isSoak, scaled, sized } from "../../scale.js"
+import { asOne } from "../catalogue/mutants/finding.js"
 import { agree } from "./twin.js"
 
 const crash = { crashes: 1, restarts: 1 }

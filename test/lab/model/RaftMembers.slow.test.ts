@@ -4,8 +4,8 @@ import type { Words } from "synod/lab/catalogue/checked/Raft"
 import { raftMembers, raftMembersEntry } from "synod/lab/catalogue/checked/RaftMembers"
 import { checkSystem } from "synod/lab/checker/Checker"
 import type { Values } from "synod/lab/model/Entry"
-import { asOne } from "../catalogue/mutants/finding.js"
 import { inSoak, sized } from "../../scale.js"
+import { asOne } from "../catalogue/mutants/finding.js"
 
 type Given = Parameters<typeof raftMembers>[0]
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as FastCheck from "effect/FastCheck"
-import { singleDecreePaxos } from "synod/lab/catalogue/published/SingleDecreePaxos"
 import { encode } from "synod/core/Canonical"
+import { singleDecreePaxos } from "synod/lab/catalogue/published/SingleDecreePaxos"
 import { Entry } from "synod/lab/checker/internal/search/Frontier"
 import { SystemSpace } from "synod/lab/checker/internal/space/SystemSpace"
 import type * as Event from "synod/lab/model/Event"

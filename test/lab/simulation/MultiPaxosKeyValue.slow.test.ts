@@ -1,8 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as MultiPaxosKeyValue from "synod/lab/catalogue/scenarios/MultiPaxosKeyValue"
 import * as Simulation from "synod/lab/simulation/Simulation"
-import { mutants } from "../catalogue/mutants/multiPaxos.js"
 import { inSoak, isSoak, scaled } from "../../scale.js"
+import { mutants } from "../catalogue/mutants/multiPaxos.js"
 
 const options = { duration: 6_000, calm: 6_000, faults: "all", strategy: "random" } as const
 

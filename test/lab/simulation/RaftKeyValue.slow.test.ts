@@ -1,13 +1,13 @@
 import { assert, describe, it } from "@effect/vitest"
-import * as RaftKeyValue from "synod/lab/catalogue/scenarios/RaftKeyValue"
 import * as Choices from "synod/core/Choice"
 import { MalformedTape } from "synod/core/TapeJson"
+import * as RaftKeyValue from "synod/lab/catalogue/scenarios/RaftKeyValue"
 import * as Faults from "synod/lab/simulation/Faults"
 import * as Recording from "synod/lab/simulation/Recording"
 import * as Simulation from "synod/lab/simulation/Simulation"
 import * as KeyValue from "synod/protocols/key-value/KeyValue"
-import { mutants } from "../catalogue/mutants/raft.js"
 import { inSoak, isSoak, scaled, sized } from "../../scale.js"
+import { mutants } from "../catalogue/mutants/raft.js"
 
 const options = { duration: 6_000, calm: 6_000, strategy: "random" } as const
 

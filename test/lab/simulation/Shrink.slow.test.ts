@@ -1,14 +1,14 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as RaftKeyValue from "../../../src/lab/catalogue/scenarios/RaftKeyValue.js"
 import { Exhaustive } from "../../../src/core/Exhaustive.js"
 import type { Vocabulary } from "../../../src/core/Protocol.js"
 import * as Tapes from "../../../src/core/Tape.js"
+import * as RaftKeyValue from "../../../src/lab/catalogue/scenarios/RaftKeyValue.js"
 import type { FaultPlan } from "../../../src/lab/simulation/Faults.js"
 import type { Scenario } from "../../../src/lab/simulation/Scenario.js"
 import * as Shrink from "../../../src/lab/simulation/Shrink.js"
 import * as Simulation from "../../../src/lab/simulation/Simulation.js"
-import { mutants } from "../catalogue/mutants/raft.js"
 import { inSoak, isSoak, scaled } from "../../scale.js"
+import { mutants } from "../catalogue/mutants/raft.js"
 import { backups, heartbeat, register } from "./protocols.js"
 
 interface Small<P extends Vocabulary> {

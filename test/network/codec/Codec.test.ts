@@ -3,9 +3,9 @@ import * as Arbitrary from "effect/Arbitrary"
 import * as Equal from "effect/Equal"
 import * as FastCheck from "effect/FastCheck"
 import * as Schema from "effect/Schema"
+import * as Codec from "../../../src/network/Codec.js"
 import type { Field } from "../../../src/network/codec/schema/recordCodec.js"
 import * as RecordCodec from "../../../src/network/codec/schema/recordCodec.js"
-import * as Codec from "../../../src/network/Codec.js"
 import { scaled, sized } from "../../scale.js"
 
 class Put extends Schema.TaggedClass<Put>()("Put", { key: Schema.String, value: Schema.Number }) {}

@@ -2,9 +2,9 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Either from "effect/Either"
 import * as Schema from "effect/Schema"
+import * as Codec from "synod/network/Codec"
 import { conform } from "synod/network/codec/conformance/conformance"
 import { nothing, Walk } from "synod/network/codec/conformance/Walk"
-import * as Codec from "synod/network/Codec"
 import * as SchemaChange from "synod/network/SchemaChange"
 
 const { Int, optional, optionalWith, String: Text, Struct, Union } = Schema

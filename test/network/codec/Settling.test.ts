@@ -3,9 +3,9 @@ import { expect, it } from "@effect/vitest"
 import * as DateTime from "effect/DateTime"
 import * as HashMap from "effect/HashMap"
 import * as Schema from "effect/Schema"
+import * as Codec from "synod/network/Codec"
 import { conform } from "synod/network/codec/conformance/conformance"
 import { nothing, Walk } from "synod/network/codec/conformance/Walk"
-import * as Codec from "synod/network/Codec"
 
 const stored = <A, I>(schema: Schema.Schema<A, I>, value: A): A =>
   conform(Codec.fromSchema(schema), value, nothing, new Walk("state"))

@@ -1,7 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import * as Schema from "effect/Schema"
-import { quickGuardOf } from "synod/network/codec/schema/unionCodec"
 import * as Codec from "synod/network/Codec"
+import { quickGuardOf } from "synod/network/codec/schema/unionCodec"
 import { astOf, guardOf } from "../../../src/edition/Schemas.js"
 
 const { Array, Int, Literal, NullOr, Number, String, Struct, TaggedStruct, Union, optional, optionalWith } = Schema

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as Catalog from "../../models/Catalog.js"
 import { check } from "synod/lab/checker/Checker"
+import * as Catalog from "../../models/Catalog.js"
 import { inSoak } from "../../scale.js"
 
 /** Checks the protocol to exhaustion. Returns the number of states, and the claims that do not hold. */

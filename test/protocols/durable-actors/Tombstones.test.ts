@@ -1,8 +1,8 @@
 import { expect, it } from "@effect/vitest"
+import { maxTombstones } from "../../../src/protocols/durable-actors/Sessions.js"
 import * as Catalog from "../../models/Catalog.js"
 import { production } from "../../models/DurableActors.js"
 import * as System from "../../models/DurableActorsSystem.js"
-import { maxTombstones } from "../../../src/protocols/durable-actors/Sessions.js"
 
 const code = production(1)
 

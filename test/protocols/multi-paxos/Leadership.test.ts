@@ -1,7 +1,7 @@
 /** Which node takes over the log, and from which node it gets the missing entries. */
 import { describe, expect, it } from "@effect/vitest"
-import type { Vocabulary } from "synod/lab/catalogue/scenarios/MultiPaxosKeyValue"
 import * as NodeId from "synod/core/NodeId"
+import type { Vocabulary } from "synod/lab/catalogue/scenarios/MultiPaxosKeyValue"
 import { machine } from "synod/protocols/key-value/KeyValue"
 import * as Config from "synod/protocols/multi-paxos/Config"
 import * as MultiPaxos from "synod/protocols/multi-paxos/MultiPaxos"

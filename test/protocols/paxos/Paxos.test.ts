@@ -1,10 +1,10 @@
 /** Single-decree Paxos: its laws step by step, and every reachable state of small systems. */
 import { describe, expect, it } from "@effect/vitest"
-import type { Options } from "synod/lab/catalogue/checked/Paxos"
-import { paxos } from "synod/lab/catalogue/checked/Paxos"
 import * as NodeId from "synod/core/NodeId"
 import { requestId } from "synod/core/Protocol"
 import { Recorder } from "synod/core/Recorder"
+import type { Options } from "synod/lab/catalogue/checked/Paxos"
+import { paxos } from "synod/lab/catalogue/checked/Paxos"
 import { checkSystem } from "synod/lab/checker/Checker"
 import * as Ballot from "synod/protocols/paxos/Ballot"
 import * as Paxos from "synod/protocols/paxos/Paxos"

@@ -1,7 +1,7 @@
 /** Checkpoints whose states the application encodes and restores, outside of the protocol. */
 import { describe, expect, it } from "@effect/vitest"
-import { planted } from "synod/lab/catalogue/checked/PbftBugs"
 import * as Canonical from "synod/core/Canonical"
+import { planted } from "synod/lab/catalogue/checked/PbftBugs"
 import { machine } from "synod/protocols/key-value/KeyValue"
 import { symbolic } from "synod/protocols/pbft/Authenticator"
 import { isStable } from "synod/protocols/pbft/Certificates"

@@ -1,10 +1,10 @@
 /** Replicas of PBFT without a clock. The test decides which messages arrive. Writes are durable at once. */
-import type { Words } from "synod/lab/catalogue/checked/PbftBugs"
 import type { NodeId } from "synod/core/NodeId"
 import * as NodeIds from "synod/core/NodeId"
 import type { Protocol } from "synod/core/Protocol"
 import { requestId } from "synod/core/Protocol"
 import { Recorder } from "synod/core/Recorder"
+import type { Words } from "synod/lab/catalogue/checked/PbftBugs"
 import type * as KeyValue from "synod/protocols/key-value/KeyValue"
 import { machine } from "synod/protocols/key-value/KeyValue"
 import { symbolic } from "synod/protocols/pbft/Authenticator"

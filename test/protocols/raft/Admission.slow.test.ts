@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as RaftKeyValue from "synod/lab/catalogue/scenarios/RaftKeyValue"
 import * as NodeId from "synod/core/NodeId"
+import * as RaftKeyValue from "synod/lab/catalogue/scenarios/RaftKeyValue"
 import type { FaultPlan } from "synod/lab/simulation/Faults"
 import * as Simulation from "synod/lab/simulation/Simulation"
 import { scaled } from "../../scale.js"

@@ -3,10 +3,10 @@
  * the story says so.
  */
 import { describe, expect, it } from "@effect/vitest"
-import type { Vocabulary } from "synod/lab/catalogue/scenarios/RaftKeyValue"
 import * as NodeId from "synod/core/NodeId"
 import { emptyDurable } from "synod/core/Protocol"
 import { Recorder } from "synod/core/Recorder"
+import type { Vocabulary } from "synod/lab/catalogue/scenarios/RaftKeyValue"
 import { machine } from "synod/protocols/key-value/KeyValue"
 import * as Config from "synod/protocols/raft/Config"
 import * as Raft from "synod/protocols/raft/Raft"

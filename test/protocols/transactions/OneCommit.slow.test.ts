@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as Catalog from "../../models/Catalog.js"
 import { check } from "synod/lab/checker/Checker"
+import * as Catalog from "../../models/Catalog.js"
 
 describe("transactions in one commit, checked to exhaustion", () => {
   it.each<readonly [name: string, parameters: Readonly<Record<string, string | number>>, states: number]>([

@@ -1,6 +1,6 @@
-import * as Catalog from "../../models/Catalog.js"
 import * as Checker from "synod/lab/checker/Checker"
 import { expect, it } from "vitest"
+import * as Catalog from "../../models/Catalog.js"
 import { inSoak } from "../../scale.js"
 
 it.each([

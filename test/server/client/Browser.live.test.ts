@@ -7,8 +7,8 @@ import type * as Net from "node:net"
 import { fileURLToPath } from "node:url"
 import { edition } from "synod/edition/Schemas"
 import { chromium, skipped, visit } from "../../lab/explorer/chromium.js"
-import { serveStore } from "../realStore.js"
 import { quiet } from "../../services/support.js"
+import { serveStore } from "../realStore.js"
 
 const root = fileURLToPath(new URL("../../..", import.meta.url))
 

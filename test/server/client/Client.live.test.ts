@@ -2,8 +2,8 @@ import { FetchHttpClient } from "@effect/platform"
 import { assert, describe, it } from "@effect/vitest"
 import { Deferred, Effect, Either, Fiber, Option, Stream } from "effect"
 import { Client, ClientError } from "synod/client"
-import { serveStore } from "../realStore.js"
 import { quiet } from "../../services/support.js"
+import { serveStore } from "../realStore.js"
 
 /** A client of a member that is the only one. */
 const connect = Effect.gen(function*() {

@@ -6,8 +6,8 @@ import { inspect } from "node:util"
 import { Client } from "synod/client"
 import * as NodeHttp from "synod/client/NodeHttp"
 import { authority, loopback, member, stranger } from "../../network/certificates.js"
-import { serveStore } from "../realStore.js"
 import { going, quiet } from "../../services/support.js"
+import { serveStore } from "../realStore.js"
 
 const connect = (options: Client.Options, http: Layer.Layer<HttpClient.HttpClient>) =>
   Effect.flatMap(Layer.build(http), (context) => Effect.provide(Client.make(options), context))

@@ -9,8 +9,8 @@ import * as NodeHttp from "synod/client/NodeHttp"
 import { Tokens } from "synod/cluster/http/tokens"
 import { freePort } from "../../../benchmarks/harness/Ports.js"
 import { authority, loopback, member } from "../../network/certificates.js"
-import { serveStore } from "../realStore.js"
 import { quiet } from "../../services/support.js"
+import { serveStore } from "../realStore.js"
 
 type Derive = (http: HttpClient.HttpClient) => HttpClient.HttpClient
 

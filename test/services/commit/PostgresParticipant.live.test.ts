@@ -1,5 +1,4 @@
 import * as SqlClient from "@effect/sql/SqlClient"
-import { aliasesTo } from "../../../scripts/package/manifest.mjs"
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
@@ -16,6 +15,7 @@ import { enlist } from "synod/services/commit/AtomicCommit"
 import * as PostgresParticipant from "synod/services/PostgresParticipant"
 import type { Server } from "../../../benchmarks/suites/commit/postgres.js"
 import { binaries, start } from "../../../benchmarks/suites/commit/postgres.js"
+import { aliasesTo } from "../../../scripts/package/manifest.mjs"
 import { branches, connect, node, open } from "./bank.js"
 
 const isInstalled = binaries() !== undefined

@@ -3,9 +3,9 @@ import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as TestClock from "effect/TestClock"
 import { decodeSync, encodeSync } from "synod/network/Codec"
+import { sole } from "synod/services/consensus/internal/replica/soleReplica"
 import { messagesMachine } from "synod/services/effect-cluster/internal/codecs"
 import * as Proposals from "synod/services/effect-cluster/internal/proposals"
-import { sole } from "synod/services/consensus/internal/replica/soleReplica"
 import { logged } from "../../network/logged.js"
 
 const machine = messagesMachine("messages")

@@ -2,9 +2,9 @@
 import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { Compacted, machine, Unavailable } from "synod/services/ReplicatedStateMachine"
+import { sole } from "../../../src/services/consensus/internal/replica/soleReplica.js"
 import { local } from "../../../src/services/lock/internal/client.js"
 import { definition } from "../../../src/services/lock/internal/machine.js"
-import { sole } from "../../../src/services/consensus/internal/replica/soleReplica.js"
 import { going } from "../../virtualTime.js"
 
 it.effect("a node that has fallen behind follows the log again, also if its first reads of the state are refused", () =>

@@ -9,7 +9,11 @@ import * as NodeId from "../../../src/core/NodeId.js"
 import { checkCommit } from "../../../src/durable/actors/internal/stores/arguments.js"
 import { makeMemory } from "../../../src/durable/actors/internal/stores/memory.js"
 import { serve } from "../../../src/durable/actors/internal/stores/server.js"
-import { ActorStore, ActorStoreError, type ActorStoreService } from "../../../src/durable/actors/internal/stores/types.js"
+import {
+  ActorStore,
+  ActorStoreError,
+  type ActorStoreService
+} from "../../../src/durable/actors/internal/stores/types.js"
 import type { Process } from "../../../src/lab/testing/internal/Process.js"
 import { Network } from "../../../src/network/Network.js"
 import type { Batch, Table } from "../../../src/protocols/durable-actors/Rows.js"

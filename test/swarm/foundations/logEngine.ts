@@ -12,7 +12,12 @@ import * as Stream from "effect/Stream"
 import { fingerprint } from "../../../src/core/Canonical.js"
 import * as MemoryLog from "../../../src/services/consensus/MemoryLog.js"
 import type { Log, SharedLogService } from "../../../src/services/consensus/SharedLog.js"
-import { LogCompacted, LogOutcomeUnknown, LogRefused, LogUnavailable } from "../../../src/services/consensus/SharedLogError.js"
+import {
+  LogCompacted,
+  LogOutcomeUnknown,
+  LogRefused,
+  LogUnavailable
+} from "../../../src/services/consensus/SharedLogError.js"
 import type { Run } from "../Workload.js"
 
 export const rareEvents = [

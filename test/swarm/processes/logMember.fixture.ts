@@ -5,9 +5,9 @@ import process from "node:process"
 import * as Network from "../../../src/network/Network.js"
 import * as Server from "../../../src/server/http/server.js"
 import * as EtcdLog from "../../../src/services/consensus/EtcdLog.js"
-import { KeyValue } from "../../../src/services/key-value/KeyValue.js"
 import * as LogConsensus from "../../../src/services/consensus/LogConsensus.js"
 import * as PostgresLog from "../../../src/services/consensus/PostgresLog.js"
+import { KeyValue } from "../../../src/services/key-value/KeyValue.js"
 
 const [node = "", port, url = "", maxValueBytes] = process.argv.slice(2)
 

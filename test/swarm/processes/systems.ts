@@ -5,10 +5,10 @@ import { openSync, renameSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
 import * as Postgres from "../../../benchmarks/suites/commit/postgres.js"
-import { maxValueBytes } from "../workloads/http/Keys.js"
 import { authority, loopback, member } from "../../network/certificates.js"
 import { freePort } from "../../network/support.js"
 import { type EtcdServer, etcdServer } from "../../services/consensus/shared-log/etcdServer.js"
+import { maxValueBytes } from "../workloads/http/Keys.js"
 
 export const nodes = ["a", "b", "c"]
 

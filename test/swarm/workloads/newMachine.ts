@@ -10,7 +10,12 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
 import * as Codec from "../../../src/network/Codec.js"
-import { Consensus, machine, type ReadLevel, type Replica } from "../../../src/services/consensus/ReplicatedStateMachine.js"
+import {
+  Consensus,
+  machine,
+  type ReadLevel,
+  type Replica
+} from "../../../src/services/consensus/ReplicatedStateMachine.js"
 import { Ledger, type Session } from "../judges/Ledger.js"
 import type { Workload } from "../Workload.js"
 import * as Clients from "./clients.js"

@@ -2,10 +2,10 @@
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type { Entry } from "../../../src/protocols/key-value/Entries.js"
+import type { ReadLevel } from "../../../src/services/consensus/ReplicatedStateMachine.js"
 import { bootstrapStore } from "../../../src/services/key-value/internal/bootstrap.js"
 import { snapshotOf } from "../../../src/services/key-value/internal/snapshot.js"
 import { KeyValue } from "../../../src/services/key-value/KeyValue.js"
-import type { ReadLevel } from "../../../src/services/consensus/ReplicatedStateMachine.js"
 import type { Backup, Run } from "../Workload.js"
 
 interface Taken extends Omit<Backup, "onRestore"> {

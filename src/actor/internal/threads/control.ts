@@ -21,9 +21,9 @@
  */
 import * as Schema from "effect/Schema"
 import { type MessagePort, workerData } from "node:worker_threads"
-import { makeClass } from "../../declare/internal/messageClass.js"
 import type { DeadLetterReason } from "../../DeadLetters.js"
 import type { Address } from "../../DeathWatch.js"
+import { makeClass } from "../../declare/internal/messageClass.js"
 import type { List } from "../Cell.js"
 import type { Written } from "../remote/messageCodec.js"
 import type { Tagged } from "../types.js"

@@ -3,19 +3,14 @@ import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import * as LogLevel from "effect/LogLevel"
 import process from "node:process"
+import { nameOf } from "../../../cluster/input/files.js"
 import type { ActorArchiveError } from "../../../cluster/internal/backup/error.js"
 import { openBackup } from "../../../cluster/internal/backup/open.js"
 import { databaseOf, planOf } from "../../../cluster/internal/settings/plan.js"
 import { InvalidSettings, type Name } from "../../../cluster/internal/settings/settings.js"
-import {
-  asVariables,
-  read,
-  writtenAs,
-  writtenIn
-} from "../../../cluster/internal/settings/written.js"
+import { asVariables, read, writtenAs, writtenIn } from "../../../cluster/internal/settings/written.js"
 import { nestingOf, otherOwnerOf } from "../../../cluster/internal/storeFolder.js"
 import { variableIn } from "../../../core/internal/settingText.js"
-import { nameOf } from "../../../cluster/input/files.js"
 import { BadInput, CheckFailed } from "../../Errors.js"
 import { fieldsOf, linesOf, summaryOf } from "./archives.js"
 import { report } from "./report.js"

@@ -1,9 +1,9 @@
 /** The actions of `synod actors task`. They find the shard of a task from its keys, as `Task.describe` does. */
 import * as Effect from "effect/Effect"
+import { shellWord } from "../../../cluster/input/shellWord.js"
 import { shardIds } from "../../../durable/actors/internal/schemas/taskNames.js"
 import type { Status } from "../../../durable/tasks/internal/declaration.js"
 import { shardOfKeys } from "../../../durable/tasks/internal/names.js"
-import { shellWord } from "../../../cluster/input/shellWord.js"
 import { BadInput } from "../../Errors.js"
 import * as Options from "../arguments/inputs.js"
 import { flag, maybe, remote } from "./action.js"

@@ -1,5 +1,11 @@
 /** The reports of `status` and `describe`, as lines for people. */
-import type { Description, Histogram, OpenTransaction, Overview, ServiceReport } from "../../../cluster/contract/actors/data.js"
+import type {
+  Description,
+  Histogram,
+  OpenTransaction,
+  Overview,
+  ServiceReport
+} from "../../../cluster/contract/actors/data.js"
 import { heldBackBy, joinBusiest, kindOf } from "../../../cluster/contract/actors/groups.js"
 import type { Members } from "../../../cluster/contract/actors/members.js"
 import { hasDurableActors } from "../../../cluster/contract/actors/services.js"

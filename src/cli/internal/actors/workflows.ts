@@ -1,6 +1,10 @@
 /** The actions of `synod actors workflows`. */
 import * as Effect from "effect/Effect"
-import { type ExecutionDescription, type ExecutionSummary, type Span } from "../../../cluster/contract/actors/executions.js"
+import {
+  type ExecutionDescription,
+  type ExecutionSummary,
+  type Span
+} from "../../../cluster/contract/actors/executions.js"
 import { barsOf, failureOf, reasonOf } from "../../../cluster/contract/actors/executionTexts.js"
 import * as Output from "../../Output.js"
 import * as Options from "../arguments/inputs.js"

@@ -6,9 +6,9 @@
  */
 import * as Effect from "effect/Effect"
 import { join } from "node:path"
+import { reasonOf } from "../../../cluster/input/systemErrors.js"
 import { openBackup } from "../../../cluster/internal/backup/open.js"
 import { isNodeId } from "../../../core/NodeId.js"
-import { reasonOf } from "../../../cluster/input/systemErrors.js"
 import { checkCluster } from "../../../server/config.js"
 import type { Bootstrap } from "../../../services/key-value/internal/bootstrap.js"
 import { bootstrapStore } from "../../../services/key-value/internal/bootstrap.js"

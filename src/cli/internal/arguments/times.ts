@@ -1,6 +1,6 @@
 /** Reads the times of options, as milliseconds since 1970. Each function returns undefined for a text that it cannot read. */
-import { dateIn } from "../../../network/codec/values/json.js"
 import { millisIn } from "../../../core/internal/durationText.js"
+import { dateIn } from "../../../network/codec/values/json.js"
 
 const dayMillis = 86_400_000
 

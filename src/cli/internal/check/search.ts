@@ -1,8 +1,8 @@
 /** Runs the search of `synod check` in parts, between which signals are handled and the state is kept in a file. */
 import * as Effect from "effect/Effect"
+import * as Durations from "../../../edition/time/Durations.js"
 import type { Limits, Report } from "../../../lab/checker/Checker.js"
 import { Refusal } from "../../../lab/checker/Checker.js"
-import * as Durations from "../../../edition/time/Durations.js"
 import type { CheckFailed } from "../../Errors.js"
 import { BadInput } from "../../Errors.js"
 import { printNote } from "../../Output.js"

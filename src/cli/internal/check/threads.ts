@@ -1,11 +1,11 @@
 /** Checks a model on several threads. Each thread builds the same model. */
 import * as Effect from "effect/Effect"
 import { Worker } from "node:worker_threads"
+import * as Durations from "../../../edition/time/Durations.js"
 import type { Report, Settings } from "../../../lab/checker/Checker.js"
 import { Refusal } from "../../../lab/checker/Checker.js"
 import type { Port, Running } from "../../../lab/checker/Workers.js"
 import { WorkerDied } from "../../../lab/checker/Workers.js"
-import * as Durations from "../../../edition/time/Durations.js"
 import { BadInput, CheckFailed } from "../../Errors.js"
 import { stopSignal } from "../process/signals.js"
 import { watching } from "./progress.js"

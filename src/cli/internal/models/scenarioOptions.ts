@@ -3,8 +3,8 @@
  * `Scenario` or a model of nodes.
  */
 import * as Effect from "effect/Effect"
-import type { Entry, Opened } from "../../../lab/catalogue/scenarios/Catalog.js"
 import type { Vocabulary } from "../../../core/Protocol.js"
+import type { Entry, Opened } from "../../../lab/catalogue/scenarios/Catalog.js"
 import { Refusal } from "../../../lab/checker/Checker.js"
 import { validSystem } from "../../../lab/checker/internal/validation.js"
 import * as Models from "../../../lab/model/Entry.js"

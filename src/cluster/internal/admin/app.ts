@@ -8,6 +8,8 @@ import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
+import type { App } from "../../../edition/Endpoints.js"
+import * as HttpApis from "../../../edition/HttpApis.js"
 import {
   type Failure,
   type Input,
@@ -17,8 +19,6 @@ import {
   routes,
   statuses
 } from "../../contract/actors/api.js"
-import type { App } from "../../../edition/Endpoints.js"
-import * as HttpApis from "../../../edition/HttpApis.js"
 import { permits, type Token, type Tokens } from "../../http/tokens.js"
 import { httpApi } from "./httpApi.js"
 import { page } from "./page.js"

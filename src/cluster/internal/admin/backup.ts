@@ -1,8 +1,8 @@
 /** The route that backs up a whole node. */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { type Failure, routes } from "../../contract/actors/api.js"
 import type { BackupFailed } from "../../../services/internal/backup.js"
+import { type Failure, routes } from "../../contract/actors/api.js"
 import type { Client } from "./app.js"
 import { download } from "./download.js"
 

@@ -2,10 +2,10 @@
 import * as OpenApi from "@effect/platform/OpenApi"
 import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"
-import { type Route, routes, statuses } from "../../contract/actors/api.js"
 import { version } from "../../../core/internal/version.js"
 import type { Endpoint } from "../../../edition/Endpoints.js"
 import * as HttpApis from "../../../edition/HttpApis.js"
+import { type Route, routes, statuses } from "../../contract/actors/api.js"
 
 const errors = Object.entries(statuses).map(([tag, status]) =>
   [status, Schema.Struct({ _tag: Schema.Literal(tag), message: Schema.String })] as const

@@ -5,9 +5,9 @@ import * as ParseResult from "effect/ParseResult"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { Buffer, isUtf8 } from "node:buffer"
-import type { Failure, Route } from "../../contract/actors/api.js"
 import type { Issue } from "../../../edition/Endpoints.js"
 import * as Sides from "../../../edition/Sides.js"
+import type { Failure, Route } from "../../contract/actors/api.js"
 import { parseJson } from "../../http/json.js"
 
 const maxBodyBytes = 8 * 1_048_576

@@ -15,12 +15,12 @@ import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../core/NodeId.js"
 import * as Callers from "../../../edition/Callers.js"
+import * as Durations from "../../../edition/time/Durations.js"
 import * as Codec from "../../../network/Codec.js"
 import type { NetworkJoinError, NetworkService } from "../../../network/Network.js"
 import { type Fork, makeFork } from "../../../services/consensus/internal/replica/background.js"
 import { copier } from "../../../services/consensus/internal/replica/values/copies.js"
 import type { Machine, Replica } from "../../../services/consensus/ReplicatedStateMachine.js"
-import * as Durations from "../../../edition/time/Durations.js"
 
 const Message = Schema.Union(
   Schema.TaggedStruct("Pause", { id: Schema.Number }),

@@ -5,8 +5,12 @@ import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as NodeId from "../../../core/NodeId.js"
+import * as Durations from "../../../edition/time/Durations.js"
+import { turn } from "../../../edition/time/EventLoop.js"
 import { makeMutex } from "../../../edition/Waits.js"
 import type { NetworkJoinError } from "../../../network/Network.js"
+import type { Listing } from "../../../services/consensus/internal/replica/members/machines.js"
+import type { Machine, Replica } from "../../../services/consensus/ReplicatedStateMachine.js"
 import {
   BackupFailed,
   type BackupRegistry,
@@ -15,10 +19,6 @@ import {
   type HasCapture,
   type Level
 } from "../../../services/internal/backup.js"
-import type { Listing } from "../../../services/consensus/internal/replica/members/machines.js"
-import type { Machine, Replica } from "../../../services/consensus/ReplicatedStateMachine.js"
-import * as Durations from "../../../edition/time/Durations.js"
-import { turn } from "../../../edition/time/EventLoop.js"
 import type { Foundation } from "../foundation.js"
 import type { Membership } from "../membership.js"
 import { type Frame, makeEncoder } from "./format.js"

@@ -4,10 +4,10 @@ import * as Redacted from "effect/Redacted"
 import { millisIn } from "../../../core/internal/durationText.js"
 import { shown } from "../../../core/internal/settingText.js"
 import { isNodeId } from "../../../core/NodeId.js"
-import { formatAddress, isLoopback, parseAddress } from "../../input/address.js"
-import { isBlank, loopbackSecret, parsePeers, type Peers, type PemFiles, pemFilesOf } from "../../input/peers.js"
 import type { Address } from "../../../network/Network.js"
 import type { Authentication } from "../../../services/consensus/Pbft.js"
+import { formatAddress, isLoopback, parseAddress } from "../../input/address.js"
+import { isBlank, loopbackSecret, parsePeers, type Peers, type PemFiles, pemFilesOf } from "../../input/peers.js"
 import {
   defaults,
   InvalidSettings,

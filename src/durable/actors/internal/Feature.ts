@@ -7,8 +7,8 @@
  */
 import type * as Cause from "effect/Cause"
 import type * as Effect from "effect/Effect"
-import type { Tagged } from "../../../actor/internal/types.js"
 import type { CollectionSchemas } from "../../../actor/declare/internal/collections.js"
+import type { Tagged } from "../../../actor/internal/types.js"
 import type { Actor, Admission, Arrival, FailureHooks, MailboxItem, Stopping } from "./activation/types.js"
 import type { Environment } from "./partition/Environment.js"
 import type { Delivery, Epoch } from "./partition/Epoch.js"

@@ -6,9 +6,9 @@
  */
 import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import { lastSend } from "../../../protocols/durable-actors/Owner.js"
 import * as Durations from "../../../edition/time/Durations.js"
 import * as Standstill from "../../../edition/time/Standstill.js"
+import { lastSend } from "../../../protocols/durable-actors/Owner.js"
 import { type DeliveryRequest, relayId, relayType } from "../../actors/internal/calls/Inbox.js"
 import { briefOf } from "../../actors/internal/errors.js"
 import type { Node } from "../../actors/internal/node.js"

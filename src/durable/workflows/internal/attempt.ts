@@ -1,8 +1,8 @@
 /** One attempt of the job that runs an execution: it finds the body, reads the history, and drives a run. */
 import * as Effect from "effect/Effect"
 import * as Spans from "../../../edition/Spans.js"
-import { edition } from "../../../edition/Workflows.js"
 import * as Durations from "../../../edition/time/Durations.js"
+import { edition } from "../../../edition/Workflows.js"
 import { Parked } from "../../actors/internal/jobs/attempts.js"
 import { CurrentOrigin } from "../../actors/internal/step/Origin.js"
 import type { JobContext } from "../../actors/internal/types.js"

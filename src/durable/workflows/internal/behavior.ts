@@ -1,8 +1,8 @@
 /** Puts the engine together: the type of the executions with its handlers, its pool, and the services that it brings along. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import { Answered } from "../../../actor/internal/Envelope.js"
 import { reply } from "../../../actor/declare/Actor.js"
+import { Answered } from "../../../actor/internal/Envelope.js"
 import { WorkflowEngine } from "../../../edition/Workflows.js"
 import type { Attachment } from "../../actors/internal/attachments.js"
 import { classOf } from "../../actors/internal/jobs/Places.js"

@@ -1,7 +1,7 @@
 /** Repeats a call while the cluster cannot answer it. */
 import * as Effect from "effect/Effect"
-import { OutcomeUnknown } from "../../../services/consensus/ReplicatedStateMachine.js"
 import * as Durations from "../../../edition/time/Durations.js"
+import { OutcomeUnknown } from "../../../services/consensus/ReplicatedStateMachine.js"
 import { briefOf, Refused } from "../../actors/internal/errors.js"
 
 export const firstMillis = 50

@@ -1,8 +1,8 @@
 /** What the stubs of outside systems can do. The model explores it, and a run on the real runtime performs it. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import type { Tagged } from "../../../actor/internal/types.js"
 import type { Type } from "../../../actor/declare/internal/types.js"
+import type { Tagged } from "../../../actor/internal/types.js"
 import { Refused, StepFailed } from "../../../durable/actors/internal/errors.js"
 import { OutcomeUnknown } from "../../../services/consensus/ReplicatedStateMachine.js"
 import * as Globals from "../../testing/internal/Globals.js"

@@ -1,6 +1,11 @@
 /** Tells a counterexample. A rule knows only its own move, so whatever refers to an earlier one is added here. */
 import * as Cause from "effect/Cause"
-import type { JobRecord, JournalRecord, NoteRecord, StepRecord } from "../../../durable/actors/internal/journal/Journal.js"
+import type {
+  JobRecord,
+  JournalRecord,
+  NoteRecord,
+  StepRecord
+} from "../../../durable/actors/internal/journal/Journal.js"
 import { nameOf } from "../../story/scenes.js"
 import { show } from "../../story/text.js"
 import { withVerdicts } from "../../story/verdicts.js"

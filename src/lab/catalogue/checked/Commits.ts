@@ -8,9 +8,9 @@
 import type { NodeId } from "../../../core/NodeId.js"
 import * as NodeIds from "../../../core/NodeId.js"
 import type { Vocabulary } from "../../../core/Protocol.js"
+import type { Event, Reply, Request } from "../../../protocols/paxos-commit/Words.js"
 import type { HistoryModel, System } from "../../model/SystemModel.js"
 import * as Workload from "../../model/Workload.js"
-import type { Event, Reply, Request } from "../../../protocols/paxos-commit/Words.js"
 import type { Decision, Observation } from "../packs/AtomicCommit.js"
 import * as Observer from "../packs/Observer.js"
 

@@ -1,10 +1,10 @@
 /** The classic algorithms of mutual exclusion for the catalogue: `synod check lamport-mutex`, and five others. */
-import type { Entry, Parameter, Values, ValuesOf } from "../../model/Entry.js"
-import { whole, word } from "../../model/Entry.js"
-import * as NetworkModels from "../../model/NetworkModel.js"
 import type { Seat } from "../../../protocols/mutual-exclusion/Door.js"
 import { recoverable, resume } from "../../../protocols/reliable-link/Recoverable.js"
 import { reliable } from "../../../protocols/reliable-link/ReliableLink.js"
+import type { Entry, Parameter, Values, ValuesOf } from "../../model/Entry.js"
+import { whole, word } from "../../model/Entry.js"
+import * as NetworkModels from "../../model/NetworkModel.js"
 import type { Algorithm } from "./ExclusionBugs.js"
 import { names, use } from "./ExclusionBugs.js"
 import { exclusion } from "./MutualExclusion.js"

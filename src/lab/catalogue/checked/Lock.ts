@@ -7,12 +7,12 @@
  * its node has crashed, and `lock-lease` shows why not earlier. Clients 1 and 2 are two fibers of one node, which may
  * crash. Client 3 has its own node, and uses the same name for itself as client 1.
  */
+import type { Command, Owner, Result, State } from "../../../protocols/lock/index.js"
+import { exclusive, grantsOf, initial } from "../../../protocols/lock/index.js"
 import type { Action, ActionModel } from "../../model/ActionModel.js"
 import { make } from "../../model/ActionModel.js"
 import { actionEntry, whole } from "../../model/Entry.js"
 import { each } from "../../model/Fairness.js"
-import type { Command, Owner, Result, State } from "../../../protocols/lock/index.js"
-import { exclusive, grantsOf, initial } from "../../../protocols/lock/index.js"
 import * as Lock from "../packs/Lock.js"
 import type { Mutant } from "./LockBugs.js"
 import { machineOf, mutants } from "./LockBugs.js"

@@ -11,12 +11,12 @@
  * later: `lock-lease` shows why not earlier. Re-entries, late copies of older requests and planted bugs of the machine
  * itself are in `lock`.
  */
+import type { Command, Owner, State } from "../../../protocols/lock/index.js"
+import { apply, exclusive, grantsOf, initial, successorOf } from "../../../protocols/lock/index.js"
 import type { Action, ActionModel } from "../../model/ActionModel.js"
 import { make } from "../../model/ActionModel.js"
 import { actionEntry, whole } from "../../model/Entry.js"
 import { each } from "../../model/Fairness.js"
-import type { Command, Owner, State } from "../../../protocols/lock/index.js"
-import { apply, exclusive, grantsOf, initial, successorOf } from "../../../protocols/lock/index.js"
 import * as Lock from "../packs/Lock.js"
 import type { Slot } from "./LockClients.js"
 import { LockClients, put, slotOf } from "./LockClients.js"

@@ -4,9 +4,9 @@
  * @since 0.2.0
  */
 import type { NodeId } from "../../../core/NodeId.js"
-import * as Workload from "../../model/Workload.js"
 import type * as KeyValue from "../../../protocols/key-value/KeyValue.js"
 import type { Raft } from "../../../protocols/raft/Types.js"
+import * as Workload from "../../model/Workload.js"
 
 type Vocabulary = Raft<KeyValue.Store, KeyValue.Command, KeyValue.Result>
 

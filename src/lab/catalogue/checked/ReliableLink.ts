@@ -7,15 +7,15 @@
  */
 import * as NodeIds from "../../../core/NodeId.js"
 import type { Protocol, Types, Vocabulary } from "../../../core/Protocol.js"
+import { recoverable, resume } from "../../../protocols/reliable-link/Recoverable.js"
+import type { Message, Reliable } from "../../../protocols/reliable-link/ReliableLink.js"
+import { reliable } from "../../../protocols/reliable-link/ReliableLink.js"
 import type { Entry, Parameter, ValuesOf } from "../../model/Entry.js"
 import { whole } from "../../model/Entry.js"
 import { ofSystems } from "../../model/Fairness.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import type { System, SystemModel } from "../../model/SystemModel.js"
 import { make } from "../../model/SystemModel.js"
-import { recoverable, resume } from "../../../protocols/reliable-link/Recoverable.js"
-import type { Message, Reliable } from "../../../protocols/reliable-link/ReliableLink.js"
-import { reliable } from "../../../protocols/reliable-link/ReliableLink.js"
 import * as Observer from "../packs/Observer.js"
 
 /** The state is how much was heard, which is what a disk keeps of it. */

@@ -10,18 +10,18 @@
  */
 import type { NodeId } from "../../../core/NodeId.js"
 import * as NodeIds from "../../../core/NodeId.js"
-import type { Entry } from "../../model/Entry.js"
-import { systemEntry, whole } from "../../model/Entry.js"
-import * as NetworkModels from "../../model/NetworkModel.js"
-import type { SystemModel, SystemProperty } from "../../model/SystemModel.js"
-import { make } from "../../model/SystemModel.js"
-import * as Workload from "../../model/Workload.js"
 import type * as KeyValue from "../../../protocols/key-value/KeyValue.js"
 import { machine } from "../../../protocols/key-value/KeyValue.js"
 import type { Whole } from "../../../protocols/shared-log/Keeper.js"
 import { isKeeper, together } from "../../../protocols/shared-log/Keeper.js"
 import * as SharedLog from "../../../protocols/shared-log/SharedLog.js"
 import type { Rules } from "../../../protocols/shared-log/Types.js"
+import type { Entry } from "../../model/Entry.js"
+import { systemEntry, whole } from "../../model/Entry.js"
+import * as NetworkModels from "../../model/NetworkModel.js"
+import type { SystemModel, SystemProperty } from "../../model/SystemModel.js"
+import { make } from "../../model/SystemModel.js"
+import * as Workload from "../../model/Workload.js"
 
 /**
  * Replicas of the key-value store and their log.

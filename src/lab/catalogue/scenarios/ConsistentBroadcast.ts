@@ -8,9 +8,9 @@
  * @since 0.1.0
  */
 import * as NodeIds from "../../../core/NodeId.js"
-import type { Parameters, Scenario, Session } from "../../simulation/Scenario.js"
 import type { Words } from "../../../protocols/consistent-broadcast/ConsistentBroadcast.js"
 import { consistentBroadcast } from "../../../protocols/consistent-broadcast/ConsistentBroadcast.js"
+import type { Parameters, Scenario, Session } from "../../simulation/Scenario.js"
 
 /**
  * `faulty` is the number of nodes that may be Byzantine. It defaults to the maximum that n nodes tolerate; with fewer

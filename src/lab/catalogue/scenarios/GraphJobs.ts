@@ -6,7 +6,6 @@
  */
 import type { NodeId } from "../../../core/NodeId.js"
 import * as NodeIds from "../../../core/NodeId.js"
-import type { Client, ClientApi, Parameters, Scenario, Session } from "../../simulation/Scenario.js"
 import type { Data } from "../../../protocols/graph/Computation.js"
 import { joined, run } from "../../../protocols/graph/Computation.js"
 import { rMat } from "../../../protocols/graph/Generators.js"
@@ -16,6 +15,7 @@ import { cut } from "../../../protocols/graph/Partition.js"
 import { protocol } from "../../../protocols/graph/Supersteps.js"
 import { computationOf } from "../../../protocols/graph/Tasks.js"
 import type { Reply, Task, Words } from "../../../protocols/graph/Words.js"
+import type { Client, ClientApi, Parameters, Scenario, Session } from "../../simulation/Scenario.js"
 import type { Bug } from "../checked/BreadthFirstSearchBugs.js"
 import { bugs, searchOf } from "../checked/BreadthFirstSearchBugs.js"
 

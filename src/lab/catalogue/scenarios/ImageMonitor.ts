@@ -4,8 +4,8 @@
  * @since 0.2.0
  */
 import * as Canonical from "../../../core/Canonical.js"
-import type { Member } from "../../simulation/Scenario.js"
 import type { Image, StateMachine } from "../../../protocols/replication/Types.js"
+import type { Member } from "../../simulation/Scenario.js"
 
 /**
  * The vocabulary of a protocol whose nodes take snapshots.

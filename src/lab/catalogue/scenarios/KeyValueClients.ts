@@ -7,14 +7,14 @@
  */
 import type { NodeId } from "../../../core/NodeId.js"
 import type { RequestId, Vocabulary } from "../../../core/Protocol.js"
+import type * as KeyValue from "../../../protocols/key-value/KeyValue.js"
+import type { Answered, Applied, Asked, Request } from "../../../protocols/replication/Types.js"
 import type * as History from "../../consistency/History.js"
 import { makeRecorder } from "../../consistency/History.js"
 import * as Linearizability from "../../consistency/Linearizability.js"
 import * as Specification from "../../consistency/Specification.js"
 import type { KeyValueInput, Value } from "../../consistency/Specification.js"
 import type { Client, ClientApi, Member, Parameters, Session } from "../../simulation/Scenario.js"
-import type * as KeyValue from "../../../protocols/key-value/KeyValue.js"
-import type { Answered, Applied, Asked, Request } from "../../../protocols/replication/Types.js"
 
 /**
  * The vocabulary that an algorithm for a key-value store shares with its clients.

@@ -9,13 +9,13 @@
  */
 import type { NodeId } from "../../../core/NodeId.js"
 import type { Vocabulary } from "../../../core/Protocol.js"
+import type { Answer, Command, Grant, Result, State } from "../../../protocols/lock/index.js"
+import { exclusive, grantsOf, tokenOf } from "../../../protocols/lock/index.js"
+import type { Answered, Asked as AskedOfNode, Request } from "../../../protocols/replication/Types.js"
 import type { Recorder } from "../../consistency/History.js"
 import type { LockInput } from "../../consistency/Locks.js"
 import type { Value } from "../../consistency/Specification.js"
 import type { Client, ClientApi } from "../../simulation/Scenario.js"
-import type { Answer, Command, Grant, Result, State } from "../../../protocols/lock/index.js"
-import { exclusive, grantsOf, tokenOf } from "../../../protocols/lock/index.js"
-import type { Answered, Asked as AskedOfNode, Request } from "../../../protocols/replication/Types.js"
 
 /**
  * The vocabulary that an algorithm for the locks shares with their users.

@@ -7,12 +7,12 @@
  */
 import type { NodeId } from "../../../core/NodeId.js"
 import type { RequestId } from "../../../core/Protocol.js"
-import type { Member } from "../../simulation/Scenario.js"
 import type * as KeyValue from "../../../protocols/key-value/KeyValue.js"
+import type { MultiPaxos } from "../../../protocols/multi-paxos/Types.js"
+import type { Member } from "../../simulation/Scenario.js"
 import * as Invariants from "../invariants/multi-paxos/Invariants.js"
 import type { Violation } from "../invariants/multi-paxos/Monitor.js"
 import { Monitor } from "../invariants/multi-paxos/Monitor.js"
-import type { MultiPaxos } from "../../../protocols/multi-paxos/Types.js"
 
 type Vocabulary = MultiPaxos<KeyValue.Store, KeyValue.Command, KeyValue.Result>
 

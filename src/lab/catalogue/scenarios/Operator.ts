@@ -5,8 +5,8 @@
  * @since 0.1.0
  */
 import type { NodeId } from "../../../core/NodeId.js"
-import type { Client, ClientApi } from "../../simulation/Scenario.js"
 import type { Administration, Answered, Change } from "../../../protocols/replication/Types.js"
+import type { Client, ClientApi } from "../../simulation/Scenario.js"
 import type { Replicated } from "./KeyValueClients.js"
 
 /**

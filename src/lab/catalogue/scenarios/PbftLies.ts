@@ -4,8 +4,6 @@
  *
  * @since 0.1.0
  */
-import type { Alter } from "../../simulation/Byzantine.js"
-import { altered } from "../../simulation/Byzantine.js"
 import { symbolic } from "../../../protocols/pbft/Authenticator.js"
 import {
   batchDigest,
@@ -19,6 +17,8 @@ import {
 import type { Config } from "../../../protocols/pbft/Config.js"
 import { statementOf } from "../../../protocols/pbft/Digests.js"
 import type { Message, Order, Proposal } from "../../../protocols/pbft/Types.js"
+import type { Alter } from "../../simulation/Byzantine.js"
+import { altered } from "../../simulation/Byzantine.js"
 
 /**
  * Returns a function that changes messages of a cluster with this configuration.

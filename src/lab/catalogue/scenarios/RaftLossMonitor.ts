@@ -7,8 +7,10 @@
  */
 import type { NodeId } from "../../../core/NodeId.js"
 import type { RequestId } from "../../../core/Protocol.js"
-import type { Member } from "../../simulation/Scenario.js"
 import type * as KeyValue from "../../../protocols/key-value/KeyValue.js"
+import type { Violation } from "../../../protocols/raft/Members.js"
+import type { Raft } from "../../../protocols/raft/Types.js"
+import type { Member } from "../../simulation/Scenario.js"
 import {
   LeaderHasAllAckedValues,
   Listener,
@@ -22,10 +24,8 @@ import {
   MoreThanOneLeaderInv,
   StateOrdering
 } from "../invariants/raft/Invariants.js"
-import type { Violation } from "../../../protocols/raft/Members.js"
 import { Monitor } from "../invariants/raft/Monitor.js"
 import * as Steps from "../invariants/raft/StepInvariants.js"
-import type { Raft } from "../../../protocols/raft/Types.js"
 
 type Vocabulary = Raft<KeyValue.Store, KeyValue.Command, KeyValue.Result>
 

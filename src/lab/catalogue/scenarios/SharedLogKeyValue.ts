@@ -5,14 +5,14 @@
  * @since 0.2.0
  */
 import * as NodeIds from "../../../core/NodeId.js"
-import type { Member, Parameters, Scenario } from "../../simulation/Scenario.js"
 import { machine } from "../../../protocols/key-value/KeyValue.js"
 import { imaging } from "../../../protocols/replication/Imaging.js"
 import { isKeeper, together } from "../../../protocols/shared-log/Keeper.js"
-import { Monitor } from "../invariants/shared-log/Monitor.js"
 import * as SharedLog from "../../../protocols/shared-log/SharedLog.js"
+import type { Member, Parameters, Scenario } from "../../simulation/Scenario.js"
 import type { Words } from "../checked/SharedLog.js"
 import { bugs, log } from "../checked/SharedLog.js"
+import { Monitor } from "../invariants/shared-log/Monitor.js"
 import * as KeyValueClients from "./KeyValueClients.js"
 
 /**

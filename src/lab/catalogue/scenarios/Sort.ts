@@ -5,12 +5,12 @@
  * @since 0.1.0
  */
 import * as NodeIds from "../../../core/NodeId.js"
-import type { Client, ClientApi, Parameters, Scenario, Session } from "../../simulation/Scenario.js"
 import type { Words, Written } from "../../../protocols/sort/Miniature.js"
 import { withNumbers } from "../../../protocols/sort/Miniature.js"
 import { protocol } from "../../../protocols/sort/Sort.js"
 import { ascending } from "../../../protocols/sort/Splitters.js"
 import type { Reply } from "../../../protocols/sort/Words.js"
+import type { Client, ClientApi, Parameters, Scenario, Session } from "../../simulation/Scenario.js"
 import type { Mutant } from "../checked/SortBugs.js"
 import { isMutant, partsOf, planted } from "../checked/SortBugs.js"
 

@@ -5,14 +5,14 @@
  * @since 0.2.0
  */
 import type { NodeId } from "../../../core/NodeId.js"
+import type * as KeyValue from "../../../protocols/key-value/KeyValue.js"
+import type { Compare, Done, Operation, Transacted, Transaction } from "../../../protocols/key-value/Transaction.js"
+import type { Request } from "../../../protocols/replication/Types.js"
 import { makeRecorder } from "../../consistency/History.js"
 import type { Recorder } from "../../consistency/History.js"
 import * as Linearizability from "../../consistency/Linearizability.js"
 import type { Specification } from "../../consistency/Specification.js"
 import type { Client, ClientApi } from "../../simulation/Scenario.js"
-import type * as KeyValue from "../../../protocols/key-value/KeyValue.js"
-import type { Compare, Done, Operation, Transacted, Transaction } from "../../../protocols/key-value/Transaction.js"
-import type { Request } from "../../../protocols/replication/Types.js"
 import type { Replicated } from "./KeyValueClients.js"
 
 /** Other clients do not use these keys. */

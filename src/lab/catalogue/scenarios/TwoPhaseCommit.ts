@@ -10,7 +10,6 @@
  */
 import type { NodeId } from "../../../core/NodeId.js"
 import * as NodeIds from "../../../core/NodeId.js"
-import type { Client, ClientApi, Member, Parameters, Scenario, Session } from "../../simulation/Scenario.js"
 import type { Application, Hosted } from "../../../protocols/two-phase-commit/Application.js"
 import { hosted } from "../../../protocols/two-phase-commit/Application.js"
 import type { Decision } from "../../../protocols/two-phase-commit/Durable.js"
@@ -19,6 +18,7 @@ import { protocol } from "../../../protocols/two-phase-commit/TwoPhaseCommit.js"
 import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
 import * as TxIds from "../../../protocols/two-phase-commit/TxId.js"
 import type { Event, Reply, Request } from "../../../protocols/two-phase-commit/Types.js"
+import type { Client, ClientApi, Member, Parameters, Scenario, Session } from "../../simulation/Scenario.js"
 import { bugs } from "../checked/TwoPhaseCommitBugs.js"
 
 type Work = ReadonlyArray<Store.Operation>

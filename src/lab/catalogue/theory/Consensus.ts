@@ -3,8 +3,8 @@
  *
  * @since 0.1.0
  */
-import { synchronous } from "../../model/TimeModel.js"
 import { floodSet } from "../../../protocols/flood-set/FloodSet.js"
+import { synchronous } from "../../model/TimeModel.js"
 import type { Options } from "./Exchange.js"
 import { consensus, exchange } from "./Exchange.js"
 import { outbidding } from "./Outbidding.js"

@@ -3,11 +3,11 @@
  *
  * @since 0.1.0
  */
+import { floodSet } from "../../../protocols/flood-set/FloodSet.js"
 import { ofSystems } from "../../model/Fairness.js"
 import * as NetworkModel from "../../model/NetworkModel.js"
 import type { TimeModel } from "../../model/TimeModel.js"
 import { asynchronous, synchronous } from "../../model/TimeModel.js"
-import { floodSet } from "../../../protocols/flood-set/FloodSet.js"
 import { broadcast } from "./Byzantine.js"
 import { consensus } from "./Exchange.js"
 import type { Options } from "./seed/Paxos.js"

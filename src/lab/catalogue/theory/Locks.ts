@@ -4,10 +4,10 @@
  *
  * @since 0.2.0
  */
-import type { ActionModel } from "../../model/ActionModel.js"
-import { make } from "../../model/ActionModel.js"
 import type { State } from "../../../protocols/lock/index.js"
 import { apply, exclusive, initial, tokenOf } from "../../../protocols/lock/index.js"
+import type { ActionModel } from "../../model/ActionModel.js"
+import { make } from "../../model/ActionModel.js"
 import { lock } from "../checked/Lock.js"
 import type { Mutant } from "../checked/LockBugs.js"
 import type { Rules } from "./seed/Lock.js"

@@ -5,6 +5,9 @@
  */
 import * as NodeIds from "../../../core/NodeId.js"
 import type { Protocol, Vocabulary } from "../../../core/Protocol.js"
+import { localRegister } from "../../../protocols/register/LocalRegister.js"
+import { quorumRegister } from "../../../protocols/register/QuorumRegister.js"
+import type { Reply, Request } from "../../../protocols/register/Register.js"
 import type { Operation } from "../../consistency/History.js"
 import { makeRecorder } from "../../consistency/History.js"
 import * as Linearizability from "../../consistency/Linearizability.js"
@@ -12,9 +15,6 @@ import type { RegisterInput, Value } from "../../consistency/Specification.js"
 import { register } from "../../consistency/Specification.js"
 import type { Client, ClientApi, Scenario } from "../../simulation/Scenario.js"
 import { run } from "../../simulation/Simulation.js"
-import { localRegister } from "../../../protocols/register/LocalRegister.js"
-import { quorumRegister } from "../../../protocols/register/QuorumRegister.js"
-import type { Reply, Request } from "../../../protocols/register/Register.js"
 import type { Measurement } from "./Witness.js"
 
 type Input = Exclude<RegisterInput, { readonly _tag: "Cas" }>

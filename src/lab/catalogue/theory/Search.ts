@@ -4,12 +4,12 @@
  *
  * @since 0.2.0
  */
-import type { SystemModel } from "../../model/SystemModel.js"
 import type { Column } from "../../../protocols/graph/Computation.js"
 import { joined, run } from "../../../protocols/graph/Computation.js"
 import { make as makeGraph } from "../../../protocols/graph/Graph.js"
 import { cut } from "../../../protocols/graph/Partition.js"
 import type { Words } from "../../../protocols/graph/Words.js"
+import type { SystemModel } from "../../model/SystemModel.js"
 import { breadthFirstSearch } from "../checked/BreadthFirstSearch.js"
 import type { Bug } from "../checked/BreadthFirstSearchBugs.js"
 import { bugs, searchOf } from "../checked/BreadthFirstSearchBugs.js"

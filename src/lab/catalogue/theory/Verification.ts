@@ -4,12 +4,12 @@
  * @since 0.1.0
  */
 import type { Protocol } from "../../../core/Protocol.js"
+import { localRegister } from "../../../protocols/register/LocalRegister.js"
+import { quorumRegister } from "../../../protocols/register/QuorumRegister.js"
 import { Refusal } from "../../checker/Checker.js"
 import * as ActionModel from "../../model/ActionModel.js"
 import { each as fairEach } from "../../model/Fairness.js"
 import * as NetworkModel from "../../model/NetworkModel.js"
-import { localRegister } from "../../../protocols/register/LocalRegister.js"
-import { quorumRegister } from "../../../protocols/register/QuorumRegister.js"
 import { cut } from "../checked/Snapshot.js"
 import { cluster } from "./Cap.js"
 import type { Words } from "./Exchange.js"

@@ -2,10 +2,10 @@
  * Verifies the failure detectors by heartbeats: P in rounds, eventual P after stabilisation, and only completeness
  * without a clock. Also verifies Omega, which uses them, against the pack of elections.
  */
-import type { Row, Subject } from "../../model/Pack.js"
-import { asynchronous, synchronous } from "../../model/TimeModel.js"
 import { opinion } from "../../../protocols/failure-detector/Heartbeat.js"
 import { leaderOf } from "../../../protocols/failure-detector/Omega.js"
+import type { Row, Subject } from "../../model/Pack.js"
+import { asynchronous, synchronous } from "../../model/TimeModel.js"
 import { bugs } from "../checked/DetectorBugs.js"
 import type { Options as Detectors } from "../checked/FailureDetector.js"
 import { detectors, stable, suspicions } from "../checked/FailureDetector.js"

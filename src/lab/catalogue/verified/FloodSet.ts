@@ -4,12 +4,12 @@
  * Guarantee: with one crash, for which two rounds suffice, everything holds. With two crashes agreement is lost.
  */
 import * as NodeIds from "../../../core/NodeId.js"
+import type { Words } from "../../../protocols/flood-set/FloodSet.js"
+import { floodSet } from "../../../protocols/flood-set/FloodSet.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import type { Row, Subject } from "../../model/Pack.js"
 import { make } from "../../model/SystemModel.js"
 import { synchronous } from "../../model/TimeModel.js"
-import type { Words } from "../../../protocols/flood-set/FloodSet.js"
-import { floodSet } from "../../../protocols/flood-set/FloodSet.js"
 import * as Consensus from "../packs/Consensus.js"
 import * as Observer from "../packs/Observer.js"
 import { system } from "../packs/Rows.js"

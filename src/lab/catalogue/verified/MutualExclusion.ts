@@ -6,12 +6,12 @@
  * loss, repetition and order, and a disk for the whole state repairs crashes.
  */
 import type { Vocabulary } from "../../../core/Protocol.js"
-import * as NetworkModels from "../../model/NetworkModel.js"
-import type { Row, Subject } from "../../model/Pack.js"
-import type { SystemModel } from "../../model/SystemModel.js"
 import type { Seat } from "../../../protocols/mutual-exclusion/Door.js"
 import { recoverable, resume } from "../../../protocols/reliable-link/Recoverable.js"
 import { reliable } from "../../../protocols/reliable-link/ReliableLink.js"
+import * as NetworkModels from "../../model/NetworkModel.js"
+import type { Row, Subject } from "../../model/Pack.js"
+import type { SystemModel } from "../../model/SystemModel.js"
 import type { Algorithm } from "../checked/ExclusionBugs.js"
 import { lamport, maekawa, raymond, ricartAgrawala, roucairolCarvalho, suzukiKasami } from "../checked/ExclusionBugs.js"
 import { exclusion } from "../checked/MutualExclusion.js"

@@ -5,10 +5,10 @@
  * one ballot each, the one with the higher ballot succeeds. The model is finite because no timer fires, so no node
  * starts a second ballot. With timers, a node that accepted a value completes the ballot of a crashed proposer.
  */
-import * as NetworkModels from "../../model/NetworkModel.js"
-import type { Row, Subject } from "../../model/Pack.js"
 import type { Rules } from "../../../protocols/paxos/Rules.js"
 import type { Event } from "../../../protocols/paxos/Types.js"
+import * as NetworkModels from "../../model/NetworkModel.js"
+import type { Row, Subject } from "../../model/Pack.js"
 import type { Options, Words } from "../checked/Paxos.js"
 import { paxos } from "../checked/Paxos.js"
 import * as Consensus from "../packs/Consensus.js"

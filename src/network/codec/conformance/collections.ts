@@ -11,7 +11,16 @@ import * as HashSet from "effect/HashSet"
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
 import type { Node } from "../../../core/internal/trie.js"
-import { Branch, childrenOf, Collision, differing, Leaf, leafOf, loaded, UnreadLeaf } from "../../../core/internal/trie.js"
+import {
+  Branch,
+  childrenOf,
+  Collision,
+  differing,
+  Leaf,
+  leafOf,
+  loaded,
+  UnreadLeaf
+} from "../../../core/internal/trie.js"
 import { PersistentMap } from "../../../core/PersistentMap.js"
 import { keysOf } from "../../../edition/HashNodes.js"
 import { ValueCensus } from "./classValues.js"

@@ -5,12 +5,12 @@
  */
 import * as Either from "effect/Either"
 import { createHash } from "node:crypto"
-import { derivations } from "../../codec/derivations.js"
-import { read as readDescription, withoutDetail } from "../../codec/description/description.js"
 import * as Sides from "../../../edition/Sides.js"
 import type { Reader } from "../../Bytes.js"
 import { CodecError } from "../../Bytes.js"
 import type { Codec } from "../../Codec.js"
+import { derivations } from "../../codec/derivations.js"
+import { read as readDescription, withoutDetail } from "../../codec/description/description.js"
 import * as SchemaChange from "../../SchemaChange.js"
 
 /** A longer declaration is sent as its hash. Peers can compare the hash but cannot translate by it. */

@@ -6,10 +6,10 @@
  *
  * @internal
  */
-import * as C from "../../../network/codec/combinators.js"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { Codec } from "../../../network/Codec.js"
 import { decodeSync, encodeSync } from "../../../network/Codec.js"
+import * as C from "../../../network/codec/combinators.js"
 import { around } from "../../../network/internal/channels/declarations.js"
 import type { Frame } from "../../../storage/Storage.js"
 import { cut } from "../Fragments.js"

@@ -12,10 +12,10 @@
  */
 import * as Effect from "effect/Effect"
 import type { NodeId } from "../../../core/NodeId.js"
+import * as Durations from "../../../edition/time/Durations.js"
 import { type Decisions, floorOf, nobody } from "../../../protocols/two-phase-commit/Decisions.js"
 import { nextRange } from "../../../protocols/two-phase-commit/internal/epochs.js"
 import { coordinatorOf, make as txId, type TxId } from "../../../protocols/two-phase-commit/TxId.js"
-import * as Durations from "../../../edition/time/Durations.js"
 import { clusterWideOf } from "./clusterWide.js"
 import type { Decider } from "./decider.js"
 import { isFenced } from "./fences.js"

@@ -19,8 +19,8 @@ import { baseAbove, baseJustAbove } from "../../../protocols/two-phase-commit/in
 import type { Succession } from "../../../protocols/two-phase-commit/internal/recovery.js"
 import * as TxIds from "../../../protocols/two-phase-commit/TxId.js"
 import type { Storage } from "../../../storage/Storage.js"
-import { CoordinatorUnavailable, Transient } from "../AtomicCommit.js"
 import type { StartError } from "../../consensus/ReplicatedStateMachine.js"
+import { CoordinatorUnavailable, Transient } from "../AtomicCommit.js"
 import { ownStoreOf } from "./ownStore.js"
 import type { Participants } from "./participants.js"
 

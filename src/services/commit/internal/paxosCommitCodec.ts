@@ -3,6 +3,8 @@
  *
  * @internal
  */
+import * as NodeIds from "../../../core/NodeId.js"
+import { PersistentMap } from "../../../core/PersistentMap.js"
 import type { Layout } from "../../../network/codec/combinators.js"
 import {
   boolean,
@@ -17,8 +19,6 @@ import {
   union,
   varint
 } from "../../../network/codec/combinators.js"
-import * as NodeIds from "../../../core/NodeId.js"
-import { PersistentMap } from "../../../core/PersistentMap.js"
 import type { Ballot } from "../../../protocols/paxos-commit/Ballot.js"
 import type { Durable, Instances, Proposal, Record, Roster } from "../../../protocols/paxos-commit/Durable.js"
 import type { Message } from "../../../protocols/paxos-commit/Words.js"

@@ -7,6 +7,9 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
+import type { NodeId } from "../../../core/NodeId.js"
+import type { Codec } from "../../../network/Codec.js"
+import { combine } from "../../../network/Codec.js"
 import {
   convert,
   list,
@@ -20,17 +23,14 @@ import {
   union,
   varint
 } from "../../../network/codec/combinators.js"
-import type { NodeId } from "../../../core/NodeId.js"
-import type { Codec } from "../../../network/Codec.js"
-import { combine } from "../../../network/Codec.js"
 import type { Command, Result, State } from "../../../protocols/two-phase-commit/ReplicatedStore.js"
 import { apply, idOf, initial } from "../../../protocols/two-phase-commit/ReplicatedStore.js"
 import type { Reply, Request } from "../../../protocols/two-phase-commit/StoreNode.js"
 import { firstAlone, partsOf } from "../../../protocols/two-phase-commit/TxId.js"
-import type { Decision, TxId } from "../AtomicCommit.js"
-import { Transient } from "../AtomicCommit.js"
 import type { Replica, StartError } from "../../consensus/ReplicatedStateMachine.js"
 import { Consensus, machine } from "../../consensus/ReplicatedStateMachine.js"
+import type { Decision, TxId } from "../AtomicCommit.js"
+import { Transient } from "../AtomicCommit.js"
 import { ofReplicatedStore } from "./backup.js"
 import type { ClusterWide } from "./clusterWide.js"
 import { decision, extended, noTransactions, transaction } from "./codec.js"

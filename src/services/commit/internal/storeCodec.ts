@@ -3,8 +3,8 @@
  *
  * @internal
  */
-import { constant, list, map, number, optional, pair, string, unionAfter } from "../../../network/codec/combinators.js"
 import { combine, persistentMap } from "../../../network/Codec.js"
+import { constant, list, map, number, optional, pair, string, unionAfter } from "../../../network/codec/combinators.js"
 import type { Operation, Record, Store } from "../../../protocols/two-phase-commit/Store.js"
 import { empty, fold } from "../../../protocols/two-phase-commit/Store.js"
 import { transaction } from "./codec.js"

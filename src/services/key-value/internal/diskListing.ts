@@ -7,10 +7,10 @@
  */
 import * as Effect from "effect/Effect"
 import type { Entry } from "../../../protocols/key-value/Entries.js"
-import type { ReadOptions, Unavailable } from "../../consensus/ReplicatedStateMachine.js"
-import { Compacted } from "../../consensus/ReplicatedStateMachine.js"
 import type { DiskMapVersion } from "../../consensus/internal/replica/disk/mapTypes.js"
 import { rereading } from "../../consensus/internal/replica/repair/retry.js"
+import type { ReadOptions, Unavailable } from "../../consensus/ReplicatedStateMachine.js"
+import { Compacted } from "../../consensus/ReplicatedStateMachine.js"
 import { type DiskStore, entriesIn } from "./diskStore.js"
 import type { ListOptions, Page } from "./listing.js"
 import { defaultLimit, Held, inSlices, pageCharacters } from "./listing.js"

@@ -10,17 +10,12 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { Heap } from "../../../core/Heap.js"
+import * as Durations from "../../../edition/time/Durations.js"
 import type { Terms } from "../../../protocols/key-value/Entries.js"
 import { EntryStore } from "../../../protocols/key-value/Entries.js"
 import type { Command, Result, Store } from "../../../protocols/key-value/KeyValue.js"
 import type { Leased, LeaseRequest } from "../../../protocols/key-value/Leases.js"
-import * as Durations from "../../../edition/time/Durations.js"
-import type {
-  OutcomeUnknown,
-  ProposeOptions,
-  Replica,
-  Unavailable
-} from "../../consensus/ReplicatedStateMachine.js"
+import type { OutcomeUnknown, ProposeOptions, Replica, Unavailable } from "../../consensus/ReplicatedStateMachine.js"
 import { ClusterNode } from "../../internal/types.js"
 import { LeaseNotFound } from "./transactions.js"
 

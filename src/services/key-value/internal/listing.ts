@@ -10,16 +10,16 @@
 import * as Effect from "effect/Effect"
 import { difference } from "../../../core/internal/trieDifference.js"
 import { PersistentMap } from "../../../core/PersistentMap.js"
+import * as Durations from "../../../edition/time/Durations.js"
+import { turn } from "../../../edition/time/EventLoop.js"
 import { makeMutex } from "../../../edition/Waits.js"
 import type { Entry } from "../../../protocols/key-value/Entries.js"
 import { entryOf } from "../../../protocols/key-value/Entries.js"
 import { KeyOrder } from "../../../protocols/key-value/KeyOrder.js"
 import type { Store } from "../../../protocols/key-value/KeyValue.js"
-import * as Durations from "../../../edition/time/Durations.js"
-import { turn } from "../../../edition/time/EventLoop.js"
+import { rereading } from "../../consensus/internal/replica/repair/retry.js"
 import type { ReadOptions, Unavailable } from "../../consensus/ReplicatedStateMachine.js"
 import { Compacted } from "../../consensus/ReplicatedStateMachine.js"
-import { rereading } from "../../consensus/internal/replica/repair/retry.js"
 
 /** How long a node keeps the store of a listing after its last page, so that the next page shows the same revision. */
 const keepMillis = 60_000

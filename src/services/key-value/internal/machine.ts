@@ -5,8 +5,8 @@
  * @internal
  */
 import { Buffer } from "node:buffer"
-import { trusted } from "../../../network/codec/conformance/conformance.js"
 import type { Codec, Reader, Writer } from "../../../network/Codec.js"
+import { trusted } from "../../../network/codec/conformance/conformance.js"
 import { ledgerOf } from "../../../protocols/key-value/Entries.js"
 import type { Command, Result, Store } from "../../../protocols/key-value/KeyValue.js"
 import * as Semantics from "../../../protocols/key-value/KeyValue.js"

@@ -7,12 +7,12 @@
  * @internal
  */
 import * as Schema from "effect/Schema"
-import { mapCodec } from "../../../network/codec/pages/mapCodec.js"
-import { MapPacker } from "../../../network/codec/pages/mapPacker.js"
-import { text } from "../../../network/codec/pages/textCodec.js"
 import type { PersistentMap } from "../../../core/PersistentMap.js"
 import type { Codec, Paged, Reader } from "../../../network/Codec.js"
 import { combine, fromSchema, persistentMap } from "../../../network/Codec.js"
+import { mapCodec } from "../../../network/codec/pages/mapCodec.js"
+import { MapPacker } from "../../../network/codec/pages/mapPacker.js"
+import { text } from "../../../network/codec/pages/textCodec.js"
 import type { Details, Lease, Ledger, Packers } from "../../../protocols/key-value/Entries.js"
 import { CountingStore, ledgerOf } from "../../../protocols/key-value/Entries.js"
 import type { Store } from "../../../protocols/key-value/KeyValue.js"

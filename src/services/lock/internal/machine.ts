@@ -5,9 +5,9 @@
  * @internal
  */
 import * as Schema from "effect/Schema"
-import { trusted } from "../../../network/codec/conformance/conformance.js"
 import type { Codec } from "../../../network/Codec.js"
 import { combine, encodeSync, fromSchema, persistentMap } from "../../../network/Codec.js"
+import { trusted } from "../../../network/codec/conformance/conformance.js"
 import type * as Lock from "../../../protocols/lock/index.js"
 import { apply, applyAll, initial } from "../../../protocols/lock/index.js"
 

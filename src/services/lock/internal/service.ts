@@ -12,6 +12,7 @@ import * as Stream from "effect/Stream"
 import { type AnyFiber, ended, interrupt, withFiber } from "../../../actor/internal/fiber.js"
 import * as Callers from "../../../edition/Callers.js"
 import * as Fibers from "../../../edition/Fibers.js"
+import * as Standstill from "../../../edition/time/Standstill.js"
 import {
   type Command,
   exclusive,
@@ -24,9 +25,8 @@ import {
   type State,
   tokenOf
 } from "../../../protocols/lock/index.js"
-import * as Standstill from "../../../edition/time/Standstill.js"
-import { type LockError, SessionLost } from "../LockError.js"
 import type { Applied } from "../../consensus/ReplicatedStateMachine.js"
+import { type LockError, SessionLost } from "../LockError.js"
 import { acquireInCluster } from "./acquire.js"
 import type { LockClient } from "./client.js"
 import { Cohorts } from "./cohort.js"

@@ -16,8 +16,8 @@ import { join } from "../../../core/Names.js"
 import * as Causes from "../../../edition/Causes.js"
 import type { Answer, Command, Grant, Mode, Refusal, Result, State } from "../../../protocols/lock/index.js"
 import { exclusive, isReentrant } from "../../../protocols/lock/index.js"
-import type { Unavailable } from "../../consensus/ReplicatedStateMachine.js"
 import type { LocalReplica } from "../../consensus/internal/replica/soleReplica.js"
+import type { Unavailable } from "../../consensus/ReplicatedStateMachine.js"
 
 /** @internal */
 export interface Port {

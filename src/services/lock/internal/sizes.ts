@@ -8,9 +8,9 @@
  */
 import * as Effect from "effect/Effect"
 import * as Callers from "../../../edition/Callers.js"
-import { isReentrant, type State } from "../../../protocols/lock/index.js"
 import * as Durations from "../../../edition/time/Durations.js"
 import * as Standstill from "../../../edition/time/Standstill.js"
+import { isReentrant, type State } from "../../../protocols/lock/index.js"
 import type { LockClient } from "./client.js"
 import type { Holding } from "./reentry.js"
 import type { Ask, Restore } from "./request.js"

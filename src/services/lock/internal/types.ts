@@ -5,8 +5,8 @@ import type * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import type * as Stream from "effect/Stream"
 import type { Owner } from "../../../protocols/lock/index.js"
-import type { LockError, SessionLost } from "../LockError.js"
 import type { Compacted, Unavailable } from "../../consensus/ReplicatedStateMachine.js"
+import type { LockError, SessionLost } from "../LockError.js"
 
 /**
  * The options of a request.

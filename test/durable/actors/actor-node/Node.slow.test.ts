@@ -7,8 +7,8 @@ import { ActorArchive, ActorNode, ActorStore, DurableActor, DurableActors, Raft 
 import { replicaProblemOf } from "synod/durable/actors/internal/stores/replicas"
 import * as Nodes from "synod/lab/testing/Nodes"
 import { KeyValue, put } from "synod/services/KeyValue"
-import { simulated } from "../stores/support.js"
 import { inSoak, scaled } from "../../../scale.js"
+import { simulated } from "../stores/support.js"
 import { add, Counter, Hang, roster, rosterIs } from "./support.js"
 
 const nodeOf = (options: ActorNode.Options = {}) => ActorNode.layer([Counter], { partitions: 4, ...options })

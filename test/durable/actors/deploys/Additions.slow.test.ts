@@ -1,10 +1,10 @@
 import { Effect, Fiber, Schema, Stream } from "effect"
 import { Actor, DurableActor, DurableActors } from "synod"
 import { expect } from "vitest"
+import { scaled } from "../../../scale.js"
 import { tell } from "../bank.js"
 import { deadLetters, outcomeOf, range, story, together } from "../stage.js"
 import { all } from "../worker.js"
-import { scaled } from "../../../scale.js"
 import { cart, change, ids, Int, under, visit, withDefault } from "./cart.js"
 
 class Credit extends Actor.Message("Credit") {}

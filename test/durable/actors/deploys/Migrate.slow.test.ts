@@ -1,10 +1,10 @@
 import { Effect, Fiber, Stream } from "effect"
 import { Actor, DurableActors } from "synod"
 import { expect } from "vitest"
+import { sized } from "../../../scale.js"
 import { ask, tell } from "../bank.js"
 import { call, deadLetters, puppet, range, story, together, work } from "../stage.js"
 import { all } from "../worker.js"
-import { sized } from "../../../scale.js"
 import { cart, change, Int, refusalOf, under, visit, withDefault } from "./cart.js"
 
 class Pay extends Actor.Message("Pay", { amount: Int }) {}

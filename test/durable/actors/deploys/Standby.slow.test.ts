@@ -2,8 +2,8 @@
 import { Effect, Layer } from "effect"
 import { DurableActors } from "synod"
 import { expect } from "vitest"
-import { story, together } from "../stage.js"
 import { scaled } from "../../../scale.js"
+import { story, together } from "../stage.js"
 import { addAll, health, ownersOf, routesOf, typesOf, wide } from "./standby.js"
 
 const { Cart, Coupon, Loyalty } = typesOf()

@@ -3,8 +3,8 @@ import { Effect, Layer, Logger, ManagedRuntime, Schema } from "effect"
 import { ActorNode, ClusterNode, DistributedLock, KeyValue, ReplicatedStateMachine } from "synod/cluster"
 import { NodeHalted } from "synod/node/NodeError"
 import { expect, onTestFinished } from "vitest"
-import { addresses, folder } from "../actor-node/live.js"
 import { call, operating } from "../../../cli/support.js"
+import { addresses, folder } from "../actor-node/live.js"
 import { Account, clientOf, secretOf, tokens } from "./served.js"
 
 export const counting = {

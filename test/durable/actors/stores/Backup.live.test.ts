@@ -10,9 +10,9 @@ import * as DiskActorStore from "synod/durable/DiskActorStore"
 import * as PostgresActorStore from "synod/durable/PostgresActorStore"
 import { ownedTables, sharedTables } from "synod/protocols/durable-actors/Rows"
 import { binaries, type Server, start } from "../../../../benchmarks/suites/commit/postgres.js"
-import { Account, ask, Balance, Deposit, tell } from "../bank.js"
 import { clientOf, kinds, runScript } from "../../../network/postgresClient.js"
 import { quiet } from "../../../services/support.js"
+import { Account, ask, Balance, Deposit, tell } from "../bank.js"
 import { backup, backupUnderLoad, expectAllMoney, restore } from "./transfers.js"
 
 const schedule = Schedule.spaced(20)

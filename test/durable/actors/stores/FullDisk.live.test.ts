@@ -4,11 +4,11 @@ import { Effect, Layer, Schedule } from "effect"
 import { spawnSync } from "node:child_process"
 import * as fs from "node:fs"
 import { ActorStore, DurableActors, Network, Raft, Storage } from "synod/durable"
-import * as DiskActorStore from "synod/durable/DiskActorStore"
 import { replicaProblemOf } from "synod/durable/actors/internal/stores/replicas"
-import { add, Counter } from "../actor-node/support.js"
+import * as DiskActorStore from "synod/durable/DiskActorStore"
 import { quiet } from "../../../services/support.js"
 import { temporary } from "../../../storage/support.js"
+import { add, Counter } from "../actor-node/support.js"
 import { backup, restore } from "./transfers.js"
 
 const hosting = DurableActors.layer([Counter], { timeout: "1 minute" })

@@ -6,9 +6,9 @@ import { isDeepStrictEqual } from "node:util"
 import { Actor, ActorArchive, DurableActor, DurableActors, Network } from "synod"
 import * as PostgresActorStore from "synod/durable/PostgresActorStore"
 import { binaries, type Server, start } from "../../../../benchmarks/suites/commit/postgres.js"
-import { settle, shelf, step } from "../collections/shelf.js"
 import { client } from "../../../services/consensus/shared-log/postgres.js"
 import { quiet } from "../../../services/support.js"
+import { settle, shelf, step } from "../collections/shelf.js"
 
 class Hold
   extends Actor.Request("Hold", { payload: { seat: Schema.Int, buyer: Schema.String }, success: Schema.Void })

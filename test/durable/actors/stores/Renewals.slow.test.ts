@@ -5,10 +5,10 @@ import { counter, hostsIn, notesIn } from "synod/durable/actors/internal/hosts/n
 import { stored } from "synod/durable/actors/internal/rows/records"
 import { Nodes } from "synod/testing"
 import { expect } from "vitest"
-import { Account, ask, Balance, onRaft } from "../bank.js"
-import { logInto, together } from "../stage.js"
 import { inSoak, scaled, sized } from "../../../scale.js"
 import { it } from "../../../simulated.js"
+import { Account, ask, Balance, onRaft } from "../bank.js"
+import { logInto, together } from "../stage.js"
 
 const replicas = ["a", "b", "c"]
 const statusAt = (node) => node.run(Effect.flatMap(ActorStore.ActorStore, (store) => store.replicas.status))

@@ -4,7 +4,12 @@ import { expect, it } from "vitest"
 import * as Prng from "../../../../src/core/Prng.js"
 import type { ActorStoreService as Store, Range } from "../../../../src/durable/actors/internal/stores/types.js"
 import type { Batch, Claim, Table, Verdict, Write } from "../../../../src/protocols/durable-actors/Rows.js"
-import { maxKeyLength, overheadBytes, ownedTables, sharedTables } from "../../../../src/protocols/durable-actors/Rows.js"
+import {
+  maxKeyLength,
+  overheadBytes,
+  ownedTables,
+  sharedTables
+} from "../../../../src/protocols/durable-actors/Rows.js"
 import { seedsTo } from "../../../scale.js"
 
 export interface Subject {

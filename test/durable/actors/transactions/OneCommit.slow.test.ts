@@ -3,8 +3,8 @@ import { Effect, Fiber, Stream } from "effect"
 import { DurableActor, DurableActors } from "synod"
 import { hasWrites } from "synod/protocols/durable-actors/Rows"
 import { expect } from "vitest"
-import { call, message, notes, outcomeOf, puppet, range, story, together } from "../stage.js"
 import { operatorAt } from "../operations/operator.js"
+import { call, message, notes, outcomeOf, puppet, range, story, together } from "../stage.js"
 import { audit, credit, debit, leftovers, line, makeJudge, move, patient, transaction, Wallet } from "./market.js"
 
 /** Lets a story see each commit, and decide what follows it. */

@@ -2,8 +2,8 @@
 import { Effect, Fiber } from "effect"
 import { descriptionLines, overviewLines } from "synod/cli/internal/actors/views"
 import { expect } from "vitest"
-import { call, outcomeOf, range, together } from "../stage.js"
 import { operatorAt } from "../operations/operator.js"
+import { call, outcomeOf, range, together } from "../stage.js"
 import {
   audit,
   balanceOf,

@@ -7,11 +7,11 @@ import { ActorNode } from "synod/durable"
 import * as PostgresActorStore from "synod/durable/PostgresActorStore"
 import { vi } from "vitest"
 import { binaries, type Server, start } from "../../../../benchmarks/suites/commit/postgres.js"
-import { run, shelf, step } from "../collections/shelf.js"
-import { outcomeOf, range } from "../stage.js"
 import { scaled } from "../../../scale.js"
 import { client } from "../../../services/consensus/shared-log/postgres.js"
 import { quiet } from "../../../services/support.js"
+import { run, shelf, step } from "../collections/shelf.js"
+import { outcomeOf, range } from "../stage.js"
 import { credit, debit, makeJudge, part, patient, transaction, walletWith } from "./market.js"
 
 const Wallet = walletWith({ sql: true })

@@ -5,9 +5,9 @@ import { Effect, Schema } from "effect"
 import { DurableActors } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import { expect } from "vitest"
+import { body, finish, story } from "../../workflows/office.js"
 import { operator } from "../cronTasks.js"
 import { deadLetters } from "../stage.js"
-import { body, finish, story } from "../../workflows/office.js"
 
 const queueOf = (name) => PersistedQueue.make({ name, schema: Schema.String, maxAttempts: 2 })
 const offer = (value, name = "mails") => Effect.flatMap(queueOf(name), (queue) => queue.offer(value, { id: value }))

@@ -6,8 +6,8 @@ import { DurableActors } from "synod"
 import { dueRow } from "synod/cli/internal/actors/dueRow"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorRateLimits from "synod/durable/ActorRateLimits"
-import { story, together } from "../stage.js"
 import { operatorAt } from "../operations/operator.js"
+import { story, together } from "../stage.js"
 import { forEachKind } from "./kinds.js"
 
 const plain = PersistedQueue.make({ name: "plain", schema: Schema.String })

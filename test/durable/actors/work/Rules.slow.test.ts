@@ -4,8 +4,8 @@ import { Clock, Effect, Fiber, Layer, Schema } from "effect"
 import { DurableActor, DurableActors } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
-import { range, together } from "../stage.js"
 import { body, finish, Job, start, story } from "../../workflows/office.js"
+import { range, together } from "../stage.js"
 import { forEachKind, kinds } from "./kinds.js"
 
 const ids = (prefix, count) => range(count).map((n) => `${prefix}${n}`)

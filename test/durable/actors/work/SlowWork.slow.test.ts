@@ -2,9 +2,9 @@
 import { Effect, Fiber, Schema, Stream } from "effect"
 import { Actor, DurableActor, DurableActors } from "synod"
 import { expect } from "vitest"
-import { call, puppet, range, story, together, work } from "../stage.js"
 import { scaled } from "../../../scale.js"
 import { body, sleep, start, story as inOffice } from "../../workflows/office.js"
+import { call, puppet, range, story, together, work } from "../stage.js"
 import { forEachKind } from "./kinds.js"
 
 const ids = range(12).map(String)

@@ -1,8 +1,8 @@
 /** The published models of the catalogue: state counts, properties and planted bugs. */
 import { describe, expect, it } from "@effect/vitest"
+import { encode } from "synod/core/Canonical"
 import * as Catalog from "synod/lab/catalogue/Catalog"
 import { models as published } from "synod/lab/catalogue/published/index"
-import { encode } from "synod/core/Canonical"
 import type { Verdict } from "synod/lab/checker/Checker"
 import { check, checkSystem } from "synod/lab/checker/Checker"
 import type { ActionModel } from "synod/lab/model/ActionModel"

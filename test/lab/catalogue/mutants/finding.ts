@@ -3,8 +3,8 @@
  * does not.
  */
 import { expect } from "@effect/vitest"
-import * as Catalog from "synod/lab/catalogue/Catalog"
 import type { Vocabulary } from "synod/core/Protocol"
+import * as Catalog from "synod/lab/catalogue/Catalog"
 import { check, checkSystem, type Report } from "synod/lab/checker/Checker"
 import type { ActionModel } from "synod/lab/model/ActionModel"
 import type { Property } from "synod/lab/model/Property"

@@ -1,7 +1,7 @@
 /** Follows a known trace to a planted bug, which is much faster than the search for it. */
 import fs from "node:fs"
-import * as Catalog from "synod/lab/catalogue/Catalog"
 import { encode } from "synod/core/Canonical"
+import * as Catalog from "synod/lab/catalogue/Catalog"
 import { describe } from "synod/lab/model/Event"
 import type { Property } from "synod/lab/model/Property"
 import * as Transitions from "synod/lab/model/Transitions"

@@ -8,7 +8,12 @@ import type { Codec } from "synod/network/Codec"
 import type { Reply, Request } from "synod/protocols/replication/Types"
 import type { Outcome } from "synod/services/ReplicatedStateMachine"
 import { Unavailable } from "synod/services/ReplicatedStateMachine"
-import { type Batch, Results, Thrown, type Versioned } from "../../../../src/services/consensus/internal/replica/batch.js"
+import {
+  type Batch,
+  Results,
+  Thrown,
+  type Versioned
+} from "../../../../src/services/consensus/internal/replica/batch.js"
 import { Client } from "../../../../src/services/consensus/internal/replica/client/Client.js"
 import type { ClientOptions, Port } from "../../../../src/services/consensus/internal/replica/client/port.js"
 

@@ -16,12 +16,12 @@ import * as Storage from "synod/storage/Storage"
 import type { Server } from "../../../../benchmarks/suites/commit/postgres.js"
 import { binaries, start } from "../../../../benchmarks/suites/commit/postgres.js"
 import { inSoak, isSoak } from "../../../scale.js"
-import { linkedCluster } from "../shared-log/cluster.js"
-import { etcdServer, isInstalled as isEtcdInstalled } from "../shared-log/etcdServer.js"
-import { postgres } from "../shared-log/postgres.js"
 import type { Algorithm, Cluster, Grounds } from "../../support.js"
 import { cluster, fileLayer, going, id, memoryGrounds, names, quiet, tcpGrounds } from "../../support.js"
 import { workload } from "../../workload.js"
+import { linkedCluster } from "../shared-log/cluster.js"
+import { etcdServer, isInstalled as isEtcdInstalled } from "../shared-log/etcdServer.js"
+import { postgres } from "../shared-log/postgres.js"
 
 const keys = Object.fromEntries(names.map((name) => [name, Pbft.generateKeys()]))
 const publicKeys = Object.fromEntries(names.map((name) => [name, keys[name]!.publicKey]))

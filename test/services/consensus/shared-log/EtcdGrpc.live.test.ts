@@ -8,11 +8,15 @@ import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
 import * as Net from "node:net"
-import * as EtcdLog from "synod/services/EtcdLog"
 import { type Log, SharedLog } from "synod/services/consensus/SharedLog"
+import * as EtcdLog from "synod/services/EtcdLog"
 import { overUndici } from "../../../../src/services/consensus/internal/shared-log/etcd/gateway.js"
 import { overGrpc } from "../../../../src/services/consensus/internal/shared-log/etcd/grpc.js"
-import { type Answers, resultOf, txnMessage } from "../../../../src/services/consensus/internal/shared-log/etcd/messages.js"
+import {
+  type Answers,
+  resultOf,
+  txnMessage
+} from "../../../../src/services/consensus/internal/shared-log/etcd/messages.js"
 import type { Txn } from "../../../../src/services/consensus/internal/shared-log/etcd/requests.js"
 import {
   exists,

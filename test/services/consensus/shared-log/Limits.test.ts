@@ -4,10 +4,10 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Deterministic from "synod/lab/testing/Deterministic"
-import * as KeyValue from "synod/services/KeyValue"
-import * as LogConsensus from "synod/services/LogConsensus"
 import * as MemoryLog from "synod/services/consensus/MemoryLog"
 import * as SharedLog from "synod/services/consensus/SharedLog"
+import * as KeyValue from "synod/services/KeyValue"
+import * as LogConsensus from "synod/services/LogConsensus"
 
 it.live.each([1, 2])(
   "law: no append has more entries than the engine allows: %i",

@@ -6,9 +6,9 @@ import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
+import { SharedLog, type SharedLogService } from "synod/services/consensus/SharedLog"
 import * as LogConsensus from "synod/services/LogConsensus"
 import { Consensus, machine } from "synod/services/ReplicatedStateMachine"
-import { SharedLog, type SharedLogService } from "synod/services/consensus/SharedLog"
 
 interface Cart {
   readonly items: number

@@ -5,9 +5,9 @@
 import * as Schema from "effect/Schema"
 import * as Actor from "../../../../src/actor/Actor.js"
 import type { Tagged } from "../../../../src/actor/Actor.js"
-import * as Supervision from "../../../../src/actor/Supervision.js"
 import type { CollectionSchema } from "../../../../src/actor/declare/internal/collections.js"
 import type { Declared } from "../../../../src/actor/declare/internal/types.js"
+import * as Supervision from "../../../../src/actor/Supervision.js"
 import * as DurableActor from "../../../../src/durable/actors/DurableActor.js"
 import type { Design } from "./setting.js"
 

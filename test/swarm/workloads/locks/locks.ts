@@ -2,7 +2,12 @@
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import type { DistributedLockService, LockEvent, LockGrant, LockOptions } from "../../../../src/services/lock/DistributedLock.js"
+import type {
+  DistributedLockService,
+  LockEvent,
+  LockGrant,
+  LockOptions
+} from "../../../../src/services/lock/DistributedLock.js"
 import { DistributedLock } from "../../../../src/services/lock/DistributedLock.js"
 import type { LockError, SessionLost } from "../../../../src/services/lock/LockError.js"
 import type { Draws } from "../../Draws.js"

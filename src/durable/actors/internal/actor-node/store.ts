@@ -20,7 +20,11 @@ import type { InvalidSettings } from "../../../../cluster/internal/settings/sett
 import { simulatedNode } from "../../../../cluster/internal/simulated.js"
 import { guardRollbacks } from "../../../../cluster/internal/standAlone.js"
 import { Network, type NetworkListenError } from "../../../../network/Network.js"
-import { Consensus, type ConsensusService, type StartError } from "../../../../services/consensus/ReplicatedStateMachine.js"
+import {
+  Consensus,
+  type ConsensusService,
+  type StartError
+} from "../../../../services/consensus/ReplicatedStateMachine.js"
 import { layerConsensusWith } from "../../ActorStore.js"
 import * as DiskActorStore from "../../DiskActorStore.js"
 import { replicasOf } from "../stores/replicas.js"

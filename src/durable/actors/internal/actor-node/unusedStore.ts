@@ -10,8 +10,8 @@ import { refusal } from "../../../../cluster/internal/foundation.js"
 import { describeDatabase, type Plan } from "../../../../cluster/internal/settings/plan.js"
 import type { InvalidSettings } from "../../../../cluster/internal/settings/settings.js"
 import { describeFolder } from "../../../../cluster/internal/storeFolder.js"
-import { isUnused } from "../../../../protocols/durable-actors/Imports.js"
 import * as Durations from "../../../../edition/time/Durations.js"
+import { isUnused } from "../../../../protocols/durable-actors/Imports.js"
 import { ActorStoreError, type ActorStoreService } from "../stores/types.js"
 
 /** How long a start waits for the check. A node whose disk is full gets no answer, and must start to give a backup. */

@@ -1,11 +1,11 @@
 /** The metrics of durable actors. They matter most in an outage, so a silent store does not hold them up. */
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
-import type { Admin } from "../../../../cluster/internal/Services.js"
 import type { Histogram } from "../../../../cluster/contract/actors/data.js"
 import { executionTroubles, type OldestWaits } from "../../../../cluster/contract/actors/executions.js"
 import { type Causes, causesOf, countOf } from "../../../../cluster/contract/actors/troubles.js"
 import type * as Prometheus from "../../../../cluster/http/prometheus.js"
+import type { Admin } from "../../../../cluster/internal/Services.js"
 import * as Durations from "../../../../edition/time/Durations.js"
 import { findWorkflows } from "../attachments.js"
 import { healthOf } from "../health.js"

@@ -3,9 +3,9 @@
  * come, so the next owner continues there. States, rows and reminders are rewritten in steps of their actors.
  */
 import * as Effect from "effect/Effect"
-import { isUndeclared } from "../../../../network/codec/translation/edits.js"
-import { concurrently } from "../../../../edition/Waits.js"
 import * as Durations from "../../../../edition/time/Durations.js"
+import { concurrently } from "../../../../edition/Waits.js"
+import { isUndeclared } from "../../../../network/codec/translation/edits.js"
 import type { Task } from "../activation/TaskItem.js"
 import { isRemoved, undeclaredIn } from "../collections/undeclared.js"
 import { textOf } from "../errors.js"

@@ -14,11 +14,11 @@
  * What a later release sends is no reason to refuse it. Such messages wait, and arrive when its deploy ends.
  */
 import * as Effect from "effect/Effect"
+import * as Durations from "../../../../edition/time/Durations.js"
 import { isUnsafe } from "../../../../network/codec/translation/differences.js"
 import { adviceOn, isUndeclared, spentAdvice } from "../../../../network/codec/translation/edits.js"
 import type { Finding } from "../../../../network/codec/translation/relation.js"
 import { nodeOf } from "../../../../protocols/durable-actors/Types.js"
-import * as Durations from "../../../../edition/time/Durations.js"
 import { IncompatibleActor } from "../errors.js"
 import { type Host, hostsIn, notesIn } from "../hosts/Membership.js"
 import type { Environment } from "../partition/Environment.js"

@@ -7,8 +7,8 @@
  */
 import * as Effect from "effect/Effect"
 import { type AnyFiber, interrupt } from "../../../../actor/internal/fiber.js"
-import { concurrently } from "../../../../edition/Waits.js"
 import * as Durations from "../../../../edition/time/Durations.js"
+import { concurrently } from "../../../../edition/Waits.js"
 import type { Epoch } from "../partition/Epoch.js"
 import { pageRows, Pass, type Site, type Work } from "../passes/Pass.js"
 import { actorRow, sweepRow } from "../rows/records.js"

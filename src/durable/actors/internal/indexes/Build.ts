@@ -6,8 +6,8 @@
  */
 import * as Effect from "effect/Effect"
 import { interrupt } from "../../../../actor/internal/fiber.js"
-import { concurrently } from "../../../../edition/Waits.js"
 import * as Durations from "../../../../edition/time/Durations.js"
+import { concurrently } from "../../../../edition/Waits.js"
 import { documentOf, keepsJson } from "../partition/json.js"
 import { Pass, type Site, type Work } from "../passes/Pass.js"
 import { type ActorRow, type BuildRow, buildRow } from "../rows/records.js"

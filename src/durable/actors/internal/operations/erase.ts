@@ -1,9 +1,9 @@
 /** A purge at the owner of its actor. The actor stays paused until the last commit, so no message meets a part of it. */
 import * as Effect from "effect/Effect"
 import * as Callers from "../../../../edition/Callers.js"
+import * as Durations from "../../../../edition/time/Durations.js"
 import { concurrently } from "../../../../edition/Waits.js"
 import type { Table } from "../../../../protocols/durable-actors/Rows.js"
-import * as Durations from "../../../../edition/time/Durations.js"
 import { TaskItem } from "../activation/TaskItem.js"
 import type { Events } from "../events/Events.js"
 import type { KeptStates } from "../kept-states/KeptStates.js"

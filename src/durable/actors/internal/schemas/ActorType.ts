@@ -6,6 +6,8 @@ import { Buffer } from "node:buffer"
 import { encode } from "../../../../actor/internal/remote/messageCodec.js"
 import type { AnyClass, Supervision, Tagged } from "../../../../actor/internal/types.js"
 import { restart } from "../../../../actor/Supervision.js"
+import { encodedBy, tagOf, untyped } from "../../../../edition/Schemas.js"
+import * as Codec from "../../../../network/Codec.js"
 import { conform, survey } from "../../../../network/codec/conformance/conformance.js"
 import { breach, Misfit, nothing, Walk, type Warn } from "../../../../network/codec/conformance/Walk.js"
 import { sideOf as sideOfCodec } from "../../../../network/codec/description/composition.js"
@@ -13,9 +15,13 @@ import { bare } from "../../../../network/codec/description/typeNames.js"
 import { hintOn } from "../../../../network/codec/schema/hints.js"
 import { adviceOn } from "../../../../network/codec/translation/edits.js"
 import { type Finding, findingsOf } from "../../../../network/codec/translation/relation.js"
-import { type EditedSide, isSameSide, relateSides, runOf, translatedBy } from "../../../../network/codec/translation/sides.js"
-import { encodedBy, tagOf, untyped } from "../../../../edition/Schemas.js"
-import * as Codec from "../../../../network/Codec.js"
+import {
+  type EditedSide,
+  isSameSide,
+  relateSides,
+  runOf,
+  translatedBy
+} from "../../../../network/codec/translation/sides.js"
 import * as SchemaChange from "../../../../network/SchemaChange.js"
 import { type Manifest, type Value } from "../rows/records.js"
 import { sortKeyOf } from "../rows/sortKeys.js"

@@ -1,7 +1,7 @@
 /** The state of an actor that is awake: its value, its bytes, and the fields of other releases that it carries. */
 import { Buffer } from "node:buffer"
-import type { Warn } from "../../../../network/codec/conformance/Walk.js"
 import { refusePromise } from "../../../../core/internal/promises.js"
+import type { Warn } from "../../../../network/codec/conformance/Walk.js"
 import type { Value } from "../rows/records.js"
 import { nameOf } from "../runtime/Waits.js"
 import type { Carried } from "../schemas/Carriers.js"

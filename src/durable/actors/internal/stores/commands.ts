@@ -1,6 +1,6 @@
 /** The commands of the machine of a store, and their results. Logs contain these bytes, so they never change. */
-import { trusted } from "../../../../network/codec/conformance/conformance.js"
 import type { Codec, Reader, Writer } from "../../../../network/Codec.js"
+import { trusted } from "../../../../network/codec/conformance/conformance.js"
 import type { Batch, Claim, ForeignWrites, Table, Verdict, Write } from "../../../../protocols/durable-actors/Rows.js"
 import { hasForeign } from "./arguments.js"
 

@@ -2,12 +2,12 @@
  * The machine of a store with its rows in memory. One map has the values, so that a row is read and replaced without a
  * search. A second one has the order of the keys (`keyIndex`), and changes only when a row is added or deleted.
  */
+import { type Draft, PersistentMap } from "../../../../core/PersistentMap.js"
+import { type Codec, combine, persistentMap, Writer } from "../../../../network/Codec.js"
 import { trusted } from "../../../../network/codec/conformance/conformance.js"
 import { mapCodec } from "../../../../network/codec/pages/mapCodec.js"
 import { MapPacker } from "../../../../network/codec/pages/mapPacker.js"
 import { text } from "../../../../network/codec/pages/textCodec.js"
-import { type Draft, PersistentMap } from "../../../../core/PersistentMap.js"
-import { type Codec, combine, persistentMap, Writer } from "../../../../network/Codec.js"
 import { ownedTables, sharedTables } from "../../../../protocols/durable-actors/Rows.js"
 import { type Machine, machine } from "../../../../services/consensus/StateMachine.js"
 import { type Command, command, type Result, result } from "./commands.js"

@@ -12,6 +12,7 @@ import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as Sides from "../../../../edition/Sides.js"
+import * as Durations from "../../../../edition/time/Durations.js"
 import { makeMutex } from "../../../../edition/Waits.js"
 import { type HasRest, readRest } from "../../../../services/consensus/internal/replica/logRest.js"
 import {
@@ -23,7 +24,6 @@ import {
 } from "../../../../services/consensus/internal/replica/logTail.js"
 import { isDiskFull } from "../../../../services/consensus/internal/replica/status/obstacle.js"
 import { type Replica, type StartError, Unavailable } from "../../../../services/consensus/ReplicatedStateMachine.js"
-import * as Durations from "../../../../edition/time/Durations.js"
 
 export type Reopening<S, C, R> =
   & Pick<Replica<S, C, R>, "changeMembership" | "propose" | "read" | "status">

@@ -1,6 +1,12 @@
 /** Why one attempt has failed, and the error that a caller sees for it. */
 import * as Data from "effect/Data"
-import { EventsLost, GatewayRefused, OutcomeUnknown, Refused, StepFailed } from "../../../../actor/declare/internal/errors.js"
+import {
+  EventsLost,
+  GatewayRefused,
+  OutcomeUnknown,
+  Refused,
+  StepFailed
+} from "../../../../actor/declare/internal/errors.js"
 import type { Failure } from "../rpc/group.js"
 
 /**

@@ -3,10 +3,10 @@
  * each seat, joins them with the entries of other gateways, and tells the seats and the owner. So all that comes faster is merged.
  */
 import * as Effect from "effect/Effect"
+import * as Durations from "../../../../edition/time/Durations.js"
 import type { Target } from "../../../actors/internal/calls/calls.js"
 import { Crowd, maxEntries, maxEntriesOfUser } from "../../../actors/internal/presence/Crowd.js"
 import type { PresenceEntry } from "../../../actors/internal/rows/records.js"
-import * as Durations from "../../../../edition/time/Durations.js"
 import { turnMillis } from "../rpc/group.js"
 import { overLimit } from "../server/failures.js"
 import type { Failure } from "../server/types.js"

@@ -1,10 +1,10 @@
 /** The HttpApi of the exposed types, and its OpenAPI document. */
 import * as OpenApi from "@effect/platform/OpenApi"
 import * as Schema from "effect/Schema"
-import { version } from "../../../../core/internal/version.js"
 import type { Exposed, ExposedMessage } from "../../../../actor/declare/internal/exposed.js"
 import type { Json } from "../../../../actor/declare/internal/json.js"
 import { isNotFinite } from "../../../../actor/declare/internal/jsonNumbers.js"
+import { version } from "../../../../core/internal/version.js"
 import { makeRenamer } from "../../../../edition/ComponentNames.js"
 import type { Endpoint } from "../../../../edition/Endpoints.js"
 import * as HttpApis from "../../../../edition/HttpApis.js"

@@ -2,9 +2,9 @@
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import { type AnyFiber, interrupt } from "../../../../actor/internal/fiber.js"
+import * as Durations from "../../../../edition/time/Durations.js"
 import type { Node } from "../../../actors/internal/node.js"
 import { awaitRechecks, digestOf, type News } from "../../../actors/internal/rechecks/calls.js"
-import * as Durations from "../../../../edition/time/Durations.js"
 import type { Source } from "../feeds/types.js"
 
 const retryMillis = 500

@@ -1,6 +1,10 @@
 /** Describes an execution. */
 import * as Effect from "effect/Effect"
-import type { ExecutionDescription, ExecutionName, ExecutionSummary } from "../../../../cluster/contract/actors/executions.js"
+import type {
+  ExecutionDescription,
+  ExecutionName,
+  ExecutionSummary
+} from "../../../../cluster/contract/actors/executions.js"
 import type { Paging } from "../../../actors/internal/attachments.js"
 import type { Node } from "../../../actors/internal/node.js"
 import { limitOf } from "../../../actors/internal/operations/pages.js"

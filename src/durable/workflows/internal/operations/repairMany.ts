@@ -7,7 +7,14 @@ import { compensationText } from "../../../../cluster/contract/actors/repairText
 import type { ExecutionQuery, SteeringError, WorkflowOperator } from "../../../actors/internal/attachments.js"
 import type { Node } from "../../../actors/internal/node.js"
 import { causeOf, isFiltered } from "../../../actors/internal/operations/causes.js"
-import { boundsOf, orSkipped, repeatOf, skipped, type Verdict, verdictOf } from "../../../actors/internal/operations/many.js"
+import {
+  boundsOf,
+  orSkipped,
+  repeatOf,
+  skipped,
+  type Verdict,
+  verdictOf
+} from "../../../actors/internal/operations/many.js"
 import { invalid } from "../../../actors/internal/operations/values.js"
 import { type Entry, hasEnded, keys, quote } from "../execution/data.js"
 import { isResumable, isResumeMark, planRetry, previewOf } from "./repairs.js"

@@ -1,8 +1,8 @@
 /** Reads an execution from the store. That wakes no actor, and also works while the actor is paused or has no host. */
 import * as Effect from "effect/Effect"
 import type { AnyRequest, Success, Tagged } from "../../../../actor/Actor.js"
-import type { ExecutionName } from "../../../../cluster/contract/actors/executions.js"
 import type { Range } from "../../../../actor/declare/internal/collections.js"
+import type { ExecutionName } from "../../../../cluster/contract/actors/executions.js"
 import type { OutcomeUnknown } from "../../../../services/consensus/ReplicatedStateMachine.js"
 import { call, readValue, type Target, targetOf } from "../../../actors/internal/calls/calls.js"
 import { deliverWaiting } from "../../../actors/internal/calls/deliverWaiting.js"

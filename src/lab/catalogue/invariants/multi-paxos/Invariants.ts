@@ -7,9 +7,9 @@
  */
 import type { NodeId } from "../../../../core/NodeId.js"
 import * as Quorum from "../../../../core/Quorum.js"
-import * as Ballots from "../../../../protocols/paxos/Ballot.js"
 import { published } from "../../../../protocols/multi-paxos/Rules.js"
 import type { Durable, Entry, Epoch, Message, Rank, State } from "../../../../protocols/multi-paxos/Types.js"
+import * as Ballots from "../../../../protocols/paxos/Ballot.js"
 
 /**
  * A node as the invariants see it. `state` is `undefined` while it is down, and `durable` is the content of its disk.

@@ -6,11 +6,11 @@
  */
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { RequestId } from "../../../../core/Protocol.js"
+import type { Durable, Entry, Message } from "../../../../protocols/multi-paxos/Types.js"
 import * as Ballots from "../../../../protocols/paxos/Ballot.js"
 import type { Answered, Asked } from "../../../../protocols/replication/Types.js"
 import * as Invariants from "./Invariants.js"
 import type { Member } from "./Invariants.js"
-import type { Durable, Entry, Message } from "../../../../protocols/multi-paxos/Types.js"
 
 /**
  * @since 0.1.0

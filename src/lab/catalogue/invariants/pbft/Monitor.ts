@@ -6,16 +6,16 @@
  */
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { RequestId } from "../../../../core/Protocol.js"
-import type { Report } from "../../../../protocols/replication/Snapshots.js"
-import type { Reply, Request, SnapshotReply } from "../../../../protocols/replication/Types.js"
 import type { Cluster } from "../../../../protocols/pbft/Certificates.js"
 import { isSound, isStable } from "../../../../protocols/pbft/Certificates.js"
 import { batchOf, slotAt } from "../../../../protocols/pbft/Durable.js"
 import type { Asking } from "../../../../protocols/pbft/Images.js"
-import type { Violation } from "./Invariants.js"
-import { beyondWatermarks, brokenPromise, WatermarkOrder } from "./Invariants.js"
 import { highestOf, published } from "../../../../protocols/pbft/Rules.js"
 import type { Durable, Event, Message, Slot, State, Statement } from "../../../../protocols/pbft/Types.js"
+import type { Report } from "../../../../protocols/replication/Snapshots.js"
+import type { Reply, Request, SnapshotReply } from "../../../../protocols/replication/Types.js"
+import type { Violation } from "./Invariants.js"
+import { beyondWatermarks, brokenPromise, WatermarkOrder } from "./Invariants.js"
 
 /**
  * A replica as the monitor sees it. `durable` is what is on its disk.

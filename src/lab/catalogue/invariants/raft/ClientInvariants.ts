@@ -6,9 +6,9 @@
  */
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { RequestId } from "../../../../core/Protocol.js"
-import type { Answered, Asked } from "../../../../protocols/replication/Types.js"
 import type { Invariant, Told } from "../../../../protocols/raft/Members.js"
 import { highestTerm, live } from "../../../../protocols/raft/Members.js"
+import type { Answered, Asked } from "../../../../protocols/replication/Types.js"
 
 /**
  * A leader that no higher term superseded has every command that a client received an acknowledgement for, at the

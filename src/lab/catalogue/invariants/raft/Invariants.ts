@@ -10,7 +10,6 @@
  * @since 0.1.0
  */
 import * as Quorum from "../../../../core/Quorum.js"
-import { LeaderHasAllAckedValues, ReadIndexFresh, SessionExactlyOnce } from "./ClientInvariants.js"
 import type { AnyLog, Invariant, Live, Member, Told, Violation } from "../../../../protocols/raft/Members.js"
 import {
   electorate,
@@ -23,6 +22,7 @@ import {
   quorumsOf,
   sameEntry
 } from "../../../../protocols/raft/Members.js"
+import { LeaderHasAllAckedValues, ReadIndexFresh, SessionExactlyOnce } from "./ClientInvariants.js"
 import { JointQuorumsMeet, LeaseExclusive, OneUncommittedConfig } from "./MembershipInvariants.js"
 
 /**

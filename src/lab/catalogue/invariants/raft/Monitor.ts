@@ -11,16 +11,16 @@
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { RequestId } from "../../../../core/Protocol.js"
 import * as Quorum from "../../../../core/Quorum.js"
+import { EntryTree, Path } from "../../../../protocols/raft/EntryTree.js"
+import type { Live, Member, Violation } from "../../../../protocols/raft/Members.js"
+import { electorate, nothingTold } from "../../../../protocols/raft/Members.js"
+import type { Message } from "../../../../protocols/raft/Types.js"
 import { keptOf } from "../../../../protocols/replication/Sessions.js"
 import type { Answered, Asked } from "../../../../protocols/replication/Types.js"
 import { ReadIndexFresh, Requests } from "./ClientInvariants.js"
-import { EntryTree, Path } from "../../../../protocols/raft/EntryTree.js"
 import { SnapshotCoversLog, StateOrdering } from "./Invariants.js"
-import type { Live, Member, Violation } from "../../../../protocols/raft/Members.js"
-import { electorate, nothingTold } from "../../../../protocols/raft/Members.js"
 import { JointQuorumsMeet, LeaseExclusive, OneUncommittedConfig } from "./MembershipInvariants.js"
 import * as Steps from "./StepInvariants.js"
-import type { Message } from "../../../../protocols/raft/Types.js"
 
 /** What the monitor remembers of a node. */
 interface Watched {

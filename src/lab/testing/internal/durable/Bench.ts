@@ -5,7 +5,11 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import { textOf } from "../../../../durable/actors/internal/errors.js"
-import { Journal, type JournalRecord, type JournalService } from "../../../../durable/actors/internal/journal/Journal.js"
+import {
+  Journal,
+  type JournalRecord,
+  type JournalService
+} from "../../../../durable/actors/internal/journal/Journal.js"
 import { make, type Node } from "../../../../durable/actors/internal/node.js"
 import type { Environment } from "../../../../durable/actors/internal/partition/Environment.js"
 import { nameOf } from "../../../../durable/actors/internal/runtime/Waits.js"

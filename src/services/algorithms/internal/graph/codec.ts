@@ -5,11 +5,11 @@
  * @internal
  */
 import * as Schema from "effect/Schema"
-import { convert, list, number, pair, string, struct, union, varint } from "../../../../network/codec/combinators.js"
 import type { NodeId } from "../../../../core/NodeId.js"
 import { isNodeId } from "../../../../core/NodeId.js"
 import type { Codec } from "../../../../network/Codec.js"
 import { fromSchema } from "../../../../network/Codec.js"
+import { convert, list, number, pair, string, struct, union, varint } from "../../../../network/codec/combinators.js"
 import type { NodeOptions } from "../../../../node/ProtocolNode.js"
 import type { Column, Data, Said } from "../../../../protocols/graph/Computation.js"
 import type { Checkpoint, Job, Message, Record, Words } from "../../../../protocols/graph/Words.js"

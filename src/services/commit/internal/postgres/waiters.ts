@@ -8,8 +8,8 @@
  */
 import * as Effect from "effect/Effect"
 import * as Fibers from "../../../../edition/Fibers.js"
-import { shielded } from "../../../../edition/Waits.js"
 import * as Durations from "../../../../edition/time/Durations.js"
+import { shielded } from "../../../../edition/Waits.js"
 import type { TxId } from "../../AtomicCommit.js"
 
 const drainMillis = 5_000

@@ -5,9 +5,9 @@
  *
  * @internal
  */
+import { type Codec, CodecError, Reader, type Writer } from "../../../../network/Codec.js"
 import type { Conform } from "../../../../network/codec/conformance/Walk.js"
 import type { ClassEdit } from "../../../../network/codec/translation/classChecks.js"
-import { type Codec, CodecError, Reader, type Writer } from "../../../../network/Codec.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
 import type { Limits } from "./limits.js"
 

@@ -9,11 +9,11 @@ import type * as Exit from "effect/Exit"
 import * as Random from "effect/Random"
 import type { NodeId } from "../../../../core/NodeId.js"
 import * as Callers from "../../../../edition/Callers.js"
+import * as Durations from "../../../../edition/time/Durations.js"
 import { eagerly } from "../../../../edition/Waits.js"
 import type { ProtocolNode } from "../../../../node/ProtocolNode.js"
 import type { Remembering } from "../../../../protocols/replication/Origin.js"
 import type { Administration, Answered } from "../../../../protocols/replication/Types.js"
-import * as Durations from "../../../../edition/time/Durations.js"
 import {
   AdministrationRefused,
   OutcomeUnknown,

@@ -11,11 +11,11 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import { boolean, list, nodeId, varint } from "../../../../network/codec/combinators.js"
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { Vocabulary } from "../../../../core/Protocol.js"
 import * as Quorum from "../../../../core/Quorum.js"
 import type { Codec } from "../../../../network/Codec.js"
+import { boolean, list, nodeId, varint } from "../../../../network/codec/combinators.js"
 import type { Change } from "../../../../protocols/replication/Types.js"
 import { AdministrationRefused, type Status, Unavailable } from "../../ReplicatedStateMachine.js"
 import type { Algorithm } from "./algorithm.js"

@@ -6,11 +6,11 @@
  *
  * @internal
  */
-import { list, nodeId, string } from "../../../../network/codec/combinators.js"
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { Vocabulary } from "../../../../core/Protocol.js"
 import type { Codec, Writer } from "../../../../network/Codec.js"
 import { CodecError, Reader } from "../../../../network/Codec.js"
+import { list, nodeId, string } from "../../../../network/codec/combinators.js"
 import { RecoveryFailed } from "../../../../node/NodeError.js"
 import type { NodeOptions } from "../../../../node/ProtocolNode.js"
 import type { Configuration } from "../../../../protocols/raft/Configuration.js"

@@ -6,8 +6,8 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import type { Administration, Answered, Request, TakeSnapshot } from "../../../../protocols/replication/Types.js"
 import * as Standstill from "../../../../edition/time/Standstill.js"
+import type { Administration, Answered, Request, TakeSnapshot } from "../../../../protocols/replication/Types.js"
 import type { Outcomes } from "./outcomes/Outcomes.js"
 import type { ImageWriter } from "./snapshot/writer.js"
 

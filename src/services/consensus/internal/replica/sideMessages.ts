@@ -4,9 +4,9 @@
  *
  * @internal
  */
+import type { Codec, Reader } from "../../../../network/Codec.js"
 import type { Fields, Layout } from "../../../../network/codec/combinators.js"
 import { convert, struct } from "../../../../network/codec/combinators.js"
-import type { Codec, Reader } from "../../../../network/Codec.js"
 
 interface SideKind {
   readonly kind: number

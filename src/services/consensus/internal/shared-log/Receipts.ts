@@ -22,10 +22,10 @@
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import { isUndeclared } from "../../../../network/codec/translation/edits.js"
-import { shielded } from "../../../../edition/Waits.js"
 import * as Durations from "../../../../edition/time/Durations.js"
 import * as Standstill from "../../../../edition/time/Standstill.js"
+import { shielded } from "../../../../edition/Waits.js"
+import { isUndeclared } from "../../../../network/codec/translation/edits.js"
 import { LogCompacted, LogUnavailable } from "../../SharedLogError.js"
 import { cached } from "../replica/upgrade/cached.js"
 import { parse, partOf } from "../replica/upgrade/descriptions.js"

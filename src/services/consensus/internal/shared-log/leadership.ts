@@ -5,8 +5,8 @@
  */
 import * as Effect from "effect/Effect"
 import * as Fibers from "../../../../edition/Fibers.js"
-import { CurrentProblems } from "../../../../node/internal/Problems.js"
 import * as Durations from "../../../../edition/time/Durations.js"
+import { CurrentProblems } from "../../../../node/internal/Problems.js"
 import type { Log } from "./types.js"
 
 /** The pause after a refused campaign. */

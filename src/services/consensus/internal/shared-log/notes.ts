@@ -4,9 +4,9 @@
  *
  * @internal
  */
-import { blob, nodeId, string, union, varint } from "../../../../network/codec/combinators.js"
 import type { NodeId } from "../../../../core/NodeId.js"
 import { CodecError, encodeSync, Reader } from "../../../../network/Codec.js"
+import { blob, nodeId, string, union, varint } from "../../../../network/codec/combinators.js"
 
 /** A node reports that it runs. */
 export interface Greeting {

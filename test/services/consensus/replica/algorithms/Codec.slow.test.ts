@@ -10,7 +10,6 @@ import { CodecError, decodeSync, encodeSync, Reader } from "synod/network/Codec"
 import type * as KeyValue from "synod/protocols/key-value/KeyValue"
 import type * as Types from "synod/protocols/raft/Types"
 import type { Administered, Administration, Change, Refusal, Reply, Request } from "synod/protocols/replication/Types"
-import { definition } from "../../../../../src/services/key-value/internal/machine.js"
 import {
   durableCodec,
   entryCodec,
@@ -26,6 +25,7 @@ import {
   Thrown
 } from "../../../../../src/services/consensus/internal/replica/batch.js"
 import { batched } from "../../../../../src/services/consensus/internal/replica/batchMachine.js"
+import { definition } from "../../../../../src/services/key-value/internal/machine.js"
 import { scaled } from "../../../../scale.js"
 
 const f = FastCheck

@@ -2,8 +2,8 @@ import { Effect, Layer } from "effect"
 import { KeyValue, Network, Pbft } from "synod"
 import { Nodes } from "synod/testing"
 import { expect, it } from "vitest"
-import { probedNetwork } from "../../../../swarm/probes.js"
 import { simulate } from "../../../../lab/testing/nodesSupport.js"
+import { probedNetwork } from "../../../../swarm/probes.js"
 
 const nodes = ["a", "b", "c", "d"]
 const keys = Object.fromEntries(nodes.map((node) => [node, Pbft.generateKeys()]))

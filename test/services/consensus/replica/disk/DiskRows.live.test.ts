@@ -8,11 +8,11 @@ import { entryOf } from "synod/protocols/key-value/Entries"
 import type { Command } from "synod/protocols/key-value/KeyValue"
 import * as KeyValue from "synod/protocols/key-value/KeyValue"
 import * as DiskMap from "synod/services/consensus/DiskMap"
+import { Backlog, groupWeight } from "synod/services/consensus/internal/replica/disk/lmdb/backlog"
+import { LmdbMap, openLmdb } from "synod/services/consensus/internal/replica/disk/lmdb/map"
 import { DiskListing } from "synod/services/key-value/internal/diskListing"
 import { encodeRow } from "synod/services/key-value/internal/diskRows"
 import { DiskStore } from "synod/services/key-value/internal/diskStore"
-import { Backlog, groupWeight } from "synod/services/consensus/internal/replica/disk/lmdb/backlog"
-import { LmdbMap, openLmdb } from "synod/services/consensus/internal/replica/disk/lmdb/map"
 import { temporary } from "../../../../storage/support.js"
 
 const opened = Effect.flatMap(temporary, DiskMap.engine.open)

@@ -2,8 +2,8 @@
 import { describe, expect, it } from "@effect/vitest"
 import { encodeSync } from "synod/network/Codec"
 import type { Command } from "synod/protocols/key-value/KeyValue"
-import { definition } from "../../../../../src/services/key-value/internal/machine.js"
 import { StateSize } from "../../../../../src/services/consensus/internal/replica/snapshot/StateSize.js"
+import { definition } from "../../../../../src/services/key-value/internal/machine.js"
 
 const machine = { name: "kv", ...definition }
 

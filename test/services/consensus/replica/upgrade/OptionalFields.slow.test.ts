@@ -12,7 +12,11 @@ import { PersistentMap } from "synod/core/PersistentMap"
 import * as Prng from "synod/core/Prng"
 import * as Codec from "synod/network/Codec"
 import * as Network from "synod/network/Network"
-import { digestOf, hasOptionalFields, lenientDigestOf } from "synod/services/consensus/internal/replica/divergence/digest"
+import {
+  digestOf,
+  hasOptionalFields,
+  lenientDigestOf
+} from "synod/services/consensus/internal/replica/divergence/digest"
 import * as Raft from "synod/services/Raft"
 import type { Machine, Replica } from "synod/services/ReplicatedStateMachine"
 import { Consensus, machine } from "synod/services/ReplicatedStateMachine"

@@ -2,7 +2,12 @@
 import { Cause, Effect, Exit, Fiber, Random, Schema, Stream } from "effect"
 import { ReplicatedStateMachine } from "synod"
 import { expect, onTestFinished, vi } from "vitest"
-import { isCheckedAt, schemaTagAt, sequenceAfter, voteAt } from "../../../../../src/services/consensus/internal/replica/sequences.js"
+import {
+  isCheckedAt,
+  schemaTagAt,
+  sequenceAfter,
+  voteAt
+} from "../../../../../src/services/consensus/internal/replica/sequences.js"
 import { CleanStop } from "../../../../../src/services/consensus/internal/replica/upgrade/CleanStop.js"
 import { SchemaTags } from "../../../../../src/services/consensus/internal/replica/upgrade/SchemaTags.js"
 import { it } from "../../../../simulated.js"

@@ -3,7 +3,12 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { DurableActors } from "../../../../../src/durable/actors/DurableActors.js"
-import { lockRow, notePrefixes, reserveKey, transactionMark } from "../../../../../src/durable/actors/internal/rows/transactions.js"
+import {
+  lockRow,
+  notePrefixes,
+  reserveKey,
+  transactionMark
+} from "../../../../../src/durable/actors/internal/rows/transactions.js"
 import { rowsOf } from "../../../../../src/durable/actors/internal/stores/listings.js"
 import { decisions } from "../../SharedStore.js"
 import type { Run } from "../Feature.js"

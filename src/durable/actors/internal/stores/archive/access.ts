@@ -6,8 +6,14 @@ import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
 import { ActorArchiveError } from "../../../../../cluster/internal/backup/error.js"
 import { archivedTables, type Frame } from "../../../../../cluster/internal/backup/format.js"
-import { isNote, type Ownership, type Table, type View, type Write } from "../../../../../protocols/durable-actors/Rows.js"
 import * as Durations from "../../../../../edition/time/Durations.js"
+import {
+  isNote,
+  type Ownership,
+  type Table,
+  type View,
+  type Write
+} from "../../../../../protocols/durable-actors/Rows.js"
 import type { ActorStoreError, ActorStoreService, Range } from "../types.js"
 
 export type Failure = ActorArchiveError | ActorStoreError

@@ -32,7 +32,13 @@ import {
   serverWaiting,
   waitMillisOf
 } from "../../../../../postgres/sql.js"
-import { ifOnServer, ifOnTimeline, otherServer, type Timeline, TimelineWatch } from "../../../../../postgres/timeline.js"
+import {
+  ifOnServer,
+  ifOnTimeline,
+  otherServer,
+  type Timeline,
+  TimelineWatch
+} from "../../../../../postgres/timeline.js"
 import { isImporter, rolledBack } from "../../../../../protocols/durable-actors/Imports.js"
 import type { Batch, Claim, Verdict, View, Write } from "../../../../../protocols/durable-actors/Rows.js"
 import { hasWrites, overheadBytes, ownedTables, sharedTables } from "../../../../../protocols/durable-actors/Rows.js"

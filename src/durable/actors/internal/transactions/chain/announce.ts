@@ -1,9 +1,9 @@
 /** Tells a durable verdict to the locked actors and then to the record, and deletes it when all have acknowledged it. */
 import * as Effect from "effect/Effect"
 import { interrupt } from "../../../../../actor/internal/fiber.js"
+import * as Durations from "../../../../../edition/time/Durations.js"
 import * as Protocol from "../../../../../protocols/transactions/Transactions.js"
 import type { Announcement, Notice } from "../../../../../protocols/transactions/Types.js"
-import * as Durations from "../../../../../edition/time/Durations.js"
 import type { Caller } from "../../calls/Caller.js"
 import type { Delivery, Epoch } from "../../partition/Epoch.js"
 import * as records from "../../rows/records.js"

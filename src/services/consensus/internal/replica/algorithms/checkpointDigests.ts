@@ -8,8 +8,8 @@
  * @internal
  */
 import { createHash } from "node:crypto"
-import { digestOf, wholeDigestOf } from "../../../../../network/codec/pages/shortForm.js"
 import type { Codec } from "../../../../../network/Codec.js"
+import { digestOf, wholeDigestOf } from "../../../../../network/codec/pages/shortForm.js"
 import { kindOf, ofTree } from "../../../../../protocols/pbft/Digests.js"
 import type { Image } from "../../../../../protocols/replication/Types.js"
 import { isReference } from "../snapshot/pagedImages.js"

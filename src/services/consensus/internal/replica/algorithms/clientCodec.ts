@@ -3,12 +3,12 @@
  *
  * @internal
  */
-import type { Layout } from "../../../../../network/codec/combinators.js"
-import { constant, convert, refine, string, union, varint } from "../../../../../network/codec/combinators.js"
 import type { NodeId } from "../../../../../core/NodeId.js"
 import { isNodeId } from "../../../../../core/NodeId.js"
 import type { RequestId } from "../../../../../core/Protocol.js"
 import { requestId } from "../../../../../core/Protocol.js"
+import type { Layout } from "../../../../../network/codec/combinators.js"
+import { constant, convert, refine, string, union, varint } from "../../../../../network/codec/combinators.js"
 import type { Operation, Reply, Request } from "../../../../../protocols/replication/Types.js"
 import { noteReplyBytes } from "./payload.js"
 

@@ -3,11 +3,11 @@
  *
  * @internal
  */
+import { Log } from "../../../../../core/Log.js"
+import type { Codec, Reader, Writer } from "../../../../../network/Codec.js"
 import type { Fields, Layout } from "../../../../../network/codec/combinators.js"
 import { blob, constant, optional, string, struct, varint } from "../../../../../network/codec/combinators.js"
 import { finished } from "../../../../../network/codec/pages/content.js"
-import { Log } from "../../../../../core/Log.js"
-import type { Codec, Reader, Writer } from "../../../../../network/Codec.js"
 import type { Administration, Answered, Request } from "../../../../../protocols/replication/Types.js"
 import { id, replyCodec, requestCodec } from "./clientCodec.js"
 import { administeredCodec, administrationCodec, isAdministered } from "./membershipCodec.js"

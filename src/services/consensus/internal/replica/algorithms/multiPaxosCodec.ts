@@ -3,8 +3,8 @@
  *
  * @internal
  */
-import { boolean, list, nodeId, struct, union, varint } from "../../../../../network/codec/combinators.js"
 import type { Codec } from "../../../../../network/Codec.js"
+import { boolean, list, nodeId, struct, union, varint } from "../../../../../network/codec/combinators.js"
 import type { Durable, Entry, Epoch, Message, Record, Snapshot } from "../../../../../protocols/multi-paxos/Types.js"
 import { operationKinds } from "./clientCodec.js"
 import type { Stepwise } from "./logCodec.js"

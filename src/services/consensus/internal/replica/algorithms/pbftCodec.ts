@@ -3,8 +3,18 @@
  *
  * @internal
  */
-import { blob, boolean, list, nodeId, optional, string, struct, union, varint } from "../../../../../network/codec/combinators.js"
 import type { Codec } from "../../../../../network/Codec.js"
+import {
+  blob,
+  boolean,
+  list,
+  nodeId,
+  optional,
+  string,
+  struct,
+  union,
+  varint
+} from "../../../../../network/codec/combinators.js"
 import type {
   Checkpoint,
   Durable,

@@ -3,8 +3,17 @@
  *
  * @internal
  */
-import { boolean, convert, list, nodeId, oneOf, struct, union, varint } from "../../../../../network/codec/combinators.js"
 import type { Codec } from "../../../../../network/Codec.js"
+import {
+  boolean,
+  convert,
+  list,
+  nodeId,
+  oneOf,
+  struct,
+  union,
+  varint
+} from "../../../../../network/codec/combinators.js"
 import type { Durable, Entry, Message, Placed, Record, Snapshot } from "../../../../../protocols/raft/Types.js"
 import { nodeOrNone, operationKinds } from "./clientCodec.js"
 import type { Stepwise } from "./logCodec.js"

@@ -4,8 +4,8 @@
  *
  * @internal
  */
-import { blob, boolean, constant, convert, varint } from "../../../../../network/codec/combinators.js"
 import type { Codec } from "../../../../../network/Codec.js"
+import { blob, boolean, constant, convert, varint } from "../../../../../network/codec/combinators.js"
 import { sideKind, withSideMessages } from "../sideMessages.js"
 
 /** Requests a piece of copy `id`. The first one is 0, and begins the copy. */

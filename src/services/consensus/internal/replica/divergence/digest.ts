@@ -12,15 +12,15 @@
  */
 import * as HashMap from "effect/HashMap"
 import * as HashSet from "effect/HashSet"
+import { Digest } from "../../../../../core/Canonical.js"
+import type { PersistentMap } from "../../../../../core/PersistentMap.js"
+import type { Codec } from "../../../../../network/Codec.js"
+import { Writer } from "../../../../../network/Codec.js"
 import { combinations, compositions, derivations, originalOf } from "../../../../../network/codec/derivations.js"
 import type { Described, Struct } from "../../../../../network/codec/description/shape.js"
 import { OmittingWriter } from "../../../../../network/codec/OmittingWriter.js"
 import { fieldIn, hasField } from "../../../../../network/codec/schema/fields.js"
 import { undeclaring } from "../../../../../network/codec/translation/declared.js"
-import { Digest } from "../../../../../core/Canonical.js"
-import type { PersistentMap } from "../../../../../core/PersistentMap.js"
-import type { Codec } from "../../../../../network/Codec.js"
-import { Writer } from "../../../../../network/Codec.js"
 
 /** The approximate number of bytes between two pauses. A single value without parts may be longer. */
 const partBytes = 16_384

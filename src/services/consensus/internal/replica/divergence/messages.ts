@@ -4,8 +4,8 @@
  *
  * @internal
  */
-import { string, varint } from "../../../../../network/codec/combinators.js"
 import type { Codec } from "../../../../../network/Codec.js"
+import { string, varint } from "../../../../../network/codec/combinators.js"
 import { sideKind, withSideMessages } from "../sideMessages.js"
 
 /** The state of a node at a mark. */

@@ -6,11 +6,11 @@
  *
  * @internal
  */
+import type { Codec } from "../../../../../network/Codec.js"
 import { hasFilteredClass } from "../../../../../network/codec/conformance/classValues.js"
 import { valueChangeOf } from "../../../../../network/codec/conformance/conformance.js"
 import { weightOf } from "../../../../../network/codec/conformance/keyLosses.js"
 import { nothing } from "../../../../../network/codec/conformance/Walk.js"
-import type { Codec } from "../../../../../network/Codec.js"
 import { type Results, Thrown, type Versioned } from "../batch.js"
 import { lenientDigestOf } from "../divergence/digest.js"
 import type { Machine } from "../machine.js"

@@ -5,9 +5,9 @@
  * @internal
  */
 import * as Either from "effect/Either"
+import * as Sides from "../../../../../edition/Sides.js"
 import type { KeyChange } from "../../../../../network/codec/conformance/conformance.js"
 import { type Referee, withReferee } from "../../../../../network/codec/conformance/keyReferee.js"
-import * as Sides from "../../../../../edition/Sides.js"
 
 /** Other releases cannot follow a batch that refuses more keys. Their list fits into the smallest append of etcd. */
 const maxRefused = 8_192

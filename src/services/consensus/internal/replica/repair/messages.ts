@@ -3,9 +3,9 @@
  *
  * @internal
  */
+import type { Codec } from "../../../../../network/Codec.js"
 import type { Layout } from "../../../../../network/codec/combinators.js"
 import { blob, oneOf, string, struct, varint } from "../../../../../network/codec/combinators.js"
-import type { Codec } from "../../../../../network/Codec.js"
 import { sideKind, withSideMessages } from "../sideMessages.js"
 
 /** Requests a part of the latest snapshot. The member takes a new one if that ends before the log index `least`. */

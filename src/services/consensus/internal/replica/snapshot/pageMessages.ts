@@ -3,11 +3,11 @@
  *
  * @internal
  */
+import type { Page, PageName } from "../../../../../core/Pages.js"
+import type { Codec } from "../../../../../network/Codec.js"
 import type { Layout } from "../../../../../network/codec/combinators.js"
 import { blob, list, pair, struct, varint } from "../../../../../network/codec/combinators.js"
 import { readName, writeName } from "../../../../../network/codec/pages/content.js"
-import type { Page, PageName } from "../../../../../core/Pages.js"
-import type { Codec } from "../../../../../network/Codec.js"
 import { sideKind, withSideMessages } from "../sideMessages.js"
 
 /** A node requests pages below `root`. */

@@ -14,7 +14,12 @@ import { CodecError, Reader } from "../../../../../network/Codec.js"
 import type { Endpoint } from "../../../../../network/Network.js"
 import { NodeHalted } from "../../../../../node/NodeError.js"
 import { renewed } from "../../../../../protocols/replication/Images.js"
-import type { Image, SnapshotArrived, SnapshotLost, SnapshotRestored } from "../../../../../protocols/replication/Types.js"
+import type {
+  Image,
+  SnapshotArrived,
+  SnapshotLost,
+  SnapshotRestored
+} from "../../../../../protocols/replication/Types.js"
 import { StorageClosed, StorageFailed } from "../../../../../storage/StorageError.js"
 import type { CatchUp } from "../../../ReplicaStatus.js"
 import type { CheckpointDigests } from "../algorithms/checkpointDigests.js"

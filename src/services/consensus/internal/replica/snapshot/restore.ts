@@ -10,7 +10,12 @@
  */
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
-import type { Image, SnapshotArrived, SnapshotLost, SnapshotRestored } from "../../../../../protocols/replication/Types.js"
+import type {
+  Image,
+  SnapshotArrived,
+  SnapshotLost,
+  SnapshotRestored
+} from "../../../../../protocols/replication/Types.js"
 import { StorageClosed } from "../../../../../storage/StorageError.js"
 import { type Fork, makeFork } from "../background.js"
 import type { Made } from "./pagedImages.js"

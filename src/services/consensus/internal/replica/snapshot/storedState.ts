@@ -4,8 +4,8 @@
  *
  * @internal
  */
-import { isChecked, pageWarnings, survey } from "../../../../../network/codec/conformance/conformance.js"
 import type { Codec, Reader } from "../../../../../network/Codec.js"
+import { isChecked, pageWarnings, survey } from "../../../../../network/codec/conformance/conformance.js"
 import type { Machine } from "../machine.js"
 import { warningOf } from "../values/Warnings.js"
 

@@ -7,9 +7,9 @@
  * @internal
  */
 import * as Either from "effect/Either"
+import { type Codec, Reader } from "../../../../../network/Codec.js"
 import { hasClassFilter } from "../../../../../network/codec/conformance/classKeys.js"
 import type { ClassEdit } from "../../../../../network/codec/translation/classChecks.js"
-import { type Codec, Reader } from "../../../../../network/Codec.js"
 import { shortened } from "../../../../../network/internal/channels/declarations.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
 import { type Batch, batchCodec, commandsOf, type Foreign, type OtherConstructors, type Versioned } from "../batch.js"

@@ -9,8 +9,8 @@
  * @internal
  */
 import * as Either from "effect/Either"
-import { weightOf } from "../../../../../network/codec/conformance/keyLosses.js"
 import { CodecError, Reader } from "../../../../../network/Codec.js"
+import { weightOf } from "../../../../../network/codec/conformance/keyLosses.js"
 import { acceptance, acceptedTokens } from "../../../../../node/internal/identity/policy.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
 import { headCodec } from "../batchMachine.js"

@@ -7,10 +7,10 @@
  * @internal
  */
 import * as Either from "effect/Either"
-import type { Difference } from "../../../../../network/codec/translation/differences.js"
-import { isUndeclared } from "../../../../../network/codec/translation/edits.js"
 import * as Sides from "../../../../../edition/Sides.js"
 import { type Codec, CodecError } from "../../../../../network/Codec.js"
+import type { Difference } from "../../../../../network/codec/translation/differences.js"
+import { isUndeclared } from "../../../../../network/codec/translation/edits.js"
 import { isDescribed } from "../../../../../network/SchemaChange.js"
 import type { Image } from "../../../../../protocols/replication/Types.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"

@@ -13,8 +13,8 @@
  * @internal
  */
 import * as Either from "effect/Either"
-import { weightOf } from "../../../../../network/codec/conformance/keyLosses.js"
 import { CodecError } from "../../../../../network/Codec.js"
+import { weightOf } from "../../../../../network/codec/conformance/keyLosses.js"
 import { acceptance, acceptedTokens } from "../../../../../node/internal/identity/policy.js"
 import { Batch, type Foreign, Invalid, type Results } from "../batch.js"
 import { isCheckedAt, maxSchemaTag, schemaTagAt } from "../sequences.js"

@@ -4,19 +4,36 @@
  * @internal
  */
 import * as Either from "effect/Either"
+import type { NodeId } from "../../../../../core/NodeId.js"
+import type { Codec } from "../../../../../network/Codec.js"
 import type { Description } from "../../../../../network/codec/description/description.js"
 import { uncomparedFilters } from "../../../../../network/codec/description/ownFilters.js"
 import { placesIn } from "../../../../../network/codec/description/places.js"
 import type { Described } from "../../../../../network/codec/description/shape.js"
 import { bare } from "../../../../../network/codec/description/typeNames.js"
 import { keyTestOf } from "../../../../../network/codec/schema/recordKeys.js"
-import { declaring, editedSideOf, editsOf, readEdited, undeclaring } from "../../../../../network/codec/translation/declared.js"
-import { type Difference, differenceOf, isMerge, isUnsafe } from "../../../../../network/codec/translation/differences.js"
-import { adviceOn, checkEdits, type Edits, isUndeclared, timesRemoved } from "../../../../../network/codec/translation/edits.js"
+import {
+  declaring,
+  editedSideOf,
+  editsOf,
+  readEdited,
+  undeclaring
+} from "../../../../../network/codec/translation/declared.js"
+import {
+  type Difference,
+  differenceOf,
+  isMerge,
+  isUnsafe
+} from "../../../../../network/codec/translation/differences.js"
+import {
+  adviceOn,
+  checkEdits,
+  type Edits,
+  isUndeclared,
+  timesRemoved
+} from "../../../../../network/codec/translation/edits.js"
 import { type Finding, findingsOf, some } from "../../../../../network/codec/translation/relation.js"
 import { type EditedSide, relateSides } from "../../../../../network/codec/translation/sides.js"
-import type { NodeId } from "../../../../../core/NodeId.js"
-import type { Codec } from "../../../../../network/Codec.js"
 import { InvalidDescription, isDescribed } from "../../../../../network/SchemaChange.js"
 import { acceptance } from "../../../../../node/internal/identity/policy.js"
 

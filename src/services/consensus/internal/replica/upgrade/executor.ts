@@ -3,8 +3,8 @@
  *
  * @internal
  */
-import { isChecked } from "../../../../../network/codec/conformance/conformance.js"
 import { CodecError, encodeSync } from "../../../../../network/Codec.js"
+import { isChecked } from "../../../../../network/codec/conformance/conformance.js"
 import type { Image, StateMachine } from "../../../../../protocols/replication/Types.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
 import { type Batch, executable, type Results, type Versioned } from "../batch.js"

@@ -1,6 +1,6 @@
 /** The interface between the journal of a node and the reader of other Schemas. */
-import type { Difference } from "../../../../../network/codec/translation/differences.js"
 import { Reader } from "../../../../../network/Codec.js"
+import type { Difference } from "../../../../../network/codec/translation/differences.js"
 import type { Foreign, Versioned } from "../batch.js"
 import type { Outcomes } from "../outcomes/Outcomes.js"
 import type { PagedImages, Reference } from "../snapshot/pagedImages.js"

@@ -5,10 +5,10 @@
  * @internal
  */
 import { Buffer } from "node:buffer"
-import { hasKeyFilter } from "../../../../../network/codec/conformance/keyLosses.js"
 import { PageLost } from "../../../../../core/Pages.js"
 import type { Codec } from "../../../../../network/Codec.js"
 import { encodeSync } from "../../../../../network/Codec.js"
+import { hasKeyFilter } from "../../../../../network/codec/conformance/keyLosses.js"
 import { NodeHalted } from "../../../../../node/NodeError.js"
 import { StorageCorrupt, StorageFailed } from "../../../../../storage/StorageError.js"
 import { resultsCodec, type Versioned } from "../batch.js"

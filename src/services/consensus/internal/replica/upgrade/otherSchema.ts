@@ -4,15 +4,15 @@
  * @internal
  */
 import * as Either from "effect/Either"
+import * as Sides from "../../../../../edition/Sides.js"
+import type { Codec } from "../../../../../network/Codec.js"
+import { CodecError, Reader } from "../../../../../network/Codec.js"
 import { bytesOf } from "../../../../../network/codec/bytes.js"
 import { classNotesOf } from "../../../../../network/codec/conformance/classValues.js"
 import * as description from "../../../../../network/codec/description/description.js"
 import { noDefaults } from "../../../../../network/codec/schema/defaults.js"
 import { has } from "../../../../../network/codec/translation/relation.js"
 import { relate } from "../../../../../network/codec/translation/translation.js"
-import * as Sides from "../../../../../edition/Sides.js"
-import type { Codec } from "../../../../../network/Codec.js"
-import { CodecError, Reader } from "../../../../../network/Codec.js"
 import * as SchemaChange from "../../../../../network/SchemaChange.js"
 import { Unreadable } from "../batch.js"
 import { readerUnder } from "./otherLayout.js"

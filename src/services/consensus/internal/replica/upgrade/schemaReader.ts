@@ -8,11 +8,11 @@
  * @internal
  */
 import * as Either from "effect/Either"
+import { type Codec, CodecError, Reader } from "../../../../../network/Codec.js"
 import { hasKeyFilter } from "../../../../../network/codec/conformance/keyLosses.js"
 import { choicesOf } from "../../../../../network/codec/conformance/keyReferee.js"
 import { type Difference, isUnsafe } from "../../../../../network/codec/translation/differences.js"
 import { isUndeclared } from "../../../../../network/codec/translation/edits.js"
-import { type Codec, CodecError, Reader } from "../../../../../network/Codec.js"
 import { isDescribed } from "../../../../../network/SchemaChange.js"
 import { acceptedTokens } from "../../../../../node/internal/identity/policy.js"
 import { NodeHalted } from "../../../../../node/NodeError.js"

@@ -8,10 +8,10 @@
  *
  * @internal
  */
+import { type Codec, encodeSync, Reader } from "../../../../../network/Codec.js"
 import { hasClassFilter } from "../../../../../network/codec/conformance/classKeys.js"
 import { conform, keyChangeOf } from "../../../../../network/codec/conformance/conformance.js"
 import { breach, nothing, Walk } from "../../../../../network/codec/conformance/Walk.js"
-import { type Codec, encodeSync, Reader } from "../../../../../network/Codec.js"
 import * as SchemaChange from "../../../../../network/SchemaChange.js"
 import type { Machine, Step, Untyped } from "../machine.js"
 import { judged, noteKeyChange } from "../outcomes/verdicts.js"

@@ -13,11 +13,11 @@
  * @internal
  */
 import * as Either from "effect/Either"
+import type { Codec } from "../../../../../network/Codec.js"
 import { narrowing } from "../../../../../network/codec/conformance/narrowing.js"
 import type { ClassEdit } from "../../../../../network/codec/translation/classChecks.js"
 import { editedSideOf, readEdited } from "../../../../../network/codec/translation/declared.js"
 import { withEdits } from "../../../../../network/codec/translation/edits.js"
-import type { Codec } from "../../../../../network/Codec.js"
 import * as SchemaChange from "../../../../../network/SchemaChange.js"
 import type { OtherConstructors, OtherState, OtherTypes } from "../batch.js"
 import { classEditsBetween, gainsClass } from "./classEdits.js"

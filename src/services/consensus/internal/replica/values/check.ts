@@ -6,11 +6,11 @@
  *
  * @internal
  */
+import type { Codec } from "../../../../../network/Codec.js"
 import { conform, isChecked, keyChangeOf, misfitIn } from "../../../../../network/codec/conformance/conformance.js"
 import { hasKeyFilter, maySkipKeys } from "../../../../../network/codec/conformance/keyLosses.js"
 import { type Conform, Misfit, nothing, Walk } from "../../../../../network/codec/conformance/Walk.js"
 import { derivations, originalOf } from "../../../../../network/codec/derivations.js"
-import type { Codec } from "../../../../../network/Codec.js"
 import { NodeHalted } from "../../../../../node/NodeError.js"
 import { type OtherTypes, Thrown, Unreadable, unwritten, withoutEncoding } from "../batch.js"
 import type { Machine } from "../machine.js"

@@ -4,12 +4,12 @@
  *
  * @internal
  */
+import type { Codec } from "../../../../../network/Codec.js"
+import { CodecError, Reader, Writer } from "../../../../../network/Codec.js"
 import { conform, isTrusted, survey } from "../../../../../network/codec/conformance/conformance.js"
 import { breach, Misfit, nothing, Walk } from "../../../../../network/codec/conformance/Walk.js"
 import { derivations, originalOf } from "../../../../../network/codec/derivations.js"
 import { hintOn } from "../../../../../network/codec/schema/hints.js"
-import type { Codec } from "../../../../../network/Codec.js"
-import { CodecError, Reader, Writer } from "../../../../../network/Codec.js"
 
 /** A command as the log has it. */
 export interface Proposal<C> {

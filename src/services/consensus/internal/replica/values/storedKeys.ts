@@ -8,10 +8,10 @@
  * @internal
  */
 import * as Either from "effect/Either"
+import type { Codec } from "../../../../../network/Codec.js"
 import { conform } from "../../../../../network/codec/conformance/conformance.js"
 import { type Referee, withReferee } from "../../../../../network/codec/conformance/keyReferee.js"
 import { KeyCensus, Misfit, nothing, Walk } from "../../../../../network/codec/conformance/Walk.js"
-import type { Codec } from "../../../../../network/Codec.js"
 
 /** The ids of `KeyQuestion`. */
 type Keys = ReadonlySet<number>

@@ -11,8 +11,8 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import { bufferOf } from "../../../../../network/codec/slab.js"
 import * as Durations from "../../../../../edition/time/Durations.js"
+import { bufferOf } from "../../../../../network/codec/slab.js"
 import type { LogError } from "../../../SharedLogError.js"
 import { type EtcdClient, unavailable } from "./client.js"
 import type { Keys } from "./keys.js"

@@ -14,10 +14,10 @@ import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import type * as Stream from "effect/Stream"
 import * as Streams from "../../../../../edition/Streams.js"
+import * as Durations from "../../../../../edition/time/Durations.js"
 import { type Listen, notification } from "../../../../../postgres/listen.js"
 import type { Runner } from "../../../../../postgres/runner.js"
 import { reasonOf } from "../../../../../postgres/sql.js"
-import * as Durations from "../../../../../edition/time/Durations.js"
 
 /** Between two notifications of one log, between two tests of the connection, and until a test must have arrived. */
 const restMillis = 10
