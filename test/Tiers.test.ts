@@ -34,7 +34,7 @@ describe("the tiers", () => {
       listed.filter(({ projectName }) => projectName === project).map(({ file }) => path.relative(root, file))
     )
     // the check of the edition runs these tests
-    const onlyOnEffect4 = /^test[\\/](examples[\\/]agent|edition)[\\/]\w+\.e4\.(live\.)?test\.ts$/
+    const onlyOnEffect4 = /\.e4\.(live\.)?test\.ts$/
     expect(run.toSorted()).toEqual(testFiles.filter((name) => !onlyOnEffect4.test(name)).toSorted())
   })
 

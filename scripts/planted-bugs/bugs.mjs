@@ -55,8 +55,8 @@ export const bugs = [
   {
     name: "new-member-asks-nobody-for-pages",
     file: `${replica}/snapshot/receiver.ts`,
-    at: "«[from, ...members().map(({ node }) => node).filter((id) => id !== from && knowsPages(links(), id))]»",
-    bug: "members().map(({ node }) => node).filter((id) => knowsPages(links(), id))",
+    at: "«[from, ...members().map(({ node }) => node).filter((id) => id !== from)]»",
+    bug: "members().map(({ node }) => node)",
     needs: ["state: pages", "members"]
   },
   {
@@ -336,7 +336,7 @@ export const bugs = [
   {
     name: "revoked-token-keeps-its-watch",
     file: "src/server/http/server.ts",
-    at: "whilePermitted(«options.tokens»)",
+    at: "whilePermitted(«options.tokens», ",
     bug: "undefined",
     needs: ["http", "tokens"]
   },
@@ -364,8 +364,8 @@ export const bugs = [
   {
     name: "unknown-field-is-ignored",
     file: "src/server/http/refusals.ts",
-    at: "«decode(json.right)»",
-    bug: "decode(json.right, { onExcessProperty: what === \"comparison\" ? \"ignore\" : \"error\" })",
+    at: "«decode(value)»",
+    bug: "decode(value, { onExcessProperty: what === \"comparison\" ? \"ignore\" : \"error\" })",
     needs: ["http", "wrong requests"]
   },
   {
