@@ -86,7 +86,7 @@ const chosenFiles = () => testFiles().filter((file) => file.startsWith(values.on
 const vitest = async (files, env) =>
   files.length === 0 ? "no files" : (await edition(["test", "--reporter=dot", ...files], env)).match(/Tests .*/)[0]
 
-/** Leaves out the workloads that run the server of the command and Effect Cluster, which stay on Effect 3. */
+/** Leaves out the workloads of the HTTP server and of Effect Cluster, which are written for Effect 3. */
 const withoutServer = {
   name: "without the server",
   setup: (bundler) =>
