@@ -1,4 +1,7 @@
-/** One attempt of a task. It takes its lane at this host, asks its shard if there is a doubt, and then runs the user's code. */
+/**
+ * One attempt of a task. It takes its lane at this host, asks its shard if there is a doubt, and then runs the user's code.
+ * It runs as a job, so `durable/actors/internal/jobs/JobRunner.ts` decides whether and when a failed one is retried.
+ */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { ended, withFiber } from "../../../actor/internal/fiber.js"
