@@ -69,7 +69,7 @@ describe(
 
 describe(
   "names the user's line",
-  isNamed(/^Box\.Run \(test.applications.EffectReads\.slow\.test\.ts:\d+\)/m, {
+  isNamed(/^Box\.Run \(test.lab.applications.EffectReads\.slow\.test\.ts:\d+\)/m, {
     "Date": Effect.sync(() => new Date().getUTCFullYear() > 0),
     "Math.random": Effect.sync(() => Math.random())
   })
