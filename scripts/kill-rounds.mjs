@@ -47,9 +47,8 @@ if (process.env.SYNOD_MAIN === undefined && !ensureBuilt()) {
 }
 const built = (path) => import(new URL(`../${path}`, pathToFileURL(main)).href)
 const Workload = await built("cli/workload.js")
-const { make: makePrng } = await built("core/Prng.js")
-const { toSynod } = await built("lab/consistency/Import.js")
-const { checkFile } = await built("lab/consistency/CheckFile.js")
+const { Prng: { make: makePrng } } = await built("index.js")
+const { CheckFile: { checkFile }, HistoryImport: { toSynod } } = await built("lab.js")
 
 const folder = given.folder ?? mkdtempSync(join(tmpdir(), "synod-kill-"))
 mkdirSync(folder, { recursive: true })

@@ -204,8 +204,7 @@ export const forgetful = { ...trusting, history: undefined }
     const votes = file(
       "votes.ts",
       `import { ActionModel } from "synod/lab"
-import { Log } from "synod/core/Log"
-import { PersistentMap } from "synod/core/PersistentMap"
+import { Log, PersistentMap } from "synod"
 
 type Vote = { readonly term: number; readonly of: string }
 const names = ["a", "b", "c"]

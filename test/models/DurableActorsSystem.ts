@@ -42,7 +42,7 @@ export interface Node {
   readonly awake: ReadonlyArray<string | null>
 }
 
-export interface Partition extends Ownership {
+interface Partition extends Ownership {
   readonly sequence: number
   readonly rows: Rows
 }
@@ -62,7 +62,7 @@ export type Task =
   | { readonly _tag: "Drain"; readonly to: Name; readonly partition: number; readonly epoch: number }
 
 /** A call to partition 0, as its caller sees it. */
-export interface Ask {
+interface Ask {
   readonly name: string
   readonly session: string
   readonly sequence: number

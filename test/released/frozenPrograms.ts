@@ -71,7 +71,7 @@ export const accounts = (afterCall = Effect.void) => {
   class Repeat extends Actor.Message("Repeat") {}
   class Balance extends Actor.Request("Balance", { success: Schema.Int }) {}
   const call = (how, id, message, options?) =>
-    Effect.flatMap(DurableActor.ref(Account, id), (ref) => DurableActor[how](ref, message, options))
+    Effect.flatMap(DurableActor.ref(Account, id), (ref) => Reflect.get(DurableActor, how)(ref, message, options))
   const Account = DurableActor.make("Account", {
     messages: [Pay, Add, Repeat, Balance],
     jobs: [Work],

@@ -16,12 +16,12 @@ const lastRelease = "5a818f3"
 
 export type Store = "Raft" | "PostgreSQL"
 
-export const names = ["a", "b", "c"] as const
+const names = ["a", "b", "c"] as const
 
 type Name = typeof names[number]
 
 /** The beginning of an activity, a task or a held part. A task has its idempotency key. */
-export interface Attempt {
+interface Attempt {
   readonly began: string
   readonly key?: string
 }

@@ -98,7 +98,7 @@ const commands = {
   bench: () => import("../Bench.js").then(({ benchCommand }): Loaded => ({ command: benchCommand }))
 }
 
-export type Name = keyof typeof commands
+type Name = keyof typeof commands
 
 const names = Object.keys(commands) as ReadonlyArray<Name>
 

@@ -1,14 +1,13 @@
 /** The help of `synod` itself. It imports no Effect, which would take most of its time. */
 import { version } from "../../core/internal/version.js"
 import { everywhere, list, paragraph } from "./arguments/layout.js"
-import type { Name } from "./commandLine.js"
 
 /** The description in package.json. */
 const description = "An actor framework for Effect: supervised and durable actors, with consensus, commit and locks " +
   "as services, on a network in memory or on TCP, and a simulator and a model checker to test them"
 
 /** What each command does, by task and in the order of the help. */
-const tasks: Record<string, { readonly [name in Name | "demo bank" | "demo shop"]?: string }> = {
+const tasks: Record<string, Record<string, string>> = {
   "Try Synod": {
     "demo bank": "run a bank of durable actors through a crash, and audit it",
     "demo shop": "serve a ticket shop with a live seat map on three processes",

@@ -4,7 +4,6 @@
  */
 import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
-import * as Fiber from "effect/Fiber"
 import * as ParseResult from "effect/ParseResult"
 import * as Runtime from "effect/Runtime"
 import * as Schema from "effect/Schema"
@@ -13,6 +12,7 @@ import * as Stream from "effect/Stream"
 import * as Api from "../../cluster/contract/api.js"
 import type { Answer } from "../../cluster/http/answer.js"
 import { statusOf } from "../../edition/Annotations.js"
+import * as Fibers from "../../edition/Fibers.js"
 import { badRequest } from "./refusals.js"
 
 export type Headers = { readonly [name: string]: string | undefined }
@@ -112,7 +112,7 @@ export const runnerOf = (app: App): Effect.Effect<(answer: Answer) => void> =>
         )
       )
       answer.whenOver(() => {
-        if (!answer.writableEnded) fork(Fiber.interrupt(fiber))
+        if (!answer.writableEnded) Fibers.interrupt(fiber)
       })
     }
   })

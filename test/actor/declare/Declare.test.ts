@@ -30,7 +30,11 @@ it("runs in a bundle without Node.js, the runtime, or code from strings", () => 
     write: false,
     metafile: true
   })
-  expect(Object.keys(metafile.inputs).filter((file) => !/node_modules|src\/(actor\/declare|declare|edition)|stdin/.test(file)))
+  expect(
+    Object.keys(metafile.inputs).filter((file) =>
+      !/node_modules|src\/(actor\/declare|declare|edition)|stdin/.test(file)
+    )
+  )
     .toEqual([])
   const page = { TextDecoder, TextEncoder, URL, setTimeout, clearTimeout }
   runInNewContext(outputFiles[0].text, page, { contextCodeGeneration: { strings: false } })

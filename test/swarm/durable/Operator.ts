@@ -42,7 +42,7 @@ export interface Failure {
 export const operator = Effect.map(DurableActors, (node) => operatorOf(node, "the operator"))
 
 /** Resumes all actors that have a pause in the store. */
-export const resumeAll = (store: SharedStore) =>
+const resumeAll = (store: SharedStore) =>
   Effect.flatMap(operator, ({ resume }) =>
     Effect.forEach(
       store.rowsOf("counters").filter(([key]) => key.startsWith(pauseKeyOf(""))),

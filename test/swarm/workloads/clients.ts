@@ -12,7 +12,7 @@ export type Operation<S> = readonly [
   perform: (session: Session) => Effect.Effect<unknown, never, S>
 ]
 
-export const refusals = ["Full", "NoLeader", "Overloaded", "Stopped", "TooLarge"].map((reason) => `refusal: ${reason}`)
+const refusals = ["Full", "NoLeader", "Overloaded", "Stopped", "TooLarge"].map((reason) => `refusal: ${reason}`)
 
 export const rareEvents = [...refusals, "unknown outcome"]
 

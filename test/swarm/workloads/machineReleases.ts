@@ -107,7 +107,7 @@ const containers = {
   })
 }
 
-export type ContainerName = keyof typeof containers
+type ContainerName = keyof typeof containers
 
 /** On disk releases 1 and 2 store units, and release 3 cents. */
 const onDisk = (release: number): Table<DiskMap.DiskMap> => {

@@ -2,6 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Options from "../arguments/inputs.js"
 import { flag, local, maybe } from "./action.js"
+import { target } from "./restoreTarget.js"
 
 /** The other actions start faster without the code for backups. */
 const restoring = Effect.promise(() => import("./restoring.js"))
@@ -17,17 +18,6 @@ export const states = local("print the states of a type or of one actor from a b
   type: Options.argument("TYPE"),
   id: Options.argument("ID").pipe(Options.withDefault(undefined))
 }, (given) => Effect.flatMap(restoring, ({ states }) => states(given)))
-
-const target = {
-  data: maybe("data", "the folder of a new node; defaults to SYNOD_DATA"),
-  id: maybe("id", "the name of that node; defaults to SYNOD_ID, or a"),
-  cluster: maybe("cluster", "a new name for its cluster; defaults to SYNOD_CLUSTER, or synod"),
-  postgresUrl: maybe("postgres-url", "a database, in place of a folder; defaults to SYNOD_POSTGRES_URL"),
-  postgresSchema: maybe("postgres-schema", "its schema; defaults to SYNOD_POSTGRES_SCHEMA, or synod_actors")
-}
-
-/** The options that name the new store. */
-export type Target = Options.Values<typeof target>
 
 export const restore = local("fill a new folder or an empty schema of PostgreSQL from a backup", {
   file: Options.argument("FILE"),

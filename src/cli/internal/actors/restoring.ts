@@ -14,7 +14,7 @@ import { variableIn } from "../../../core/internal/settingText.js"
 import { BadInput, CheckFailed } from "../../Errors.js"
 import { fieldsOf, linesOf, summaryOf } from "./archives.js"
 import { report } from "./report.js"
-import type { Target } from "./restore.js"
+import type { Target } from "./restoreTarget.js"
 import { word } from "./text.js"
 
 interface OfFile {

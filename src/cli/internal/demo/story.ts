@@ -3,11 +3,11 @@
  * were observed at the members.
  */
 import * as Effect from "effect/Effect"
-import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { NodeId } from "../../../core/NodeId.js"
+import * as Fibers from "../../../edition/Fibers.js"
 import * as Durations from "../../../edition/time/Durations.js"
 import type { KeyValueInput, Value } from "../../../lab/consistency/Specification.js"
 import type { FaultControl } from "../../../network/FaultInjection.js"
@@ -136,7 +136,7 @@ export const play = (
     yield* Effect.sleep(options.pauseMillis)
 
     workload.stop()
-    yield* Fiber.join(clients)
+    yield* Effect.flatten(Fibers.exitOf(clients))
     const result = yield* workload.audit(3)
     const restarts = yield* Effect.forEach(members, ({ store }) => store.replica.stats).pipe(
       Effect.map((stats) => stats.reduce((sum, { restarts }) => sum + restarts, 0))

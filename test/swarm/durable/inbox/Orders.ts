@@ -5,7 +5,7 @@
 import type { Finding } from "../Finding.js"
 import type { Kind } from "./application.js"
 
-export interface Bounds {
+interface Bounds {
   least: number
   most: number
 }
@@ -43,7 +43,7 @@ export const restores = ["one database", "only Synod's data", "only the tables"]
 
 export type Restore = (typeof restores)[number]
 
-export const exactly = (count: number): Bounds => ({ least: count, most: count })
+const exactly = (count: number): Bounds => ({ least: count, most: count })
 
 export const countOf = (id: string, all: ReadonlyArray<string>): number => all.filter((one) => one === id).length
 

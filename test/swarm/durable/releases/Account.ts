@@ -5,7 +5,7 @@
 import type { Field, Release, State } from "./Release.js"
 import { accepts, fieldOf, fieldsAt, isUsual, lineOf, oldestOf, pathOf, rowsOf } from "./Release.js"
 
-export interface Entry {
+interface Entry {
   readonly row: string
   readonly field: Field
   readonly value: unknown

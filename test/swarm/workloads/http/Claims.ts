@@ -11,7 +11,8 @@ import type { Run } from "../../Workload.js"
 import { Holds } from "../locks/Holds.js"
 
 export const prefix = "claims/"
-export const [lockName, election] = [`${prefix}lock`, `${prefix}election`]
+export const lockName = `${prefix}lock`
+const election = `${prefix}election`
 
 const events: Readonly<Record<string, string>> = {
   LockLost: "http: a lock is lost",

@@ -6,7 +6,6 @@
  * into `members` for it, and a host of 0.4.0 deleted all such rows before it served. Nobody writes or deletes them any longer.
  * They must stay, also in backups: without its row, a job that has not called yet would get keys by position.
  */
-import type { Notes } from "../hosts/notes.js"
 import type { JobNote } from "./records.js"
 import { tripwirePrefix } from "./rowKeys.js"
 
@@ -17,9 +16,11 @@ export const ownTripwire = "A"
 export const tripper = "a host of Synod 0.4.0"
 
 /** True if no such host has served since a job or a note got this name. `notes` are those of `members`. */
-export const isIntact = (name: string | undefined, notes: Notes): boolean =>
+export const isIntact = (name: string | undefined, notes: ReadonlyMap<string, number>): boolean =>
   name === ownTripwire || (name !== undefined && notes.has(tripwirePrefix + name))
 
 /** Such a host left the dead letter of a job when a step cancelled or replaced its name. So the actor may no longer want the job. */
-export const mayBeCancelled = ({ name, tripwire }: NonNullable<JobNote["letter"]>, notes: Notes): boolean =>
-  name !== undefined && !isIntact(tripwire, notes)
+export const mayBeCancelled = (
+  { name, tripwire }: NonNullable<JobNote["letter"]>,
+  notes: ReadonlyMap<string, number>
+): boolean => name !== undefined && !isIntact(tripwire, notes)

@@ -1,5 +1,4 @@
 /** The note beside a dead letter that records which later messages of its sender have passed it. `order` keeps these notes. */
-import type { Notes } from "../hosts/notes.js"
 import { isIntact } from "./format4Tripwires.js"
 import { senderIn } from "./origins.js"
 import type { DeadLetterRow, OrderNote } from "./records.js"
@@ -50,7 +49,7 @@ export const standingOf = (
   key: string,
   letter: DeadLetterRow,
   note: OrderNote | undefined,
-  shared: Notes
+  shared: ReadonlyMap<string, number>
 ): Standing => {
   if (!hasSender(key, letter)) return { sender: undefined, passedBy: [], needsForce: false }
   if (note?.letter !== key) return { sender: senderIn(letter.origin), passedBy: [], needsForce: true }

@@ -60,7 +60,7 @@ export const interrupted = "interrupted"
 export const outcomeOf = (cause: Cause.Cause<unknown>): string =>
   Cause.isInterruptedOnly(cause) ? interrupted : `${Cause.isDie(cause) ? "died of " : failed}${Cause.squash(cause)}`
 
-export const attemptOf = (activity: string, attempt: number): string => `${activity}/${attempt}`
+const attemptOf = (activity: string, attempt: number): string => `${activity}/${attempt}`
 
 export const callOf = (activity: string, index: number): string => `call ${index + 1} of ${activity}`
 

@@ -17,7 +17,7 @@ export interface Work {
   readonly retries: number
 }
 
-export interface Activity extends Work {
+interface Activity extends Work {
   readonly kind: "activity"
   readonly undo: Work | undefined
   /** True if no race and no failure of another branch can cut it off. */
