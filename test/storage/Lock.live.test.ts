@@ -57,7 +57,8 @@ const lockless: FileSystem = { ...nodeFileSystem, tryLock: () => Promise.resolve
  */
 const fromElsewhere = (directory: string) => {
   const name = fs.readdirSync(directory).find((name) => name.startsWith("LOCK"))
-  fs.writeFileSync(`${directory}/${name}`, "999999999\n?\nprocess\n")
+  const file = `${directory}/${name}`
+  fs.writeFileSync(file, fs.readFileSync(file, "utf8").replace(/^\d+/, "999999999"))
   return fileStorage(directory, {}, { ...lockless, realpath: (path) => Promise.resolve(`${path}/.`) })
 }
 

@@ -272,7 +272,7 @@ describe.skipIf(chromium === undefined)(`the inspector in Chromium${skipped}`, (
     expect([(await first)._tag, (await second)._tag]).toEqual(["Failure", "Success"])
   })
 
-  it("offers no change of the send with which a transaction goes on during an upgrade from 0.5.0", async () => {
+  it("offers no change of the send with which a transaction with stored locks goes on", async () => {
     const store = await node.runPromise(ActorStore.ActorStore)
     const asBefore = vi.spyOn(store, "takesForeignWrites").mockReturnValue(false)
     onTestFinished(() => asBefore.mockRestore())
