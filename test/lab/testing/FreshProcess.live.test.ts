@@ -15,7 +15,7 @@ const withoutLogs = edition === 3
 const program = `
   import { Effect, Logger, LogLevel, Schema } from "effect"
   import { Actor, ActorNode, DurableActor } from "${name}/durable"
-  import * as Deterministic from "${name}/lab/testing/Deterministic"
+  import { Deterministic } from "${name}/lab"
   import * as Nodes from "${name}/lab/testing/Nodes"
 
   class Add extends Actor.Request("Add", { success: Schema.Int }) {}
