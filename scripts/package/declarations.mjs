@@ -42,4 +42,11 @@ export const writeDeclarations = async (home, modules, rewrite = (text) => text)
     writeFileSync(file, withTabs(isHidden ? text.replaceAll(/^ *\/\*\*[^]*?\*\/\n/gm, "") : text))
   }
   rmSync(all, { recursive: true })
+
+  // for tools that look beside dist/PATH.js instead of reading the exports
+  for (const { path, source } of modules.filter((module) => module.path !== module.source)) {
+    const file = join(home, "dist", `${path}.d.ts`)
+    mkdirSync(dirname(file), { recursive: true })
+    writeFileSync(file, `export * from "./${posix.relative(posix.dirname(path), source)}.js"\n`)
+  }
 }

@@ -232,9 +232,9 @@ const open = async (test, release, settings, recorded) => {
 }
 
 /** Returns the report of the command. */
-const restore = async (command, file, data) => {
+const restore = async (file, data) => {
   const cli = resolve("node_modules/synod", readJson("node_modules/synod/package.json").bin.synod)
-  return JSON.parse(await runNode([cli, command, "restore", file, "--data", data, "--json"], "."))
+  return JSON.parse(await runNode([cli, "admin", "restore", file, "--data", data, "--json"], "."))
 }
 
 const readFolders = (release) => {
@@ -264,7 +264,7 @@ const readFolders = (release) => {
   it("services-backup", async (test) => {
     const { path, recorded } = dataOf(release.commit)
     const data = path("restored")
-    const { omitted } = await restore("actors", path("single.actors"), data)
+    const { omitted } = await restore(path("single.actors"), data)
     for (const name of ["journal", "key-value", "locks"]) ok(omitted.includes(name), String(omitted))
     await open(test, release, { data, hasOnlyActors: true }, { ...recorded.single, isRestored: true })
   })
@@ -273,7 +273,7 @@ const readFolders = (release) => {
   it("services-backup of all services", async (test) => {
     const { path, recorded } = dataOf(release.commit)
     const data = path("restored")
-    await restore("admin", path("single.backup"), data)
+    await restore(path("single.backup"), data)
     const node = await open(test, release, { data }, { ...recorded.single, isRestored: true })
     await servicesOf(recorded.single)([node])
     const { invoices, revenue } = await node.run(patiently(node.books([...rounds, "decided"])))

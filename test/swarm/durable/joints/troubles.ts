@@ -1,4 +1,4 @@
-/** What is stuck stays visible: the report that `synod actors status` shows has each stuck actor and waiting send, and no other. */
+/** What is stuck stays visible: the report that `synod admin status` shows has each stuck actor and waiting send, and no other. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { troublesOf } from "../../../../src/cluster/contract/actors/troubles.js"

@@ -80,7 +80,7 @@ export class Bank {
     return this.nodes.get(name)! // callers take the name from `names`
   }
 
-  /** Does what `synod actors restore` does, in a new folder of this node. */
+  /** Does what `synod admin restore` does, in a new folder of this node. */
   restore(name: string): Effect.Effect<void> {
     const importing = Effect.gen(this, function*() {
       const node = yield* ownNode({ ...yield* choosePlan({ cluster }, chooseSchema), isRestoring: true })
