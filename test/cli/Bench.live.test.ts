@@ -107,8 +107,10 @@ describe("on processes", () => {
   it("lets a single node repeat quick operations, and counts and checks each once", async () => {
     const file = write(`nodes: 1, layer: Layer.empty, load: { inFlight: 3 }, timeout: 300,
       operation: (n) => Effect.suspend(() => {
-        const open = globalThis.open = (globalThis.open ?? 0) + 1
-        const work = n % 1000 === 999 ? Effect.never : Effect.as(Effect.promise(() => new Promise(setImmediate)), [n, open])
+        globalThis.open = (globalThis.open ?? 0) + 1
+        // it counts after a turn, in which the interruption of the operation before it has taken effect
+        const turn = Effect.promise(() => new Promise(setImmediate))
+        const work = n % 1000 === 999 ? Effect.never : Effect.map(turn, () => [n, globalThis.open])
         return Effect.ensuring(work, Effect.sync(() => globalThis.open--))
       }),
       check: ([seen, open], n) => (note(n), seen === n && open <= 3)`)

@@ -208,9 +208,9 @@ import { Log, PersistentMap } from "synod"
 
 type Vote = { readonly term: number; readonly of: string }
 const names = ["a", "b", "c"]
-export default ActionModel.make<{ readonly votes: PersistentMap<string>; readonly log: Log<Vote> }>({
+export default ActionModel.make<{ readonly votes: PersistentMap<string>; readonly log: Log.Log<Vote> }>({
   name: "votes",
-  initial: [{ votes: PersistentMap.empty(), log: Log.empty() }],
+  initial: [{ votes: PersistentMap.empty(), log: Log.Log.empty() }],
   actions: [{
     name: "vote",
     reads: ["votes", "log"],
