@@ -8,7 +8,7 @@
  * Byzantine. It signs the true state by either kind of digest, and sends a false one. Only messages about checkpoints
  * are modelled, and only the replica that is behind has a status timer.
  *
- * Checked, with every claim true in every state: without a crash 5,912 distinct states, with one 377,946.
+ * Checked, with every claim true in every state: without a crash 1,024 distinct states, with one 22,722.
  *
  * @since 0.2.0
  */
