@@ -74,7 +74,8 @@ export class OrderPart implements StepPart {
   addWithdrawn({ message: { tag }, origin }: DeadLetterRow, jobMark: string): string {
     const { draft, draft: { actor: { epoch, key: receiver } }, notes, withdrawn } = this
     const letter = usedKeys.of(epoch).stamp(epoch.deadLetterKey() + namedSuffix, origin)
-    const [sender, tripwire] = [namedSender(receiver, "job", jobMark), ownTripwire]
+    const sender = namedSender(receiver, "job", jobMark)
+    const tripwire = ownTripwire
     if (notes.size + withdrawn.length < maxNotes / 2) {
       withdrawn.push({ origin, receiver, sender, letter, tag, passedBy: [passerOf(draft)], tripwire, ...fresh })
     }

@@ -85,13 +85,17 @@ export class Follower<F extends Followed = Followed> {
   /** Checks its access now, and fails if that has ended. */
   confirm(): Effect.Effect<void, Failure> {
     const { count } = this.doubt
-    return Effect.map(this.check(), () => void (this.confirmed = count))
+    return Effect.map(this.check(), () => {
+      this.confirmed = count
+    })
   }
 
   /** Waits until `dueAt`, and fails if access has ended. */
   review(): Effect.Effect<void, Failure> {
     const wait = Durations.sleep(Math.max(1, Math.ceil(this.dueAt - this.access.clocks.now())))
-    return Effect.map(Effect.flatMap(wait, () => this.check()), () => void (this.dueAt = this.session.dueAt()))
+    return Effect.map(Effect.flatMap(wait, () => this.check()), () => {
+      this.dueAt = this.session.dueAt()
+    })
   }
 
   /** A watcher who gains or loses the events continues with a fresh view. Of two checks, the one that began later counts. */
