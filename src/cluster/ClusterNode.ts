@@ -92,7 +92,7 @@ export interface Options<A = never, E = never, R = never> extends Omit<Settings,
 const ownOptions = ["storage", "replicas", "tracing"]
 
 /**
- * Starts a node. Without settings it is a single node, with its data in the folder `data`. `peers` makes it a member of
+ * Starts a node. Without settings it is a single node, with its data in the folder `data` of the project. `peers` makes it a member of
  * a cluster, and `postgresUrl` a node on PostgreSQL. A setting that is not among the options comes from Effect's
  * `Config`, such as `SYNOD_PEERS`. Partial or contradictory settings fail with `InvalidSettings`. Throws a `RangeError`
  * for an unknown option.

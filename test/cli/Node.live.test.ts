@@ -188,8 +188,8 @@ describe.sequential("synod node", () => {
       )
       // the store is created before the port is tried
       const ended = await synod(await alone("port", { http: address }))
-      const [warning, ...rest] = ended.stderr.split("\n")
-      assert.match(warning!, /WARN.* has no store, so this node creates a new, empty one/)
+      const [created, ...rest] = ended.stderr.split("\n")
+      assert.match(created!, /INFO.* has created a store in the folder/)
       const http = refusal({ ...ended, stderr: rest.join("\n") })
       assert.strictEqual(http, `synod: --http: cannot listen on ${address}: the port is in use (EADDRINUSE)`)
     })

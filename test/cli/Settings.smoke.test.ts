@@ -36,6 +36,13 @@ describe("synod node", () => {
     expect((await node({ data, join: true }, forbidden)).result).toMatchObject({ data })
   })
 
+  it("creates a store for members beyond loopback only on request", async () => {
+    const member = { data: folder(), peers: "a=127.0.0.1:7000,b=kv-b:7000" }
+    const secret = { SYNOD_SECRET: "a secret that is long enough" }
+    expect((await node(member, secret)).result).toMatch(/has no store, .* kv-b is not on loopback.* --join/)
+    expect((await node(member, { ...secret, SYNOD_CREATE: "true" })).result).toMatchObject({ id: "a" })
+  })
+
   it("creates no store beside other services with SYNOD_CREATE=false, and none within a journal", async () => {
     const data = folder()
     const owner = { node: NodeId.make("a"), cluster: "synod/actor-store", journal: "actor-store" }

@@ -20,11 +20,10 @@ import { inOneFolder } from "./oneFolder.js"
 import { explainConflict, explainRefusal } from "./refusals.js"
 import { register } from "./secondNode.js"
 import { Services } from "./Services.js"
-import type { Database, Plan } from "./settings/plan.js"
+import type { Plan } from "./settings/plan.js"
 import { InvalidSettings } from "./settings/settings.js"
-import { creating } from "./settings/StoreChoice.js"
 import { simulatedNode } from "./simulated.js"
-import { describeFolder, hasStore } from "./storeFolder.js"
+import { ownJournals, refusalOfFolder } from "./storeFolder.js"
 
 /** The connections of a node to PostgreSQL, which all its services share. */
 export interface Connections {
@@ -112,20 +111,15 @@ const noStorage: Storage.StorageService = {
     })
 }
 
-/**
- * The first journal creates the store, so the warning comes with it. A node whose services keep nothing has no store,
- * and would otherwise warn at each start.
- */
-const folderStorage = (store: Exclude<Plan["store"], Database>) =>
-  Effect.gen(function*() {
-    const files = yield* inOneFolder(store.data)
-    let isNew = !hasStore(store.data)
-    const warn = Effect.suspend(() => {
-      if (!isNew) return Effect.void
-      isNew = false
-      return Effect.logWarning(`synod: ${creating(describeFolder(store.data), store._tag === "Raft" && store.joins)}`)
-    })
-    const open: Storage.StorageService["open"] = (options) => Effect.zipLeft(files.open(options), warn)
+/** The first journal of a service creates the store. So a node whose services keep nothing needs no permission. */
+const folderStorage = (plan: Plan, folder: string) =>
+  Effect.map(inOneFolder(folder), (files): Storage.StorageService => {
+    const problem = refusalOfFolder(plan)
+    if (problem === undefined) return files
+    const open: Storage.StorageService["open"] = (options) =>
+      Object.values<string | undefined>(ownJournals).includes(options.journal)
+        ? files.open(options)
+        : new StorageFailed({ operation: "the creation", file: "a store", code: "ENOENT", cause: new Error(problem) })
     return { ...files, open }
   })
 
@@ -138,7 +132,7 @@ export const foundationOf = (
     const { lostAfter = usualLostAfter, store } = plan
     yield* register(plan)
     const storage = (yield* simulatedNode)?.storage ??
-      (store._tag === "Postgres" ? noStorage : yield* Effect.zipRight(tolerateFullLog, folderStorage(store)))
+      (store._tag === "Postgres" ? noStorage : yield* Effect.zipRight(tolerateFullLog, folderStorage(plan, store.data)))
     const now = yield* Durations.makeStopwatch
     const services = new Services(now, 1.5 * lostAfter, (service) => explainRefusal(plan, service))
     if (network.problem !== undefined) services.networkProblem = network.problem

@@ -9,6 +9,7 @@ import { refusal } from "./foundation.js"
 import { explainRefusal } from "./refusals.js"
 import type { Plan } from "./settings/plan.js"
 import type { InvalidSettings } from "./settings/settings.js"
+import { ownJournals } from "./storeFolder.js"
 
 export interface Journals {
   /** The storage of the node. It notes which journals are open. */
@@ -27,13 +28,13 @@ export interface Journals {
  * An empty journal that marks a folder as that of a cluster. Each machine remembers its members too, but a new machine
  * has none, and in a start without peers it would begin alone.
  */
-const marker = "synod-cluster"
+const marker = ownJournals.marker
 
 /** The journal in which a node lists the machines that have had data. */
-export const pastDataJournal = "synod-past-data"
+export const pastDataJournal = ownJournals.pastData
 
 /** The journal in which a node lists the peers that have other data under the name of its cluster. */
-export const rivalsJournal = "synod-rivals"
+export const rivalsJournal = ownJournals.rivals
 
 /** Tells it without creating the journal. A storage that cannot list its journals may have any. */
 export const mayHaveJournal = (plan: Plan, storage: StorageService, name: string): Effect.Effect<boolean, OpenError> =>

@@ -2,6 +2,7 @@
 import { resolve } from "node:path"
 import { secondNode } from "./secondNode.js"
 import { describeDatabase, type Plan } from "./settings/plan.js"
+import { refusalOfFolder } from "./storeFolder.js"
 
 /** The tags of the errors that stored data can cause, and an empty store cannot. */
 const ofData: ReadonlyArray<unknown> = [
@@ -19,14 +20,15 @@ const placeOf = ({ hasNoFolder, store }: Plan): string =>
     ? ""
     : ` on the folder ${resolve(store.data)}`
 
-const remedyOf = ({ create, hasNoFolder, store }: Plan, tag: unknown): string | undefined => {
-  if (hasNoFolder) return undefined
+const remedyOf = (plan: Plan, tag: unknown): string | undefined => {
+  const { ban, hasNoFolder, store } = plan
+  if (hasNoFolder || refusalOfFolder(plan) !== undefined) return undefined
   if (tag === "StorageLocked") return "If another node uses that folder, stop it, or give this one another SYNOD_DATA"
   if (tag === "StorageFailed" && store._tag !== "Postgres") {
     return "Check that the folder is mounted, is writable and has room, or choose another SYNOD_DATA"
   }
   // a node that may create no store runs in production
-  if (!ofData.includes(tag) || create === false) return undefined
+  if (!ofData.includes(tag) || ban !== undefined) return undefined
   const act = { Postgres: "drop the schema", Raft: "delete the folder of each member", Single: "delete the folder" }
   return `In development, ${act[store._tag]} to begin again. That loses the data of all services`
 }

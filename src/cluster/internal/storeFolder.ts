@@ -4,6 +4,8 @@ import { homedir } from "node:os"
 import { basename, dirname, join, resolve } from "node:path"
 import { shown } from "../../core/internal/settingText.js"
 import { hasJournal, hasJournals, journalAround, ownersOf } from "../../storage/internal/owners.js"
+import { refusalOfNewStore } from "./settings/ban.js"
+import type { Plan } from "./settings/plan.js"
 import { looksLike, type Places, type StoreChoice } from "./settings/StoreChoice.js"
 
 export const describeFolder = (folder: string): string => `the folder ${shown(resolve(folder))}`
@@ -44,7 +46,7 @@ export const actorMachine = "actor-store"
 
 export const hasActorStore = (folder: string): boolean => hasJournal(folder, actorMachine)
 
-export const hasOnlyOtherServices = (folder: string): boolean => hasJournals(folder) && !hasActorStore(folder)
+export const hasOnlyOtherServices = (folder: string): boolean => hasStore(folder) && !hasActorStore(folder)
 
 /** Returns the refusal of a new store within a journal. A store that an earlier release has made there still opens. */
 export const nestingOf = (folder: string): string | undefined => {
@@ -83,17 +85,22 @@ export const checkFolder = (choice: StoreChoice, { cluster, data, id }: Names): 
   choice.checkName("cluster", cluster, (name) => ownersOf(data).some((owner) => isOfCluster(owner.cluster, name)))
 }
 
-/** Refuses a folder without a store. A node that joins is exempt, because it begins no history of its own. */
-export const requireStore = (
-  choice: StoreChoice,
-  data: string,
-  member: { readonly joins: boolean; readonly joinSetting: string | undefined }
-): void => {
-  if (choice.problems.length > 0 || member.joins || hasJournals(data)) return
-  choice.forbid(
-    describeFolder(data),
-    member.joinSetting && `If this member has lost its disk and the others run, start it with ${member.joinSetting}. `
+/** The journals in which a node keeps notes on its cluster. They are no store. */
+export const ownJournals = { marker: "synod-cluster", pastData: "synod-past-data", rivals: "synod-rivals" } as const
+
+export const hasStore = (folder: string): boolean => hasJournals(folder, Object.values(ownJournals))
+
+/** Returns the refusal of a folder without a store. A node that joins is exempt, because it begins no history of its own. */
+export const refusalOfFolder = ({ algorithm, ban, store }: Plan): string | undefined => {
+  if (ban === undefined || store._tag === "Postgres" || hasStore(store.data)) return undefined
+  if (store._tag === "Raft" && store.joins) return undefined
+  const canJoin = store._tag === "Raft" && algorithm !== "pbft"
+  return refusalOfNewStore(
+    `${describeFolder(store.data)} has no store`,
+    ban,
+    canJoin ? lostDisk("SYNOD_JOIN=true") : ""
   )
 }
 
-export { hasJournals as hasStore }
+export const lostDisk = (joinSetting: string): string =>
+  `If this member has lost its disk and the others run, start it with ${joinSetting}. `

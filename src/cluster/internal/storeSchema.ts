@@ -2,12 +2,14 @@
 import * as PgClients from "@effect/sql-pg/PgClient"
 import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
+import { shown } from "../../core/internal/settingText.js"
 import { reading, type Row, text } from "../../postgres/columns.js"
 import { layerClient } from "../../postgres/connect.js"
 import { identifier } from "../../postgres/sql.js"
 import { configOf } from "./database.js"
+import { refusalOfNewStore, unasked } from "./settings/ban.js"
 import { type Database, defaultSchema, describeDatabase, type Plan } from "./settings/plan.js"
-import { creating, looksLike, type StoreChoice } from "./settings/StoreChoice.js"
+import { looksLike, type StoreChoice } from "./settings/StoreChoice.js"
 
 /**
  * The schemas with a store of durable actors, or with shared logs. The catalogue also lists those that the role may not
@@ -47,9 +49,10 @@ export const chooseSchema = (choice: StoreChoice, plan: Plan, database: Database
       near: (name) => stores.filter((other) => looksLike(name, other)),
       describe
     }, schema)
-    if (choice.problems.length === 0 && !stores.includes(schema)) {
-      if (plan.create === false) choice.forbid(describe(schema))
-      else choice.warnings.push(creating(describe(schema)))
+    const other = plan.create === undefined && !stores.includes(schema) ? stores[0] : undefined
+    const ban = plan.ban ?? (other === undefined ? undefined : unasked(`the schema ${shown(other)} has one`))
+    if (choice.problems.length === 0 && !stores.includes(schema) && ban !== undefined) {
+      choice.problems.push(refusalOfNewStore(`${describe(schema)} has no store`, ban))
     }
     if (found.some(({ hasLogs, name }) => name === schema && hasLogs) && (yield* isRestoring(schema))) {
       choice.problems.push(
@@ -59,7 +62,7 @@ export const chooseSchema = (choice: StoreChoice, plan: Plan, database: Database
     }
     const lacksActors = found.some(({ hasActors, name }) => name === schema && !hasActors)
     const foundActors = stores.includes(schema) && !lacksActors
-    return { ...plan, foundActors, lacksActors, store: { ...database, schema } }
+    return { ...plan, foundActors, lacksActors, isNew: !stores.includes(schema), store: { ...database, schema } }
   }).pipe(Effect.provide(layerClient(configOf(database))))
 
 /** A role that may not read the logs gets its refusal from the service that needs them. */

@@ -30,7 +30,9 @@ const isAnyUsed = (journals: () => ReadonlyArray<string>): boolean => {
   }
 }
 
-export const hasJournals = (folder: string): boolean => isAnyUsed(() => journalsIn(folder))
+/** The names in `except` must need no escapes in a path. */
+export const hasJournals = (folder: string, except: ReadonlyArray<string> = []): boolean =>
+  isAnyUsed(() => journalsIn(folder).filter((path) => !except.includes(basename(path).slice("journal-".length))))
 
 /** The name must be one that needs no escapes in a path, as those of Synod's own machines. */
 export const hasJournal = (folder: string, name: string): boolean => isAnyUsed(() => [join(folder, `journal-${name}`)])

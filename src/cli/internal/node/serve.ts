@@ -7,7 +7,6 @@ import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as Secrets from "../../../cluster/http/secrets.js"
 import { cannotListen, formatAddress } from "../../../cluster/input/address.js"
-import { creating } from "../../../cluster/internal/settings/StoreChoice.js"
 import { describeFolder, hasStore } from "../../../cluster/internal/storeFolder.js"
 import type { NodeConfig } from "../../../server/config.js"
 import * as Server from "../../../server/http/server.js"
@@ -53,7 +52,7 @@ const run = (
       Scope.extend(Member.make(config), ofMember),
       (error) => refusal(config, error)
     )
-    if (isNew) yield* Effect.logWarning(`${config.id}: ${creating(describeFolder(config.data), config.join)}`)
+    if (isNew) yield* Effect.logInfo(`${config.id} has created a store in ${describeFolder(config.data)}`)
     let { certificates } = secrets
     let renew: Server.Server["renew"] = (next) => void (certificates = next)
     // before the server listens, because the files may have changed during a long start

@@ -3,10 +3,11 @@ import * as Effect from "effect/Effect"
 import { problemsOfEnvFiles } from "../../../cluster/input/envFiles.js"
 import { isBlank } from "../../../cluster/input/peers.js"
 import { readSetting } from "../../../cluster/input/settings.js"
+import { banOf, refusalOfNewStore } from "../../../cluster/internal/settings/ban.js"
 import { variableOf, type Variables } from "../../../cluster/internal/settings/settings.js"
 import { StoreChoice } from "../../../cluster/internal/settings/StoreChoice.js"
 import { asVariables, read, writtenAs, writtenIn } from "../../../cluster/internal/settings/written.js"
-import { checkFolder, describeFolder, hasStore, requireStore } from "../../../cluster/internal/storeFolder.js"
+import { checkFolder, describeFolder, hasStore, lostDisk } from "../../../cluster/internal/storeFolder.js"
 import { complete, type ConfigFile, type Given, type NodeConfig } from "../../../server/config.js"
 import { dataFolder } from "../../../server/dataFolder.js"
 import { BadInput } from "../../Errors.js"
@@ -29,9 +30,9 @@ export const configure = (
       ...folder === undefined ? [] : [{ name: "data" as const, origin: `${file?.name}: data`, text: folder }],
       ...writtenIn(environment, ofEnvironment)
     ])
-    const { create = "true", ...texts } = reading.texts
+    const { create, ...texts } = reading.texts
     yield* refuse([...reading.problems, ...problemsOfEnvFiles(ofEnvironment.map(variableOf))])
-    if (create !== "true" && create !== "false") {
+    if (create !== undefined && create !== "true" && create !== "false") {
       yield* refuse([`SYNOD_CREATE takes true or false, got ${JSON.stringify(create)}`])
     }
     const kind = store && readSetting("word", store)
@@ -44,15 +45,14 @@ export const configure = (
     checkFolder(choice, meant)
     // an empty variable in a script with the line ends of Windows leaves a carriage return
     if (isBlank(data) && !hasStore(data)) choice.problems.push(`${reading.origins.data} is empty: give it a value`)
-    if (create === "false") {
+    const addresses = [meant.http, ...Object.values(meant.peers)]
+    const ban = banOf({ create: create === undefined ? undefined : create === "true", addresses, folder: data })
+    if (ban !== undefined && choice.problems.length === 0 && !meant.join && !(yield* dataFolder(data).hasJournal)) {
+      const lack = hasStore(data) ? "has data of other services, but no store of keys and values" : "has no store"
       const canJoin = meant.algorithm !== "pbft" && Object.keys(meant.peers).length > 1
-      requireStore(choice, data, { joins: meant.join, joinSetting: canJoin ? "--join" : undefined })
-      if (choice.problems.length === 0 && !meant.join && !(yield* dataFolder(data).hasJournal)) {
-        const ofMember = canJoin ? "If the other members have the store, start this one with --join. " : ""
-        choice.forbid(`${describeFolder(data)} has only data of other services. For keys and values it`, ofMember)
-      }
+      choice.problems.push(refusalOfNewStore(`${describeFolder(data)} ${lack}`, ban, canJoin ? lostDisk("--join") : ""))
     }
     yield* refuse(choice.problems)
-    for (const warning of [...reading.warnings, ...choice.warnings]) yield* Effect.logWarning(warning)
+    for (const warning of reading.warnings) yield* Effect.logWarning(warning)
     return meant
   })

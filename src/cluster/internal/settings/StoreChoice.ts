@@ -1,5 +1,5 @@
 /**
- * Decides which store the settings of a node mean, and whether the node may create it. The rules are the same for a
+ * Decides which store the settings of a node mean. The rules are the same for a
  * folder and for a schema. Nothing is written before they have passed.
  */
 import { visible } from "../../../core/internal/settingText.js"
@@ -24,7 +24,6 @@ export const looksLike = (one: string, other: string): boolean => {
 
 export class StoreChoice {
   readonly problems: Array<string> = []
-  readonly warnings: Array<string> = []
 
   constructor(readonly reading: Reading) {}
 
@@ -53,20 +52,4 @@ export class StoreChoice {
         `${byOption(setting)}, or in the file of --config`
     )
   }
-
-  /** Refuses to create a store. */
-  forbid(place: string, otherwise = ""): void {
-    const setting = this.reading.origins.create ?? "the option create"
-    this.problems.push(
-      `${place} has no store, and ${setting} is false. If the data should be there, correct the setting that ` +
-        `names it, or restore a backup. ${otherwise}For the first start of a new store, set ${setting} to true once`
-    )
-  }
 }
-
-/** The warning of a node that creates a store. */
-export const creating = (place: string, joins = false): string =>
-  joins
-    ? `${place} has no store, so this node creates one, and copies the data of the cluster that it joins`
-    : `${place} has no store, so this node creates a new, empty one. If you expected data there, stop the ` +
-      "node and check its settings. SYNOD_CREATE=false forbids a new store"

@@ -14,21 +14,14 @@ import {
   hasActorStore,
   hasOnlyOtherServices,
   hasStore,
-  requireStore
+  refusalOfFolder
 } from "../storeFolder.js"
 import { unfinishedRestoreIn } from "../unfinishedRestore.js"
+import { banOf, banOfDefaultFolder, type Situation } from "./ban.js"
 import { isReadByCaller, noHosts, noStoreIn, problemsOfOptions, withFreePort } from "./caller.js"
 import { type Database, databaseOf, type Plan, planOf, sentenceOf } from "./plan.js"
-import {
-  defaults,
-  InvalidSettings,
-  type Name,
-  names,
-  type Settings,
-  variableOf,
-  type Variables,
-  variables
-} from "./settings.js"
+import { defaultFolder } from "./project.js"
+import { InvalidSettings, type Name, names, type Settings, variableOf, type Variables, variables } from "./settings.js"
 import { StoreChoice } from "./StoreChoice.js"
 import { asVariables, read, unreadIn, writtenIn } from "./written.js"
 
@@ -55,7 +48,8 @@ export const choosePlan = <E>(
       : planOf(options, {}, { simulated: simulated.name, peers: simulated.peers, joins: simulated.joins })
     if (plan instanceof InvalidSettings) return yield* plan
     const place = simulated !== undefined ? "the test's memory" : hasOwnStorage ? "the option storage" : undefined
-    yield* Effect.logInfo(`synod: ${sentenceOf(plan, (folder) => place ?? resolve(folder))}`)
+    const isNew = plan.isNew === true ? "; it finds no store there" : ""
+    yield* Effect.logInfo(`synod: ${sentenceOf(plan, (folder) => place ?? resolve(folder))}${isNew}`)
     return place === undefined ? plan : { ...plan, hasNoFolder: true }
   })
 
@@ -96,40 +90,51 @@ const realPlan = <E>(
     yield* refuse([...reading.problems, ...ofFiles])
     const meant = planOf(options, { ...unreadIn(all, names), ...asVariables(reading.texts) }, place, isCaller)
     if (meant instanceof InvalidSettings) return yield* meant
-    if (written.some(({ hasOddName, name }) => name === "postgresUrl" && hasOddName) && hasStore(defaults.data)) {
+    if (written.some(({ hasOddName, name }) => name === "postgresUrl" && hasOddName) && hasStore(defaultFolder())) {
       return yield* refusal([oddUrl()])
     }
     const { store } = meant
     if (isCaller && store._tag !== "Postgres") return meant
+    const setting = options.create === undefined ? reading.origins.create : "the option create"
+    if (hasOwnStorage && meant.create === false) {
+      return yield* refusal([`${setting} has no effect on the option storage`])
+    }
+    const guarded = { ...meant, ban: banOf(situationOf(meant, setting)) }
     const plan = hasOwnStorage
       ? meant
       : store._tag === "Postgres"
-      ? yield* chooseSchema(choice, meant, store)
-      : inFolder(choice, meant, store)
-    const forbiddenBy = plan.create === false ? reading.origins.create ?? "the option create" : undefined
-    if (hasOwnStorage && forbiddenBy !== undefined) {
-      return yield* refusal([`${forbiddenBy} has no effect on the option storage`])
-    }
+      ? yield* chooseSchema(choice, guarded, store)
+      : inFolder(choice, guarded, store, (options.data ?? reading.texts.data) === undefined)
     yield* refuse(choice.problems)
     if (isCaller && plan.store._tag === "Postgres" && !plan.foundActors) return yield* refusal([noStoreIn(plan.store)])
-    for (const warning of [...reading.warnings, ...choice.warnings]) yield* Effect.logWarning(`synod: ${warning}`)
-    return { ...plan, forbiddenBy, ...plan.id === place.freshName && { hasFreshName: true } }
+    for (const warning of reading.warnings) yield* Effect.logWarning(`synod: ${warning}`)
+    return { ...plan, ...plan.id === place.freshName && { hasFreshName: true } }
   })
 
-const inFolder = (choice: StoreChoice, plan: Plan, store: Exclude<Plan["store"], Database>): Plan => {
-  const { data } = store
+const situationOf = ({ create, http, store, tcp }: Plan, setting: string | undefined): Situation => ({
+  create,
+  setting,
+  addresses: [...Object.values(tcp?.peers ?? {}), ...http === undefined ? [] : [http.address]],
+  ...store._tag === "Postgres" ? { databaseUrl: store.url } : { folder: store.data }
+})
+
+const inFolder = (
+  choice: StoreChoice,
+  plan: Plan,
+  { data }: Exclude<Plan["store"], Database>,
+  isDefault: boolean
+): Plan => {
   checkFolder(choice, { ...plan, data })
   const unfinished = unfinishedRestoreIn(data)
   if (unfinished !== undefined) choice.problems.push(unfinished)
-  if (plan.create === false) {
-    const canJoin = store._tag === "Raft" && plan.algorithm !== "pbft"
-    requireStore(choice, data, {
-      joins: store._tag === "Raft" && store.joins,
-      joinSetting: canJoin ? "SYNOD_JOIN=true" : undefined
-    })
-  }
-  const [foundActors, lacksActors] = [hasActorStore(data), hasOnlyOtherServices(data)]
-  return { ...plan, foundActors, lacksActors }
+
+  // without the setting, only a service that keeps data is refused
+  const missing = plan.create === false ? refusalOfFolder(plan) : undefined
+  if (missing !== undefined && choice.problems.length === 0) choice.problems.push(missing)
+
+  const isNew = !hasStore(data)
+  const ban = (isNew && isDefault ? banOfDefaultFolder() : undefined) ?? plan.ban
+  return { ...plan, ban, isNew, foundActors: hasActorStore(data), lacksActors: hasOnlyOtherServices(data) }
 }
 
 /** False for a setting that another provider of `Config` has given. */
@@ -137,7 +142,7 @@ const isOfEnvironment = (all: Variables, name: Name): boolean => all[variableOf(
 
 const oddUrl = () =>
   "SYNOD_POSTGRES_URL has a byte order mark or other text before its name, and " +
-  `${describeFolder(defaults.data)} has a store. To use that store, remove the variable. To use the database, ` +
+  `${describeFolder(defaultFolder())} has a store. To use that store, remove the variable. To use the database, ` +
   "correct its name"
 
 const refusal = (problems: ReadonlyArray<string>) => Effect.fail(new InvalidSettings({ problems }))

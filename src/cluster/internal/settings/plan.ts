@@ -8,6 +8,8 @@ import type { Address } from "../../../network/Network.js"
 import type { Authentication } from "../../../services/consensus/Pbft.js"
 import { formatAddress, isLoopback, parseAddress } from "../../input/address.js"
 import { isBlank, loopbackSecret, parsePeers, type Peers, type PemFiles, pemFilesOf } from "../../input/peers.js"
+import type { Ban } from "./ban.js"
+import { defaultFolder } from "./project.js"
 import {
   defaults,
   InvalidSettings,
@@ -38,10 +40,11 @@ export interface Plan {
   readonly release?: string | undefined
   /** In milliseconds. `synod node` sets them. Otherwise they follow from `lostAfter`. */
   readonly timeouts?: { readonly election: number; readonly heartbeat: number }
-  /** False if the node must find a store. */
-  readonly create?: false | undefined
-  /** The name of the setting that says so. A simulated node has none, because it ignores that setting. */
-  readonly forbiddenBy?: string | undefined
+  readonly create?: boolean | undefined
+  /** Present if the node must find a store. A simulated node may always create one. */
+  readonly ban?: Ban | undefined
+  /** True if the folder or the schema had no store at the start. */
+  readonly isNew?: boolean | undefined
   /** True if the folder or the schema had data of other services at the start, but no store of durable actors. */
   readonly lacksActors?: boolean | undefined
   /** True if the files or the tables of a store of durable actors existed at the start. That store may be unused. */
@@ -149,6 +152,7 @@ export const planOf = (
   const { problems, texts } = given
   if (problems.length > 0) return new InvalidSettings({ problems })
   checkEach(given)
+  if ("simulated" in place) texts.data ??= defaults.data
   const { memberTls, tls } = given.parsed(pemFilesOf(texts, given.name)) ?? {}
   const role = "simulated" in place
     ? simulated(given, place, isCaller)
@@ -166,7 +170,7 @@ export const planOf = (
   return role === undefined || problems.length > 0 ? new InvalidSettings({ problems }) : {
     ...role,
     cluster: texts.cluster ?? defaults.cluster,
-    create: texts.create === "false" ? false : undefined,
+    create: texts.create === undefined ? undefined : texts.create === "true",
     partitions: texts.partitions === undefined ? undefined : Number(texts.partitions),
     algorithm: texts.algorithm as Plan["algorithm"], // `checkEach` has checked it
     keys,
@@ -240,7 +244,7 @@ const keyFilesOf = (given: Given, isSimulated: boolean): Plan["keys"] => {
 
 type Role = Pick<Plan, "id" | "postgresNetwork" | "store" | "tcp">
 
-const folderOf = ({ texts }: Given): string => texts.data ?? defaults.data
+const folderOf = ({ texts }: Given): string => texts.data ?? defaultFolder()
 
 const single = (given: Given, id: string): Role => ({ id, store: { _tag: "Single", data: folderOf(given) } })
 

@@ -20,11 +20,11 @@ type Secret = string | Redacted.Redacted<string>
 export interface Settings {
   /** The name of this node. Its data folder records it. Defaults to "a", and on PostgreSQL to a new name at each start. */
   readonly id?: string | undefined
-  /** The data folder. Defaults to "data". */
+  /** The data folder. Defaults to "data" in the folder of the project. */
   readonly data?: string | undefined
   /**
-   * With false, a node that finds no store in its folder or its schema fails to start, and creates none. An empty
-   * folder may still `join`. Defaults to true.
+   * Whether a node that finds no store in its folder or its schema creates one. Otherwise it fails to start, but an
+   * empty folder may still `join`. By default, a node creates a store only on a developer's machine.
    *
    * @since 0.5.0
    */

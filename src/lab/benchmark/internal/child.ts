@@ -67,6 +67,7 @@ const harnessOf = (variant: Variant, placement: Placement, parts: Parts): typeof
       id: node,
       peers: Object.fromEntries(Object.entries(ports).map(([name, port]) => [name, `127.0.0.1:${port}`])),
       data: dataOf(placement),
+      create: true,
       secret,
       listen: undefined,
       http: undefined

@@ -39,7 +39,7 @@ it("law: an import that is cut at any call leaves a store that is unused or unfi
 it.each([
   ["an ActorNode", () => actors()],
   ["a ClusterNode", () => Layer.provide(actors(), ClusterNode.layer())]
-])("an unused store is forbidden or has a warning at %s", async (_, layer) => {
+])("an unused store can be forbidden at %s", async (_, layer) => {
   const variables = { SYNOD_DATA: folder() }
   await withStore(variables)
   const count = async (more = {}) => {
@@ -47,7 +47,7 @@ it.each([
     return { result, warnings: warnings.filter((text) => text.startsWith("synod: ")) }
   }
   for (let i = 0; i < 2; i++) expect((await count(forbidden)).result).toContain(`${unused}, and SYNOD_CREATE is false`)
-  expect(await count()).toEqual({ result: 1, warnings: [expect.stringContaining(unused)] })
+  expect(await count()).toEqual({ result: 1, warnings: [] })
   expect(await count(forbidden)).toEqual({ result: 2, warnings: [] })
 }, 60_000)
 

@@ -18,22 +18,66 @@ beforeEach(() => {
   return () => process.chdir(before)
 })
 
-const warning = (text: string) => [expect.stringContaining(text)]
-
 describe("a new store", () => {
-  it("has a warning with its whole path, and a restart has none", async () => {
-    const variables = { SYNOD_DATA: "volume" }
-    expect(await countWith(variables)).toEqual({ result: 1, warnings: warning(`${resolve("volume")} has no store`) })
+  it("needs no setting on a developer's machine", async () => {
+    expect(await countWith({ SYNOD_DATA: "volume" })).toEqual({ result: 1, warnings: [] })
     expect(await countWith({ SYNOD_DATA: "\"volume\" ", SYNOD_CREATE: "false" })).toEqual({ result: 2, warnings: [] })
     expect(readdirSync(".")).toEqual(["volume"])
   })
 
-  it("of a ClusterNode begins with its first journal", async () => {
-    const start = (layer: Layer.Layer<never, Error>) => withVariables({}, Effect.provide(Effect.void, layer))
-    expect((await start(ClusterNode.layer())).warnings).toEqual([])
-    const withValues = Layer.provide(KeyValue.layer, ClusterNode.layer())
-    expect((await start(withValues)).warnings).toEqual(warning("creates a new, empty one"))
-    expect((await start(withValues)).warnings).toEqual([])
+  it("is in the project, from whichever folder the program starts", async () => {
+    mkdirSync("src")
+    writeFileSync("package.json", "{}")
+    expect((await countWith({})).result).toBe(1)
+    await countWith({ SYNOD_DATA: "volume" })
+    process.chdir("src")
+    expect((await countWith({})).result).toBe(2)
+    expect((await countWith({ SYNOD_DATA: "volume" })).result).toContain(`${resolve("../volume")} has one`)
+    expect(readdirSync(".")).toEqual([])
+  })
+
+  it("is not made in the project if the working folder has one", async () => {
+    mkdirSync("src")
+    await countWith({}, { data: "src/data" })
+    writeFileSync("package.json", "{}")
+    process.chdir("src")
+    expect((await countWith({})).result).toBe(2)
+  })
+
+  it.each<[string, Environment]>([
+    ["NODE_ENV is production", { NODE_ENV: "production", SYNOD_DATA: "volume" }],
+    ["that folder is outside of the project", { SYNOD_DATA: join(homedir(), "no such volume of synod") }],
+    ["the address bank-b is not on loopback", {
+      SYNOD_ID: "a",
+      SYNOD_PEERS: "a=127.0.0.1:1,b=bank-b:7000",
+      SYNOD_SECRET: "a secret that is long enough"
+    }]
+  ])("needs a request if %s", async (sign, variables) => {
+    const { result } = await planWith(variables)
+    expect(result).toMatchObject({ ban: { reason: expect.stringContaining(sign) } })
+    expect((await countWith(variables)).result).toMatch(/has no store, .* set SYNOD_CREATE to true once/)
+    expect(readdirSync(".")).toEqual([])
+    expect((await planWith({ ...variables, SYNOD_CREATE: "true" })).result).toMatchObject({ ban: undefined })
+  })
+
+  it("in production is made on request, opens without it, and is missed when its volume is gone", async () => {
+    const production = { NODE_ENV: "production", SYNOD_DATA: "volume" }
+    expect((await countWith({ NODE_ENV: "production", SYNOD_CREATE: "true" })).result).toContain("SYNOD_DATA must name")
+    expect((await countWith({ ...production, SYNOD_CREATE: "true" })).result).toBe(1)
+    expect((await countWith(production)).result).toBe(2)
+    rmSync("volume", { recursive: true })
+    expect((await countWith(production)).result).toContain(`${resolve("volume")} has no store`)
+  })
+
+  it("of a ClusterNode needs a request only if a service keeps data", async () => {
+    const variables = { NODE_ENV: "production", SYNOD_DATA: "volume" }
+    const member = { id: "a", peers: await addresses("a", "b") }
+    const start = async (layer: Layer.Layer<never, Error>) =>
+      (await withVariables(variables, Effect.provide(Effect.succeed("started"), layer))).result
+    for (const options of [{}, member, member]) {
+      expect(await start(ClusterNode.layer(options))).toBe("started")
+      expect(await start(Layer.provide(KeyValue.layer, ClusterNode.layer(options)))).toContain("SYNOD_CREATE to true")
+    }
   })
 
   it("is not made beside one whose path has another capitalization further up", async () => {
@@ -98,7 +142,7 @@ describe("a new store of durable actors beside the data of other services", () =
   it.each([
     ["an ActorNode", actors],
     ["a ClusterNode", () => Layer.provide(actors(), ClusterNode.layer())]
-  ])("is forbidden or has a warning at %s", async (_, layer) => {
+  ])("can be forbidden at %s", async (_, layer) => {
     await withVariables({}, Effect.provide(Effect.void, Layer.provide(KeyValue.layer, ClusterNode.layer())))
     const before = readdirSync("data")
     const count = async (variables: Environment) => {
@@ -107,7 +151,7 @@ describe("a new store of durable actors beside the data of other services", () =
     }
     expect((await count(forbidden)).result).toContain(`${cause}, and SYNOD_CREATE is false`)
     expect(readdirSync("data")).toEqual(before)
-    expect(await count({})).toEqual({ result: 1, warnings: warning(`${cause}, so this node creates a new, empty one`) })
+    expect(await count({})).toEqual({ result: 1, warnings: [] })
     expect(await count(forbidden)).toEqual({ result: 2, warnings: [] })
   })
 

@@ -22,12 +22,14 @@ describe.skipIf(binaries() === undefined)("on PostgreSQL", () => {
   })
   const count = async (schema: string, more: Environment = {}) =>
     own(await countWith({ ...host(), SYNOD_POSTGRES_SCHEMA: schema, ...more }))
+  const allowed = { SYNOD_CREATE: "true" }
   const forbidden = { SYNOD_CREATE: "false" }
 
-  it("a new schema is forbidden or has a warning, and other spellings never make a second one", async () => {
+  it("a new schema can be forbidden, needs a request beside another, and other spellings never make a second one", async () => {
     const place = `127.0.0.1:${server.port}/postgres, in the schema bank) has no store`
     expect((await count("bank", forbidden)).result).toContain(`${place}, and SYNOD_CREATE is false`)
-    expect(await count("bank")).toEqual({ result: 1, warnings: [expect.stringContaining(place)] })
+    expect(await count("bank")).toEqual({ result: 1, warnings: [] })
+    expect((await count("bnak")).result).toContain("because the schema bank has one")
     expect(await count("'bank'\n", forbidden)).toEqual({ result: 2, warnings: [] })
     expect((await count("Bank")).result).toContain(`take the name "bank"`)
     expect((await count("${SCHEMA}")).result).toMatch(/SYNOD_POSTGRES_SCHEMA .* nothing has expanded/)
@@ -35,7 +37,7 @@ describe.skipIf(binaries() === undefined)("on PostgreSQL", () => {
   })
 
   it("tables that no host has served count as a new store, also after an attempt to recover them", async () => {
-    await withStore({ ...host(), SYNOD_POSTGRES_SCHEMA: "cut" })
+    await withStore({ ...host(), ...allowed, SYNOD_POSTGRES_SCHEMA: "cut" })
     const cause = "that no host has served and no restore has filled"
     expect((await count("cut", forbidden)).result).toContain(`${cause}, and SYNOD_CREATE is false`)
     const recovery = recoverDatabase({
@@ -44,20 +46,20 @@ describe.skipIf(binaries() === undefined)("on PostgreSQL", () => {
       url: Redacted.make(host().SYNOD_POSTGRES_URL!)
     })
     expect((await withVariables({}, recovery)).result).toContain("no host has served")
-    expect(await count("cut")).toEqual({ result: 1, warnings: [expect.stringContaining(cause)] })
+    expect(await count("cut")).toEqual({ result: 1, warnings: [] })
     expect(await count("cut", forbidden)).toEqual({ result: 2, warnings: [] })
   })
 
   it("the odd schema and the odd cluster of an earlier release open only by the options", async () => {
     // an option is literal, as a variable was in that release
-    await countWith(host(), { postgresSchema: "shop ", cluster: "'shop'" })
+    await countWith(host(), { postgresSchema: "shop ", cluster: "'shop'", create: true })
     const cluster = { SYNOD_CLUSTER: "'shop'" }
     for (const schema of ["shop ", "shop"]) {
       expect((await count(schema, cluster)).result).toContain(`"shop " and give it as the option postgresSchema`)
     }
     expect((await countWith({ ...host(), ...cluster }, { postgresSchema: "shop " })).result).toContain("option cluster")
     expect((await countWith(host(), { postgresSchema: "shop ", cluster: "'shop'" })).result).toBe(2)
-    await countWith(host(), { postgresSchema: "shop" })
+    await countWith(host(), { postgresSchema: "shop", create: true })
     expect((await count("shop ", cluster)).result).toMatch(/schema shop\), but .* schema "shop "\) has a store/)
   })
 
@@ -65,12 +67,12 @@ describe.skipIf(binaries() === undefined)("on PostgreSQL", () => {
     const run = async (more: Environment) =>
       own(await withVariables({ ...host(), ...more }, Effect.provide(ClusterNode.name, ClusterNode.layer({ id: "a" }))))
     expect((await run(forbidden)).result).toContain("in the schema synod_actors) has no store")
-    expect(await run({})).toEqual({ result: "a", warnings: [expect.stringContaining("creates a new, empty one")] })
+    expect(await run(allowed)).toEqual({ result: "a", warnings: [] })
     expect(await run(forbidden)).toEqual({ result: "a", warnings: [] })
     // the shared logs are no store of durable actors
     const cause = "has data of other services, but no store of durable actors"
     expect((await count("synod_actors", forbidden)).result).toContain(`${cause}, and SYNOD_CREATE is false`)
-    expect(await count("synod_actors")).toEqual({ result: 1, warnings: [expect.stringContaining(cause)] })
+    expect(await count("synod_actors")).toEqual({ result: 1, warnings: [] })
     expect(await count("synod_actors", forbidden)).toEqual({ result: 2, warnings: [] })
   })
 })

@@ -62,6 +62,7 @@ export const withVariables = async <A>(variables: Environment, effect: Effect.Ef
   const logger = Logger.make(({ logLevel, message }) => {
     if ((typeof logLevel === "string" ? logLevel : logLevel._tag).startsWith("Warn")) warnings.push(String(message))
   })
+  const before = { ...process.env }
   Object.assign(process.env, variables)
   try {
     const result = await effect.pipe(
@@ -74,6 +75,7 @@ export const withVariables = async <A>(variables: Environment, effect: Effect.Ef
     return { result, warnings }
   } finally {
     for (const name of Object.keys(variables)) delete process.env[name]
+    Object.assign(process.env, before)
   }
 }
 

@@ -7,6 +7,7 @@
  */
 import * as Effect from "effect/Effect"
 import { refusal } from "../../../../cluster/internal/foundation.js"
+import { refusalOfNewStore } from "../../../../cluster/internal/settings/ban.js"
 import { describeDatabase, type Plan } from "../../../../cluster/internal/settings/plan.js"
 import type { InvalidSettings } from "../../../../cluster/internal/settings/settings.js"
 import { describeFolder } from "../../../../cluster/internal/storeFolder.js"
@@ -21,36 +22,29 @@ const causeOf = ({ store }: Plan): string =>
   `${store._tag === "Postgres" ? describeDatabase(store) : describeFolder(store.data)} has an empty store of durable ` +
   "actors that no host has served and no restore has filled"
 
-const warningOf = (plan: Plan): string =>
-  `${causeOf(plan)}, so all actors begin empty. If you expected actors there, stop the node, and check its settings ` +
-  "and whether a restore has failed. SYNOD_CREATE=false forbids a new store"
-
-const banOf = (plan: Plan, setting: string): string =>
-  `${causeOf(plan)}, and ${setting} is false, so this node does not serve it. If a restore has failed, repeat it. ` +
-  `For the first start of a new store, set ${setting} to true once`
-
 /** Returns the store with the check. A node that can read the store by itself fails to start if it is forbidden. */
 export const guardUnused = (
   plan: Plan,
   store: ActorStoreService
 ): Effect.Effect<ActorStoreService, InvalidSettings> =>
   Effect.gen(function*() {
-    // the creation of a store has had its own warning or refusal
-    if (plan.foundActors !== true) return store
-    const ban = plan.forbiddenBy === undefined ? undefined : banOf(plan, plan.forbiddenBy)
+    // the creation of a store has had its own check
+    if (plan.foundActors !== true || plan.ban === undefined) return store
+    const ban = refusalOfNewStore(causeOf(plan), plan.ban, "If a restore has failed, repeat it. ")
     const findUnused = Effect.map(store.coordinate([], []), ({ partitions }) => isUnused(partitions))
-    if (ban !== undefined && plan.store._tag !== "Raft") {
+    if (plan.store._tag !== "Raft") {
       const inTime = Durations.patiently(Effect.timeout(findUnused, startMillis))
       if (yield* Effect.orElseSucceed(inTime, () => false)) return yield* refusal(ban)
     }
-    let [hasPassed, hasWarned] = [false, false]
+    let hasPassed = false
+    let hasWarned = false
     const judge = (isNew: boolean) =>
       Effect.gen(function*() {
         if (isNew && !hasWarned) {
           hasWarned = true
-          yield* Effect.logWarning(`synod: ${ban ?? warningOf(plan)}`)
+          yield* Effect.logWarning(`synod: ${ban}`)
         }
-        if (isNew && ban !== undefined) return yield* new ActorStoreError({ detail: ban })
+        if (isNew) return yield* new ActorStoreError({ detail: ban })
         hasPassed = true
       })
     const coordinate: ActorStoreService["coordinate"] = (writes, claims) => {

@@ -1,0 +1,87 @@
+/**
+ * Decides whether a node may create a store. A missing volume or a wrong name looks just like a first start, so a node
+ * does that unasked only while everything points to a developer's machine.
+ */
+import * as Redacted from "effect/Redacted"
+import { tmpdir } from "node:os"
+import { isAbsolute, relative, resolve, sep } from "node:path"
+import process from "node:process"
+import { shown } from "../../../core/internal/settingText.js"
+import type { Address } from "../../../network/Network.js"
+import { hasJournals } from "../../../storage/internal/owners.js"
+import { isLoopback } from "../../input/address.js"
+import { projectFolder } from "./project.js"
+
+/** Why a node may create no store. */
+export interface Ban {
+  /** Completes "The folder has no store, and …". */
+  readonly reason: string
+  /** The name of the setting that allows it. */
+  readonly setting: string
+}
+
+export interface Situation {
+  /** The setting `create`, and its name. */
+  readonly create: boolean | undefined
+  readonly setting?: string | undefined
+  /** Those of the members and of the listener for operators. */
+  readonly addresses: ReadonlyArray<Address>
+  readonly folder?: string | undefined
+  readonly databaseUrl?: Redacted.Redacted<string> | undefined
+}
+
+export const banOf = ({ create, setting = "SYNOD_CREATE", ...place }: Situation): Ban | undefined => {
+  if (create !== undefined) return create ? undefined : { reason: `${setting} is false`, setting }
+  const sign = signOfProduction() ?? signOfDeployment(place)
+  return sign === undefined ? undefined : unasked(sign)
+}
+
+/** The ban of a node without the setting `create`. */
+export const unasked = (sign: string): Ban => ({
+  reason: `the node creates none by itself, because ${sign}`,
+  setting: "SYNOD_CREATE"
+})
+
+/** The refusal of a place without a store. `otherwise` is a further remedy. */
+export const refusalOfNewStore = (cause: string, { reason, setting }: Ban, otherwise = ""): string =>
+  `${cause}, and ${reason}. If the data should be there, correct the setting that names it, or restore a backup. ` +
+  `${otherwise}For the first start of a new store, set ${setting} to true once`
+
+/** In production, the folder of the project is replaced with each release, so no store is created in it by default. */
+export const banOfDefaultFolder = (): Ban | undefined => {
+  const sign = signOfProduction()
+  return sign === undefined
+    ? undefined
+    : { reason: `${sign}, so SYNOD_DATA must name a folder that outlasts a deploy`, setting: "SYNOD_CREATE" }
+}
+
+const signOfProduction = (): string | undefined => {
+  if (process.env.NODE_ENV === "production") return "NODE_ENV is production"
+  return process.pid === 1 ? "it is the main process of a container" : undefined
+}
+
+const signOfDeployment = ({ addresses, databaseUrl, folder }: Omit<Situation, "create">): string | undefined => {
+  const remote = addresses.find((address) => !isLoopback(address))
+  if (remote !== undefined) return `the address ${remote.host} is not on loopback`
+  if (databaseUrl !== undefined && !isLocal(Redacted.value(databaseUrl))) return "that database is not on loopback"
+  if (folder === undefined) return undefined
+
+  const project = projectFolder()
+  const inProject = resolve(project, folder)
+  if (inProject !== resolve(folder) && hasJournals(inProject)) return `the folder ${shown(inProject)} has one`
+  const isOfDeveloper = [project, tmpdir()].some((around) => isInside(around, folder))
+  return isOfDeveloper ? undefined : `that folder is outside of the project ${shown(project)}`
+}
+
+/** A URL without a host, or with a path in its place, names a socket of this machine. */
+const isLocal = (url: string): boolean => {
+  if (!URL.canParse(url)) return true
+  const { hostname, searchParams } = new URL(url)
+  const host = (searchParams.get("host") ?? hostname).replace(/^\[|\]$/g, "")
+  return /^($|\/|%2f)/i.test(host) || isLoopback({ host, port: 0 })
+}
+
+const isInside = (around: string, folder: string): boolean => {
+  const path = relative(around, folder)
+  return path.split(sep)[0] !== ".." && !isAbsolute(path)
+}
