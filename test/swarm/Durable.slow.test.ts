@@ -2,6 +2,7 @@ import * as Effect from "effect/Effect"
 import { describe, expect, it } from "vitest"
 import { scaled } from "../scale.js"
 import { rareEvents as ofInbox } from "./durable/inbox/inbox.js"
+import { rareEvents as ofMistakes } from "./durable/mistakes/mistakes.js"
 import { rareEvents as ofTasks } from "./durable/tasks/tasks.js"
 import { rareEvents } from "./durable/work/work.js"
 import { runRange } from "./run.js"
@@ -22,7 +23,8 @@ describe("the durable profile of the swarm", () => {
   it.each([
     ["each kind of background work", "work", rareEvents],
     ["the SQL inbox", "inbox", ofInbox],
-    ["tasks", "tasks", ofTasks]
+    ["tasks", "tasks", ofTasks],
+    ["the usual mistakes", "mistakes", ofMistakes]
   ])("reaches each situation with %s", { timeout: scaled(120_000) }, async (_, scenario, events) => {
     const missing = new Set(events)
     for (let seed = 1; seed <= 60 && missing.size > 0; seed++) {

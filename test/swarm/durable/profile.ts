@@ -34,6 +34,7 @@ import { cells, type Focus, joints, rareEvents as ofJoints } from "./joints/join
 import type { Replay } from "./joints/Replay.js"
 import { misreport } from "./judges/listings.js"
 import { type Allowance, excess, leftovers } from "./judges/size.js"
+import { mistakes, rareEvents as ofMistakes } from "./mistakes/mistakes.js"
 import { Operator, rareEvents as ofOperator } from "./Operator.js"
 import { Probes } from "./Probes.js"
 import { queues } from "./queues.js"
@@ -53,6 +54,7 @@ export const scenarios = [
   "inbox",
   "joints",
   "load",
+  "mistakes",
   "presence",
   "queues",
   "releases",
@@ -84,6 +86,7 @@ export const durable = {
     ...ofInbox,
     ...ofJobs,
     ...ofJoints,
+    ...ofMistakes,
     ...ofOperator,
     ...ofPresence,
     ...ofStore,
@@ -104,6 +107,7 @@ export const durable = {
         (choice.feature === undefined ? drawScenario(draws.fork("scenario")) : scenarioOf(choice.feature))
       if (scenario === "inbox") return yield* inbox(draws, observations)
       if (scenario === "joints") return yield* joints(draws, observations, choice)
+      if (scenario === "mistakes") return yield* mistakes(draws, observations)
       if (scenario === "presence") return yield* presence(draws, observations)
       if (scenario === "queues") return yield* queues(draws, observations)
       if (scenario === "restores") return yield* restores(draws, observations)
@@ -131,6 +135,7 @@ const drawScenario = (draws: Draws): Scenario => {
   if (percent > 62) return "queues"
   if (percent > 54) return "inbox"
   if (percent > 46) return "tasks"
+  if (percent > 36) return "mistakes"
   return percent <= 4 ? "load" : percent <= 6 ? "releases" : percent <= 7 ? "restores" : "joints"
 }
 

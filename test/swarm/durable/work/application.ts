@@ -11,10 +11,8 @@ import * as DurableActors from "../../../../src/durable/actors/DurableActors.js"
 import * as ActorQueues from "../../../../src/durable/workflows/ActorQueues.js"
 import * as ActorWorkflows from "../../../../src/durable/workflows/ActorWorkflows.js"
 import { hasEnded } from "../../../../src/durable/workflows/internal/execution/data.js"
-import type { WorkflowEngine } from "../../../../src/edition/Workflows.js"
+import type { Call } from "../insist.js"
 import type { Needs } from "../joints/workflows/Body.js"
-
-export type Call<A> = Effect.Effect<A, unknown, DurableActors.DurableActors | WorkflowEngine>
 
 export interface Kind {
   readonly name: string

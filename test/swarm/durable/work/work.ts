@@ -9,7 +9,6 @@
  * - All other work ends.
  */
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as ActorArchive from "../../../../src/durable/actors/ActorArchive.js"
@@ -20,12 +19,13 @@ import type { Observations } from "../../Observations.js"
 import { together } from "../../workloads/callers.js"
 import { download } from "../Backup.js"
 import { Cluster } from "../Cluster.js"
+import { type Call, insist } from "../insist.js"
 import { caller, designOf, drawSetting } from "../joints/setting.js"
 import { obstacleOf } from "../Operator.js"
 import type { Stage } from "../Setting.js"
 import { SharedStore } from "../SharedStore.js"
 import { stagesOf } from "../stages.js"
-import { type Call, callerOf, type Design, hostOf, type Kind, kinds } from "./application.js"
+import { callerOf, type Design, hostOf, type Kind, kinds } from "./application.js"
 
 const situations = [
   "ends during a stop",
@@ -269,16 +269,8 @@ class Trial {
     yield* this.insist(DurableActors.resume("store"))
   })
 
-  /** Repeats a call until it is answered. The methods of the engine die where others fail. */
   private insist<A>(call: Call<A>): Effect.Effect<A> {
-    const { cluster, stage: { setting: { tempo } } } = this
-    const attempt = Effect.catchAllCause(Effect.asSome(call), () => Effect.succeedNone)
-    // the caller has the engine
-    const answer = cluster.at(caller, attempt as Effect.Effect<Option.Option<A>, never, DurableActors.DurableActors>)
-    return Effect.flatMap(
-      Effect.map(answer, Option.flatten),
-      Option.match({ onSome: Effect.succeed, onNone: () => Effect.delay(this.insist(call), tempo) })
-    )
+    return insist(this.cluster, this.stage, call)
   }
 
   private within(law: string, effect: Effect.Effect<unknown>): Effect.Effect<void> {

@@ -1,0 +1,142 @@
+/** A bank that is written in the obvious way, without the keys, names and annotations of a careful reader of the manual. */
+import * as Activity from "@effect/workflow/Activity"
+import * as Workflow from "@effect/workflow/Workflow"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Schedule from "effect/Schedule"
+import * as Schema from "effect/Schema"
+import * as Actor from "../../../../src/actor/Actor.js"
+import * as DurableActor from "../../../../src/durable/actors/DurableActor.js"
+import * as DurableActors from "../../../../src/durable/actors/DurableActors.js"
+import * as Task from "../../../../src/durable/tasks/Task.js"
+import * as ActorWorkflows from "../../../../src/durable/workflows/ActorWorkflows.js"
+
+/** What the application sees outside of Synod. Each order has a ledger with its id. */
+export interface World {
+  /** Never returns the same time twice. */
+  readonly timestamp: () => number
+  /** Takes a while, and fails while the order has failures left. */
+  readonly provider: (order: string) => Effect.Effect<void, string>
+  readonly delay: Effect.Effect<void>
+  /** Pays at an outside bank, which ignores a key that it knows. */
+  readonly pay: (order: string, key: string, entry: string) => void
+  /** Throws while the ledger cannot take this entry. */
+  readonly onEntry: (order: string, entry: string) => void
+}
+
+export class Book extends Actor.Request("Book", {
+  payload: { entry: Schema.String, at: Schema.Number },
+  success: Schema.Int
+}) {}
+export class Post extends Actor.Message("Post", { entry: Schema.String }) {}
+export class Read extends Actor.Request("Read", { success: Schema.Array(Schema.String) }) {}
+export class Send extends Actor.Message("Send", { entries: Schema.Array(Schema.String) }) {}
+
+export const Ledger = DurableActor.make("Ledger", {
+  messages: [Book, Post, Read],
+  state: Schema.Array(Schema.String),
+  initial: () => []
+})
+
+export const Sender = DurableActor.make("Sender", { messages: [Send], state: Schema.Int, initial: () => 0 })
+
+const id = Schema.String
+const idempotencyKey = (order: { readonly id: string }) => order.id
+
+export const Refund = Task.make("Refund", {
+  payload: { id },
+  retry: Schedule.intersect(Schedule.spaced(200), Schedule.recurs(5)),
+  retention: "365 days"
+})
+
+export const Credit = Workflow.make({ name: "Credit", payload: { id }, idempotencyKey, error: Schema.String })
+
+export const Payroll = Workflow.make({
+  name: "Payroll",
+  payload: { id, people: Schema.Array(Schema.String), concurrency: Schema.Int },
+  idempotencyKey,
+  error: Schema.String
+})
+
+export const Trip = Workflow.make({
+  name: "Trip",
+  payload: { id, parts: Schema.Array(Schema.String) },
+  idempotencyKey,
+  error: Schema.String
+})
+
+export const Charge = Workflow.make({ name: "Charge", payload: { id, entry: Schema.String }, idempotencyKey })
+
+const book = (order: string, entry: string, at = 0) =>
+  Effect.orDie(Effect.flatMap(DurableActor.ref(Ledger, order), DurableActor.execute(new Book({ entry, at }))))
+
+export const callerOf = (options: DurableActors.Options) =>
+  DurableActors.layerCaller([Ledger, Sender, Refund, ActorWorkflows.engine()], options)
+
+export const hostOf = (options: DurableActors.Options, world: World) => {
+  const ledger = Ledger.on((self) => ({
+    Book: (entries, { entry }) => Actor.reply(entries.length, [...entries, entry]),
+    Post: (entries, { entry }) => {
+      world.onEntry(self.id, entry)
+      return [...entries, entry]
+    },
+    Read: (entries) => Actor.reply(entries, entries)
+  }))
+  const sender = Sender.on((self) => ({
+    Send: (count, { entries }) => {
+      for (const entry of entries) self.send(Ledger, self.id, new Post({ entry }))
+      return count + 1
+    }
+  }))
+
+  /** The message has the time, and the provider may fail afterwards. */
+  const credit = (order: string) =>
+    Effect.zipRight(Effect.suspend(() => book(order, "credit", world.timestamp())), world.provider(order))
+
+  const ofCredit = Credit.toLayer((order) =>
+    Activity.retry(Activity.make({ name: "credit", error: Schema.String, execute: credit(order.id) }), { times: 5 })
+  )
+
+  /** All payments have one name, and a plain `Effect.retry` repeats them. */
+  const ofPayroll = Payroll.toLayer(({ concurrency, id: order, people }) =>
+    Effect.forEach(people, (person) => {
+      const execute = Effect.gen(function*() {
+        yield* world.delay
+        world.pay(order, yield* Activity.idempotencyKey("pay"), person)
+        yield* book(order, person)
+        yield* world.provider(order)
+      })
+      return Effect.retry(Activity.make({ name: "pay", error: Schema.String, execute }), { times: 5 })
+    }, { concurrency, discard: true })
+  )
+
+  /** One branch fails while the others book. */
+  const ofTrip = Trip.toLayer(({ id: order, parts }) => {
+    const bookings = parts.map((part) =>
+      Workflow.withCompensation(
+        Activity.make({
+          name: part,
+          execute: Effect.all([world.delay, book(order, part), world.delay], { discard: true })
+        }),
+        () => Activity.make({ name: `cancel ${part}`, execute: book(order, `cancel ${part}`) })
+      )
+    )
+    const execute = Effect.zipRight(world.delay, Effect.fail("sold out"))
+    const failing = Activity.make({ name: "sold out", error: Schema.String, execute })
+    return Effect.all([...bookings, failing], { concurrency: "unbounded", discard: true })
+  })
+
+  /** A failure of the provider is a defect. */
+  const ofCharge = Charge.toLayer(({ entry, id: order }) =>
+    Effect.zipRight(
+      Workflow.withCompensation(
+        Activity.make({ name: "debit", execute: book(order, entry) }),
+        () => Activity.make({ name: "refund", execute: book(order, "refund") })
+      ),
+      Activity.make({ name: "confirm", execute: Effect.orDie(world.provider(order)) })
+    )
+  )
+
+  const types = [ledger, sender, Refund.on((order) => credit(order.id)), ActorWorkflows.engine()]
+  return Layer.provideMerge(Layer.mergeAll(ofCredit, ofPayroll, ofTrip, ofCharge), DurableActors.layer(types, options))
+}
