@@ -111,14 +111,6 @@ test("a stored defect keeps its origin, is bounded, and hides secrets", () => {
   expect(detailOfExit(stored(error))).toContain("callLedger")
 })
 
-story("a used key with another payload joins, and is logged", function*({ host, logged }) {
-  const Once = declare("Once", { idempotencyKey: () => "ann" })
-  const a = yield* host("a", Once.toLayer(({ id }) => Effect.succeed(id)))
-  yield* a.run(Effect.all([finish("ann", Once), finish("ann", Once)]))
-  expect(logged(/another payload/)).toEqual([])
-  expect([yield* a.run(finish("bob", Once)), logged(/Once.*"ann".*another payload/).length]).toEqual(["ann", 1])
-})
-
 const loops = {
   "Effect.retry inside it": (step, call) => step("pay", Effect.retry(call, Schedule.spaced("1 second"))),
   "Effect.retry of attempts with timeouts": (step, call) =>

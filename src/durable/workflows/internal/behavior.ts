@@ -13,7 +13,7 @@ import { attempt } from "./attempt.js"
 import { presentation } from "./checks.js"
 import { CurrentEngine, Engine } from "./Engine.js"
 import { type State, typeName, workflowIn } from "./execution/data.js"
-import { type Cascade, editionTag, Execution, type Start } from "./execution/declaration.js"
+import { type Cascade, editionTag, Execution } from "./execution/declaration.js"
 import * as handlers from "./execution/handlers.js"
 import * as repairs from "./execution/repairs.js"
 import { type Self, Step } from "./execution/Step.js"
@@ -24,7 +24,7 @@ import { operatorOf } from "./operations/operator.js"
 import { checkOptions } from "./options.js"
 import * as permits from "./permits/handlers.js"
 import type { Settings } from "./settings.js"
-import { reportIgnoredStart, reportStep } from "./transitions.js"
+import { reportStep } from "./transitions.js"
 
 type Handler<M, A> = (step: Step, message: M) => A | Effect.Effect<A>
 
@@ -36,12 +36,13 @@ const engines = new WeakMap<Environment, Engine>()
 
 const handlersOf = (self: Self) => {
   const handler = <M, A, B>(handle: Handler<M, A>, resultOf: (value: A, next: State) => B) => {
-    const take = (state: State, message: M, { ground: { mode }, settings }: Engine, env: Environment) => {
+    const take = (state: State, message: M, engine: Engine, env: Environment) => {
+      const { ground: { mode }, settings } = engine
       const now = mode.readTime(() => env.time.now()) ?? 0
-      const step = new Step(self, state, { env, mode, settings, now })
+      const step = new Step(self, state, { engine, env, mode, settings, now })
       const finish = (value: A): B => {
         if (step.state.event !== state.event) notifyNeighbours(env, self.id)
-        mode.forOperators(reportStep)?.(step, state, value)
+        mode.forOperators(reportStep)?.(step, state)
         return resultOf(value, step.state)
       }
       const answer = handle(step, message)
@@ -61,14 +62,9 @@ const handlersOf = (self: Self) => {
   }
   const answering = <M, A>(handle: Handler<M, A>) => handler(handle, (value, next) => reply(value, next))
   const silent = <M>(handle: Handler<M, void>) => handler(handle, (_, next) => next)
-  const start = (step: Step, message: Start) => {
-    const { actor, input } = draftOf(self)
-    reportIgnoredStart(actor.epoch.env, self.id, step.state, input)
-    return handlers.start(step, message)
-  }
   return {
     [editionTag]: silent(() => {}),
-    Start: answering(start),
+    Start: answering(handlers.start),
     Look: answering(handlers.look),
     Read: answering((step, { from }: { readonly from: number }) => step.page(from)),
     Signal: answering(handlers.signal),
@@ -92,6 +88,7 @@ const handlersOf = (self: Self) => {
     Review: silent(permits.review),
     Fire: silent(handlers.fire),
     Expire: silent(handlers.expire),
+    Unclaimed: silent(handlers.unclaimed),
     Tidy: silent(handlers.tidy),
     Cascade: silent((step, message: Cascade) => step.cascade(message)),
     Quarantined: silent(handlers.quarantined)

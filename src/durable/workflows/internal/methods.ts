@@ -29,16 +29,20 @@ import { Client } from "./client.js"
 import { details } from "./defects.js"
 import type { Engine } from "./Engine.js"
 import { actorIdOf, hasEnded, keys, queuePrefix } from "./execution/data.js"
-import { Execution, Interrupt, Look, Resume, type Summary } from "./execution/declaration.js"
+import { Execution, Interrupt, Look, Resume, type Start, type Summary } from "./execution/declaration.js"
+import { keyIn } from "./execution/ids.js"
+import { refusedStart } from "./execution/letters.js"
 import { decodeResult, exitOf } from "./exits.js"
 import { resultOfItem } from "./items.js"
 import { awaitEndHere } from "./neighbours.js"
+import { isSamePayload, otherPayloadOf } from "./payloads.js"
 import { checked, idOf, refusedSignal, signalOf, startOf } from "./requests.js"
 import { activity } from "./run/activities.js"
 import { keyless } from "./run/calls.js"
 import * as operations from "./run/operations.js"
 import { type Scene, sceneOf } from "./run/Run.js"
 import { maxValueBytesOf, maxWorkflowLength } from "./settings.js"
+import { subjectOf } from "./transitions.js"
 
 const inScene = <A>(f: (scene: Scene | undefined, instance: Instance) => Effect.Effect<A>): Effect.Effect<A> =>
   withFiber((fiber) => {
@@ -140,6 +144,17 @@ const inTransactionOr = <A>(
   return joined === undefined ? direct : Effect.flatMap(joined, (isJoined) => isJoined ? Effect.void : direct)
 }
 
+/** Dies if the key has another payload. The caller compares once more, because its Schema may be newer than that of the host. */
+const startDirectly = (engine: Engine, workflow: AnyWorkflow, actorId: string, request: Start) =>
+  Effect.tap(ask(engine, actorId, request), ({ firstPayload }) => {
+    if (firstPayload === undefined) return Effect.void
+    const cause = refusedStart + otherPayloadOf(subjectOf(actorId, keyIn(actorId, request.payload)), "idempotency key")
+    return Effect.flatMap(
+      isSamePayload(workflow.payloadSchema, JSON.parse(request.payload), firstPayload),
+      (isSame) => isSame ? Effect.void : Effect.die(new Error(cause))
+    )
+  })
+
 const execute =
   (engine: Engine): Methods["execute"] => (workflow, { detached, discard, executionId, isPatient, payload }) =>
     Effect.flatMap(engine.ground.node, ({ env }) =>
@@ -158,7 +173,7 @@ const execute =
           const child = Effect.suspend(() => operations.child(scene, instance, given))
           return discard && scene.within !== undefined ? inTransactionOr(engine, env, start, child) : child
         }
-        const started = Effect.flatMap(message, (request) => ask(engine, actorId, request))
+        const started = Effect.flatMap(message, (request) => startDirectly(engine, workflow, actorId, request))
         if (discard) return inTransactionOr(engine, env, start, Effect.asVoid(started))
         return started.pipe(
           Effect.flatMap((first) => follow(engine, actorId, first, !isPatient)),
@@ -166,17 +181,26 @@ const execute =
         )
       }))
 
+/** Each attempt at an item may have another result, and the first one stays. So that signal gets no automatic key. */
+const withoutKey = <A>(call: Effect.Effect<A>): Effect.Effect<A> =>
+  Effect.flatMap(
+    Effect.serviceOption(CurrentOrigin),
+    (origin) => Option.isNone(origin) ? call : Effect.provideService(call, CurrentOrigin, keyless(origin.value))
+  )
+
 const deferredDone = (engine: Engine, options: Parameters<Methods["deferredDone"]>[0]): Effect.Effect<void> =>
   Effect.flatMap(Effect.zip(engine.ground.node, CompletedDeferred), ([{ env }, deferred]) =>
     located((scene) => {
       const { deferredName: name, exit } = options
-      const detail = name.startsWith(queuePrefix) ? engine.ground.mode.forOperators(details.full) : undefined
+      const isOfItem = name.startsWith(queuePrefix)
+      const detail = isOfItem ? engine.ground.mode.forOperators(details.full) : undefined
       const { actorId, message } = signalOf(options, deferred, maxValueBytesOf(env), detail)
       const own = scene?.run.setup.actorId === actorId ? scene : undefined
       if (own !== undefined && !operations.isResult(own.run, exit)) return Effect.void
       if (own !== undefined) return Effect.flatMap(message, (signal) => operations.complete(own, name, signal.exit))
       const sent = Effect.flatMap(message, (signal) => ask(engine, actorId, signal))
-      return Effect.flatMap(sent, (refusal) => refusal === null ? Effect.void : refusedSignal(actorId, name, refusal))
+      return Effect.flatMap(isOfItem ? withoutKey(sent) : sent, (refusal) =>
+        refusal === null ? Effect.void : refusedSignal(actorId, name, refusal))
     }))
 
 export const workflowEngineOf = (engine: Engine): WorkflowEngine => {

@@ -17,7 +17,6 @@ const histogram = (name: string, count: number, description: string) =>
   )
 
 const starts = counter("starts", "Executions that started.")
-const ignoredStarts = counter("ignored_starts", "Starts from the SQL inbox whose execution had already ended.")
 const executions = counter("executions", "Executions that ended or were suspended, by outcome.")
 const executionTimes = histogram("execution", 16, "From the start of an execution to its end.")
 const activities = counter("activities", "Attempts of activities that ended, by outcome.")
@@ -74,15 +73,10 @@ export class WorkflowMetrics {
     this.own = new Series({ node, workflow })
     // an alert on an increase would miss the first defect of a series that begins at 1
     for (const outcome of outcomes) this.own.with(outcome).update(executions, 0)
-    this.own.all.update(ignoredStarts, 0)
   }
 
   onStart(): void {
     this.own.all.update(starts, 1)
-  }
-
-  onIgnoredStart(): void {
-    this.own.all.update(ignoredStarts, 1)
   }
 
   onExecution(outcome: ExecutionOutcome, millis: number | undefined): void {

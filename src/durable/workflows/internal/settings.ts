@@ -10,9 +10,15 @@ import { assertKnown } from "../../actors/internal/stores/options.js"
  * @category models
  */
 export interface Options {
-  /** A finished execution is deleted after this time, and its id can then execute again. Defaults to 7 days. */
+  /**
+   * A finished execution is deleted after this time, and its idempotency key can then execute again. By default its history and
+   * its result are deleted after 7 days, and the key never executes again until you purge it.
+   */
   readonly retention?: Duration.DurationInput | undefined
-  /** Signals for an execution that has not started are deleted after this time. Defaults to 1 day. */
+  /**
+   * Signals for an execution that has not started are deleted after this time. By default they stay, and show as a dead letter
+   * after 1 day.
+   */
   readonly earlySignalLifetime?: Duration.DurationInput | undefined
   /**
    * An execution that only waits leaves the memory after this time. It stays a tenth longer for each entry of its history, and at
@@ -63,6 +69,9 @@ const counts = {
 /** Durations are in milliseconds. */
 export interface Settings extends Readonly<typeof durations & typeof counts> {
   readonly concurrency: ReadonlyMap<string, number>
+  /** Each is true unless the user has set that lifetime. */
+  readonly keepsKeys: boolean
+  readonly keepsSignals: boolean
 }
 
 const limitsOf = (concurrency: Options["concurrency"] = {}): Settings["concurrency"] => {
@@ -88,7 +97,11 @@ export const settingsOf = (options: Options): Settings => {
     }
     Object.assign(settings, { [name]: number })
   }
-  return settings
+  return {
+    ...settings,
+    keepsKeys: options.retention === undefined,
+    keepsSignals: options.earlySignalLifetime === undefined
+  }
 }
 
 /** The name of a workflow is a part of the key of an index, which is limited. */

@@ -4,8 +4,8 @@ import type { Description } from "../../../../cluster/contract/actors/data.js"
 import { OutcomeUnknown } from "../../../../services/consensus/ReplicatedStateMachine.js"
 import type { Node } from "../node.js"
 import { pauseKeyOf } from "../partition/Pauses.js"
-import { pauseRow } from "../rows/records.js"
-import { actorKey, type Address, partitionOf } from "../rows/rowKeys.js"
+import { actorRow, pauseRow } from "../rows/records.js"
+import { actorKey, type Address, partitionOf, purgedKey } from "../rows/rowKeys.js"
 import { describe } from "./describe.js"
 import { inTime } from "./overview.js"
 import { change } from "./owners.js"
@@ -16,14 +16,19 @@ const pollMillis = 50
 const mayExist = ({ deadLetters, isStored, jobs }: Description): boolean =>
   isStored !== false || [deadLetters, jobs].some(({ isComplete, items }) => !isComplete || items.length > 0)
 
-/** Returns false if the actor had no row, no job and no dead letter. Its id may then be mistyped. */
+/** Returns false if the actor had no row, no mark, no job and no dead letter. Its id may then be mistyped. */
 export const purge = (node: Node, { id, type }: Address, by: string) =>
   Effect.gen(function*() {
     const { settings, store, tasks } = node.env
     const key = actorKey(type, id)
-    const read = store.get([{ table: "counters", partition: partitionOf(key, store.partitions), key: pauseKeyOf(key) }])
+    const partition = partitionOf(key, store.partitions)
+    const read = store.get([{ table: "counters", partition, key: pauseKeyOf(key) }])
     const isStored = (yield* Effect.orElseSucceed(inTime(rowOf(node.env, { type, id })), () => null)) !== undefined
-    const hasExisted = isStored || mayExist(yield* describe(node, { type, id }))
+    const hasMark = Effect.map(
+      store.get([{ table: "actors", partition, key: purgedKey(key) }]),
+      ([tombstone]) => tombstone !== undefined && actorRow.decode(tombstone).mark !== undefined
+    )
+    const hasExisted = isStored || (yield* hasMark) || mayExist(yield* describe(node, { type, id }))
     yield* change(node, { action: "purge", type, id, by })
     for (const deadline = tasks.now() + settings.timeout; tasks.now() < deadline;) {
       const [value] = yield* Effect.zipRight(store.coordinate([], []), read)

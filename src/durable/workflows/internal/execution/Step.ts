@@ -4,6 +4,10 @@ import * as Option from "effect/Option"
 import type { Environment } from "../../../actors/internal/partition/Environment.js"
 import { hashed } from "../../../actors/internal/rows/rowKeys.js"
 import type { Mode } from "../../../actors/internal/runtime/Mode.js"
+import { draftOf } from "../../../actors/internal/step/self.js"
+import type { Engine } from "../Engine.js"
+import { defectExit } from "../exits.js"
+import { digestOf } from "../payloads.js"
 import { Acquire, keeperOf, Release } from "../permits/messages.js"
 import { maxValueBytesOf, type Settings } from "../settings.js"
 import {
@@ -32,11 +36,13 @@ import {
   Terminate,
   Tidy
 } from "./declaration.js"
+import { lostResultOf, type Mark, markOf } from "./marks.js"
 
 type Handlers = Parameters<typeof Execution.on>[0]
 export type Self = Parameters<Extract<Handlers, (self: never) => unknown>>[0]
 
 export interface Circumstances {
+  readonly engine: Engine
   readonly settings: Settings
   readonly now: number
   readonly env: Environment
@@ -62,6 +68,27 @@ export class Step {
   get isOpen(): boolean {
     const { status } = this.state
     return status !== "absent" && status !== "early" && !hasEnded(status)
+  }
+
+  /** Returns what is left of an execution whose retention has ended. */
+  get mark(): Mark | undefined {
+    const text = this.state.status === "absent" ? draftOf(this.self).before.mark : undefined
+    return text === undefined ? undefined : markOf(text)
+  }
+
+  /** True if it has ended, however long ago. */
+  get isOver(): boolean {
+    return hasEnded(this.state.status) || this.mark !== undefined
+  }
+
+  /** Returns the digest of the payload of one that has started. Only early signals precede that entry. */
+  payloadDigest(position = 0): Effect.Effect<string> {
+    const { mark } = this
+    if (mark !== undefined) return Effect.succeed(mark.digest)
+    return Effect.flatMap(this.self.collections.history.get(position), (found) => {
+      const { kind, value } = Option.getOrThrow(found)
+      return kind === "payload" ? Effect.succeed(digestOf(JSON.parse(value))) : this.payloadDigest(position + 1)
+    })
   }
 
   set(fields: Partial<State>): void {
@@ -160,7 +187,8 @@ export class Step {
 
   /** The result is the last entry. */
   get exit(): Effect.Effect<string> {
-    const { failure, length, status } = this.state
+    const { mark, state: { failure, length, status } } = this
+    if (mark !== undefined) return Effect.succeed(defectExit(lostResultOf(this.self.id, mark)))
     return hasEnded(status)
       ? Effect.map(this.self.collections.history.get(length - 1), (entry) => Option.getOrThrow(entry).value)
       : Effect.succeed(failure)
@@ -171,7 +199,7 @@ export class Step {
   }
 
   summaryWith(exit: string): Summary {
-    return { status: this.state.status, exit, event: this.state.event }
+    return { status: this.mark?.status ?? this.state.status, exit, event: this.state.event }
   }
 
   expireAfter(millis: number): void {
@@ -210,7 +238,7 @@ export class Step {
 
   /** Makes sure that a parent gets the result. */
   link(parent: string): Effect.Effect<void> {
-    return hasEnded(this.state.status)
+    return this.isOver
       ? Effect.map(this.exit, (exit) => this.tell(parent, exit))
       : Effect.sync(() => this.self.collections.parents.set(hashed(parent), parent))
   }

@@ -27,8 +27,8 @@ const Summary = Schema.Struct({
   status: Status,
   exit: Text,
   event: Num,
-  /** Only `Start` sets it. */
-  hasOtherPayload: Schema.optional(Flag),
+  /** Only `Start` sets it: the digest of the first payload, if the new one seems to differ. */
+  firstPayload: Schema.optional(Text),
   /** Only `Look` sets these. */
   incarnation: Schema.optional(Text),
   length: Schema.optional(Int)
@@ -106,7 +106,9 @@ const Begun = Schema.Struct({
   page: Page,
   key: Schema.optional(Text),
   trace: Schema.optional(Trace),
-  startedAt: Schema.optional(Num)
+  startedAt: Schema.optional(Num),
+  /** Those of the last run. */
+  waits: Schema.optional(Schema.Array(Text))
 })
 export type Begun = typeof Begun.Type
 
@@ -165,6 +167,8 @@ export class End extends Request("End", {
 
 export class Fire extends Message("Fire", { name: Text }) {}
 export class Expire extends Message("Expire") {}
+/** The message in the dead letter of an execution that has only signals. */
+export class Unclaimed extends Message("Unclaimed") {}
 /** These two continue work that is too much for one step. */
 export class Tidy extends Message("Tidy") {}
 export class Cascade extends Message("Cascade", { after: Text, before: Int, terminates: Flag }) {}
@@ -204,7 +208,7 @@ export const Execution = make(typeName, {
     Troubled,
     ItemTroubled
   ],
-  private: [OnEffect, Fire, Expire, Quarantined, permits.Review],
+  private: [OnEffect, Fire, Expire, Quarantined, permits.Review, Unclaimed],
   jobs: [Run],
   jobOptions: {
     Run: {

@@ -1,21 +1,28 @@
-/** What the actor of an execution does with each message. No handler runs code of the application. */
+/** What the actor of an execution does with each message. No handler runs code of the application but a payload's Schema. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type * as Tracer from "effect/Tracer"
 import { withFiber } from "../../../../actor/internal/fiber.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import * as Spans from "../../../../edition/Spans.js"
+import * as Durations from "../../../../edition/time/Durations.js"
 import { edition } from "../../../../edition/Workflows.js"
+import { removal } from "../../../actors/internal/partition/Epoch.js"
 import { hashed } from "../../../actors/internal/rows/rowKeys.js"
 import { CurrentOrigin } from "../../../actors/internal/step/Origin.js"
-import { describeExit, hasDefects, interruptedExit, voidExit } from "../exits.js"
+import { draftOf } from "../../../actors/internal/step/self.js"
+import { defectExit, describeExit, hasDefects, interruptedExit, voidExit } from "../exits.js"
+import { digestOf, isSamePayload, otherPayloadOf } from "../payloads.js"
+import { subjectOf } from "../transitions.js"
 import {
   anyKey,
+  awaitedSince,
   divergence,
   type Entry,
   entryOf,
   forces,
   hasEnded,
+  isItem,
   isSignal,
   keys,
   resumeMark,
@@ -24,9 +31,11 @@ import {
 import * as messages from "./declaration.js"
 import { offerFirstRun } from "./firstRuns.js"
 import { keyIn, maxKeyLength } from "./ids.js"
+import { addDeadLetter, refusedStart, unclaimedSignals } from "./letters.js"
+import { purgeCommandOf, textOfMark } from "./marks.js"
 import { type Step, timerName } from "./Step.js"
 
-const { ChildEnded, Execution, Fire, Start } = messages
+const { ChildEnded, Execution, Fire, Start, Unclaimed } = messages
 
 /** A larger failure of a suspended execution is only kept as text, because each step rewrites the state. */
 const maxFailureLength = 2_000
@@ -52,9 +61,13 @@ const noteFailing = (step: Step, failing: string | undefined): void => {
 const currentSpan = withFiber((fiber) => Effect.succeed(Spans.realSpan(Fibers.spanOf(fiber))))
 
 const open = (step: Step, message: messages.Start, span: Tracer.AnySpan | undefined): void => {
-  const { circumstances, self, state: { status } } = step
+  const { circumstances, self, state: { letter, status } } = step
   const { payload, version } = message
   if (status === "early") self.cancel("expire")
+  if (letter !== undefined) {
+    draftOf(self).rows.push(removal("dead_letters", letter))
+    step.set({ letter: undefined })
+  }
   step.set({ version, edition, startedAt: circumstances.now, payloadHash: hashed(payload) })
   // a late request of an earlier execution with this id must not find its number again, so the runs count from the time
   step.set({ run: Math.floor(circumstances.now) })
@@ -73,9 +86,9 @@ const open = (step: Step, message: messages.Start, span: Tracer.AnySpan | undefi
 export const start = (step: Step, message: messages.Start): messages.Summary | Effect.Effect<messages.Summary> => {
   const { circumstances: { env, mode }, state: { status } } = step
   const isTraced = mode.forOperators(env.settings.tracing) === true
-  const { parent, payload } = message
+  const { parent } = message
   if (message.edition !== edition) throw new Error(`the execution was not started: ${otherEdition(message.edition)}`)
-  const isNew = status === "absent" || status === "early"
+  const isNew = (status === "absent" || status === "early") && !step.isOver
   if (isNew && !isTraced && parent === null) {
     open(step, message, undefined)
     return step.summaryWith("")
@@ -83,12 +96,45 @@ export const start = (step: Step, message: messages.Start): messages.Summary | E
   return Effect.gen(function*() {
     if (isNew) open(step, message, isTraced ? yield* currentSpan : undefined)
     const summary = yield* step.summary
-    if (parent !== null) yield* step.link(parent)
-    const { payloadHash } = step.state
-    return payloadHash === undefined || payloadHash === hashed(payload)
-      ? summary
-      : { ...summary, hasOtherPayload: true }
+    const firstPayload = isNew ? undefined : yield* otherPayload(step, message)
+    if (firstPayload === undefined) {
+      if (parent !== null) yield* step.link(parent)
+      return summary
+    }
+    if (isSent(step)) refuseStart(step, message)
+    return { ...summary, firstPayload }
   })
+}
+
+/** True if nobody gets the answer of the step. */
+const isSent = ({ self }: Step): boolean => draftOf(self).input.source === "send"
+
+/** Returns the digest of the first payload, if that of this start differs. */
+const otherPayload = Effect.fnUntraced(function*(step: Step, { payload, version }: messages.Start) {
+  const { circumstances: { engine, env }, state: { payloadHash, workflow } } = step
+  if (payloadHash === hashed(payload)) return undefined
+  const json: unknown = JSON.parse(payload)
+  const first = yield* step.payloadDigest()
+  if (digestOf(json) === first) return undefined
+
+  // a host takes the starts that have waited for it before the layers of its workflows are built
+  const grace = engine.graceAt(env.tasks.now(), 0)
+  if (grace > 0 && isSent(step) && !engine.hasRegistered(workflow)) {
+    yield* Effect.raceFirst(engine.awaitChange(workflow, version, undefined), Durations.sleep(grace))
+  }
+  const found = engine.find(workflow, version)
+  if (found === undefined) return first
+  const isSame = isSamePayload(found.workflow.payloadSchema, json, first)
+  return (yield* Effect.provide(isSame, found.context)) ? undefined : first
+})
+
+/** A parent may not wait for its child, so its start becomes a dead letter too. A crash would hold up the sender's later messages. */
+const refuseStart = ({ self, state }: Step, message: messages.Start): void => {
+  const { parent, payload } = message
+  const subject = subjectOf(self.id, state.key ?? keyIn(self.id, payload))
+  const cause = refusedStart + otherPayloadOf(subject, "idempotency key")
+  addDeadLetter(self, message, cause)
+  if (parent !== null) self.send(Execution, parent, new ChildEnded({ child: self.id, exit: defectExit(cause) }))
 }
 
 export const look = ({ circumstances, state: { incarnation, length }, summary }: Step) =>
@@ -118,11 +164,18 @@ const refuse = Effect.fnUntraced(function*(name: string, reason: string) {
   return reason
 })
 
+/** True if it has begun to wait for a signal before this host has taken it over. Its code may have changed since. */
+const isInherited = ({ circumstances: { env, mode, now }, self, state }: Step): boolean => {
+  const since = mode.forOperators(awaitedSince(state))
+  return since !== undefined && since < now - (env.tasks.now() - draftOf(self).actor.epoch.openedAt)
+}
+
 export const signal = Effect.fnUntraced(function*(step: Step, message: messages.Signal) {
   const { edition: theirs = edition, exit, name } = message
   if (theirs !== edition && step.state.version === 0) return yield* refuse(name, otherEdition(theirs))
   const [key, entry] = [keys.deferred(name), entryOf("signal", { name, value: exit })]
-  if (hasEnded(step.state.status) || (yield* step.isSettled(key))) return null
+  // the result of an item belongs to an execution that has been deleted, and not to the next one
+  if (step.isOver || (isItem(key) && !step.isOpen) || (yield* step.isSettled(key))) return null
   const refusal = step.state.waits.includes(key) ? null : refusalOf(step, sizeOf(entry))
   if (refusal !== null) return yield* refuse(name, refusal)
   if (step.state.status === "absent") {
@@ -131,16 +184,17 @@ export const signal = Effect.fnUntraced(function*(step: Step, message: messages.
   }
   count(step, entry)
   step.arrive(key, entry)
+  // it may be the new name of a deferred, which only a run can find out
+  if (step.state.job === 0 && isSignal(key) && isInherited(step)) step.wake()
   return null
 })
 
-/** Lets a parent that ends go, if other parents still need the execution. Returns false if none does. */
-const hasOtherParents = Effect.fnUntraced(function*({ self }: Step, parent: string | undefined) {
+/** Lets a parent that ends go. Returns false if the execution ends with it: it belongs to that parent, and no other needs it. */
+const outlivesParent = Effect.fnUntraced(function*({ self }: Step, parent: string | undefined) {
   if (parent === undefined) return false
   const { parents } = self.collections
-  const isLinked = Option.isSome(yield* parents.get(hashed(parent)))
-  if ((yield* parents.size) <= Number(isLinked)) return false
-  if (!isLinked) return true
+  if (Option.isNone(yield* parents.get(hashed(parent)))) return true
+  if ((yield* parents.size) === 1) return false
   parents.remove(hashed(parent))
   self.send(Execution, parent, new ChildEnded({ child: self.id, exit: interruptedExit }))
   return true
@@ -148,7 +202,7 @@ const hasOtherParents = Effect.fnUntraced(function*({ self }: Step, parent: stri
 
 export const interrupt = Effect.fnUntraced(function*(step: Step, { isUnsafe, parent }: messages.Interrupt) {
   const { isActive, isInterrupted, status } = step.state
-  if (!step.isOpen || (isInterrupted && !(isUnsafe && isActive)) || (yield* hasOtherParents(step, parent))) {
+  if (!step.isOpen || (isInterrupted && !(isUnsafe && isActive)) || (yield* outlivesParent(step, parent))) {
     return status
   }
   step.append(entryOf("interrupt", { number: Number(isActive && !isUnsafe) }))
@@ -160,7 +214,7 @@ export const interrupt = Effect.fnUntraced(function*(step: Step, { isUnsafe, par
 
 export const terminate = Effect.fnUntraced(function*(step: Step, { parent }: messages.Terminate) {
   const { length, status } = step.state
-  if (!step.isOpen || (yield* hasOtherParents(step, parent))) return status
+  if (!step.isOpen || (yield* outlivesParent(step, parent))) return status
   step.self.cancelJob("run")
   yield* step.cascade({ after: "", before: length, terminates: true })
   yield* step.end("terminated", interruptedExit, "")
@@ -204,7 +258,24 @@ export const fire = Effect.fnUntraced(function*(step: Step, { name }: messages.F
 })
 
 /** A start cancels this reminder, so it fires only for early signals, or at the end of the retention. */
-export const expire = (step: Step): void => step.self.delete()
+export const expire = (step: Step): Effect.Effect<void> | void => {
+  const { circumstances: { settings }, self, state: { status } } = step
+  if (status === "early" && settings.keepsSignals) return unclaimed(step)
+  if (!hasEnded(status) || !settings.keepsKeys) return self.delete()
+  return Effect.map(step.payloadDigest(), (digest) => {
+    const draft = draftOf(self)
+    draft.row = { ...draft.row, mark: textOfMark({ status, digest }) }
+    self.delete()
+  })
+}
+
+/** Shows the signals of an execution that has not started. Its start removes the dead letter. */
+export const unclaimed = (step: Step): void => {
+  const { self, state: { status } } = step
+  if (status !== "early") return
+  const cause = `${unclaimedSignals}A later start still gets them. To delete them, run ${purgeCommandOf(self.id)}`
+  step.set({ letter: addDeadLetter(self, new Unclaimed(), cause) })
+}
 
 export const tidy = (step: Step): Effect.Effect<void> =>
   hasEnded(step.state.status) ? Effect.flatMap(step.exit, (exit) => step.tidy(exit)) : Effect.void
@@ -223,9 +294,12 @@ export const begin = (step: Step, { incarnation, job }: messages.Begin) => {
   if (state.job !== job) return Effect.succeed(null)
   const own = { run: state.run + 1, incarnation: state.incarnation || incarnation }
   step.set({ ...own, write: 0, status: "running", detail: "", isActive: true, attempting: "" })
+  // the code of a model does not change
+  const waits = step.circumstances.mode.forOperators(state.waits.filter(isSignal))
+  const earlier = { wasLost: state.isActive, hasWaited: state.waits.length > 0, waits }
   return Effect.map(
     step.page(state.bytes <= maxBeginBytes ? 0 : state.length),
-    (page) => ({ ...own, wasLost: state.isActive, hasWaited: state.waits.length > 0, page, key, trace, startedAt })
+    (page) => ({ ...own, ...earlier, page, key, trace, startedAt })
   )
 }
 

@@ -48,8 +48,8 @@ export const amend = Effect.fnUntraced(function*(step: Step, message: Amend) {
 })
 
 export const join = (step: Step, { parent }: Join): Effect.Effect<void> => {
-  const { self, state: { status } } = step
-  if (step.isOpen || hasEnded(status)) return step.link(parent)
+  const { self } = step
+  if (step.isOpen || step.isOver) return step.link(parent)
   const exit = defectExit(`the execution ${self.id} no longer exists: its retention has ended, or it was purged`)
   return Effect.sync(() => self.send(Execution, parent, new ChildEnded({ child: self.id, exit })))
 }

@@ -7,13 +7,14 @@ import type { Repair } from "../../../actors/internal/attachments.js"
 import type { Node } from "../../../actors/internal/node.js"
 import { receiverOf } from "../../../actors/internal/operations/guards.js"
 import { hasEnded, typeName } from "../execution/data.js"
+import { mayBeDiscarded } from "../execution/letters.js"
 import { conflict, findStored, nameIn, subjectOf } from "./stored.js"
 
 /** Returns why a repair must not be made. */
 const obstacleTo = (node: Node, repair: Repair) =>
   Effect.gen(function*() {
     const actor = repair.action === "discard" ? yield* receiverOf(node, repair.key) : repair
-    if (actor?.type !== typeName) return undefined
+    if (actor?.type !== typeName || ("cause" in actor && mayBeDiscarded(String(actor.cause)))) return undefined
     const name = nameIn(actor.id)
     const subject = subjectOf(name)
     if (repair.action === "discard") {

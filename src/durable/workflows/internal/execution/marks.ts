@@ -1,0 +1,21 @@
+/**
+ * What stays of an execution after the default retention, so that its key never runs again: a digit for its ending, and the digest
+ * of its payload. A mark is a field of the row of the deleted actor, and then of its tombstone, so it arrives with the actor's wake.
+ */
+import { endings, type Status, typeName } from "./data.js"
+
+export interface Mark {
+  readonly status: Status
+  readonly digest: string
+}
+
+export const textOfMark = ({ digest, status }: Mark): string => endings.findIndex((one) => one === status) + digest
+
+export const markOf = (text: string): Mark => ({ status: endings[Number(text[0])]!, digest: text.slice(1) })
+
+export const purgeCommandOf = (actorId: string): string =>
+  `\`synod actors purge ${typeName} ${JSON.stringify(actorId)}\``
+
+export const lostResultOf = (actorId: string, { status }: Mark): string =>
+  `the execution ${actorId} has ended as ${status}, and its result was deleted after the retention. It does not run ` +
+  `again. To use its idempotency key for a new execution, purge it with ${purgeCommandOf(actorId)}`
