@@ -23,9 +23,16 @@ const fatalIn = (cause: Cause.Cause<unknown>): Error | undefined =>
 
 export const servicesOf = (own: QueueStore): Context.Context<Services> => {
   const store = PersistedQueueStore.of({
-    offer: ({ deduplicate, delay = Duration.zero, element, id, name }) =>
+    offer: ({ deduplicate, delay = Duration.zero, element, id, isCustomId, name }) =>
       Effect.mapError(
-        own.offer({ name, id, element, delay: Duration.toMillis(delay), reopens: deduplicate === "untilExecuted" }),
+        own.offer({
+          name,
+          id,
+          isCustomId,
+          element,
+          delay: Duration.toMillis(delay),
+          reopens: deduplicate === "untilExecuted"
+        }),
         errorOf
       ),
     take: ({ maxAttempts, name, retryDelay }) =>
@@ -46,6 +53,7 @@ export const servicesOf = (own: QueueStore): Context.Context<Services> => {
     make: (options) =>
       Effect.zipWith(plain.make(options), Effect.context<never>(), (queue, home) => ({
         ...queue,
+        offer: (...given) => own.withSchema(queue.offer(...given), options.schema),
         take: (f, ...rest) => Effect.andThen(own.enter(home), queue.take((...item) => own.watch(f(...item)), ...rest))
       }))
   })

@@ -18,8 +18,8 @@ const retryDelay = (attempt: number) => Effect.succeed(Math.min(1_000 * 2 ** (at
 
 export const servicesOf = (own: QueueStore): Context.Context<Services> => {
   const store = PersistedQueueStore.of({
-    offer: ({ element, id, name }) =>
-      Effect.mapError(own.offer({ name, id, element, delay: 0, reopens: false }), errorOf),
+    offer: ({ element, id, isCustomId, name }) =>
+      Effect.mapError(own.offer({ name, id, isCustomId, element, delay: 0, reopens: false }), errorOf),
     take: ({ maxAttempts, name }) =>
       Effect.mapBoth(own.take({ name, maxAttempts, retryDelay }), {
         onFailure: errorOf,
@@ -31,6 +31,7 @@ export const servicesOf = (own: QueueStore): Context.Context<Services> => {
     make: (options) =>
       Effect.zipWith(plain.make(options), Effect.context<never>(), (queue, home) => ({
         ...queue,
+        offer: (...given) => own.withSchema(queue.offer(...given), options.schema),
         take: (f, ...rest) => Effect.zipRight(own.enter(home), queue.take((...item) => own.watch(f(...item)), ...rest))
       }))
   })

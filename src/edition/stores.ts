@@ -7,6 +7,8 @@ import type * as Scope from "effect/Scope"
 export interface OfferOptions {
   readonly name: string
   readonly id: string
+  /** False if Effect has generated the id. */
+  readonly isCustomId: boolean
   readonly element: unknown
   readonly delay: number
   /** Whether the id of an item that has ended is free again. */
@@ -23,6 +25,8 @@ export interface TakeOptions {
 
 export interface QueueStore {
   offer(options: OfferOptions): Effect.Effect<void, Error>
+  /** Surrounds an offer to a queue whose items have this Schema. */
+  withSchema<A, E, R>(offer: Effect.Effect<A, E, R>, schema: unknown): Effect.Effect<A, E, R>
   /** Runs before each `take`, with the Scope of the worker itself. `home` has the services with which its queue was made. */
   enter(home: Context.Context<never>): Effect.Effect<void>
   /** The exit of the Scope is that of the attempt. The first attempt has the number 1. */

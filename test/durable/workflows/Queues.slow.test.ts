@@ -108,10 +108,10 @@ story("a replay offers no finished item again, and a later execution with the sa
 story("an id is taken once within the retention, after which nothing of it is left", function*({ host, keys }) {
   const a = yield* host("a", [], queues({ retention: 5_000 }))
   const [, , first, , , second] = yield* a.run(
-    Effect.all([offer("x"), offer("again", "x"), take(), offer("again", "x"), offer("y"), take()])
+    Effect.all([offer("x"), offer("x"), take(), offer("x"), offer("y"), take()])
   )
   expect([first, second]).toEqual(["x", "y"])
-  yield* a.run(Effect.all([offer("z"), Effect.flip(take(Effect.fail)), Effect.flip(take(Effect.fail))]))
+  yield* a.run(Effect.all([offer("z"), take()]))
   yield* Effect.sleep(7_000)
   expect(yield* keys("reminders")).toEqual([])
   expect(yield* a.run(Effect.zipRight(offer("later", "z"), take()))).toBe("later")

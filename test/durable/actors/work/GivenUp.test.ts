@@ -38,13 +38,16 @@ story("a retry gives an item all its attempts again, also in a full queue", func
   expect(yield* a.run(Effect.all([take(), take(), deadLetters]))).toEqual(["ann", "bob", []])
 })
 
-story("a discarded item stays away, and any other dead letter ends with the retention", function*({ host, keys }) {
+story("a discarded item stays away, and any other dead letter outlasts the retention", function*({ host, keys }) {
   const a = yield* host("a", [], queues({ retention: 60_000 }))
   yield* a.run(Effect.all([giveUp("ann"), giveUp("bob")]))
   yield* a.run(Effect.flatMap(deadLetters, ([{ key }]) => DurableActors.discard(key)))
   yield* a.run(Effect.all([offer("eve"), take(), Effect.sleep(5_000)]))
   expect(yield* a.run(deadLetters)).toHaveLength(1)
   yield* Effect.sleep(60_000)
+  yield* a.run(Effect.flatMap(deadLetters, ([{ key }]) => DurableActors.resend(key)))
+  expect(yield* a.run(take())).toBe("bob")
+  yield* Effect.sleep(65_000)
   expect([yield* keys("dead_letters"), yield* keys("reminders")]).toEqual([[], []])
 })
 

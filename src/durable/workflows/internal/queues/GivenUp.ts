@@ -1,6 +1,7 @@
 /**
  * The items that a queue has given up. Each has a row in `failed` until its retention ends. If no execution gets its failure, it also
- * has a dead letter, through which operators count, list, retry and discard it. Its message is `RetryItem`.
+ * has a dead letter, through which operators count, list, retry and discard it. Its message is `RetryItem`. The retention
+ * does not end while that dead letter is there.
  *
  * Synod 0.6.0 and 0.7.0 wrote no dead letters. The state counts the rows of `failed`, which they did not, so another size shows
  * that a queue has such rows. A review then goes through the rows, and adds the missing ones.
@@ -10,6 +11,7 @@ import * as Option from "effect/Option"
 import { removal } from "../../../actors/internal/partition/Epoch.js"
 import { draftOf } from "../../../actors/internal/step/self.js"
 import { queuePrefix } from "../execution/data.js"
+import { addDeadLetter } from "../execution/letters.js"
 import { maxValueBytesOf } from "../settings.js"
 import { Due, type Failure, RetryItem, type Self, type State } from "./declaration.js"
 
@@ -36,6 +38,19 @@ export class GivenUp {
       if (letter !== undefined) draftOf(this.self).rows.push(removal("dead_letters", letter))
       failed.remove(key)
       this.setSize((this.step.state.failed ?? 0) - 1)
+    })
+  }
+
+  /** Returns whether an item has a dead letter, or has still to get one from a review. */
+  awaitsOperator(key: string): Effect.Effect<boolean> {
+    const { env, partition } = draftOf(this.self).actor.epoch
+    return Effect.flatMap(this.self.collections.failed.get(key), (found) => {
+      const reads = env.tasks.mode.outside(env.reads)
+      if (Option.isNone(found) || reads === undefined) return Effect.succeed(false)
+      const { letter } = found.value
+      if (letter === undefined) return Effect.succeed(!this.self.id.startsWith(queuePrefix))
+      const read = reads.patient.get([{ table: "dead_letters", partition, key: letter }])
+      return Effect.map(Effect.orDie(read), ([row]) => row !== undefined) // a patient read does not fail
     })
   }
 
@@ -73,15 +88,9 @@ export class GivenUp {
 
   /** Stores a dead letter. Its cause names the queue, so that `status` counts each queue apart. */
   private withLetter(key: string, failure: Failure): Failure {
-    const { actor: { epoch, id, type }, rows } = draftOf(this.self)
-    const message = type.write(
-      "message",
-      RetryItem._tag,
-      new RetryItem({ key, id: failure.id, element: failure.element })
-    )
-    const cause = `the queue ${JSON.stringify(id)} gave an item up: ${failure.cause}`
-    const row = epoch.deadLetter({ type: type.name, id, message, isJob: false, origin: epoch.env.unique(), cause })
-    rows.push(row)
-    return { ...failure, letter: row.key }
+    const { self } = this
+    const cause = `the queue ${JSON.stringify(self.id)} gave an item up: ${failure.cause}`
+    const letter = addDeadLetter(self, new RetryItem({ key, id: failure.id, element: failure.element }), cause)
+    return { ...failure, letter }
   }
 }

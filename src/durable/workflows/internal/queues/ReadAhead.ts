@@ -22,7 +22,7 @@ export class ReadAhead {
   /** Reads the rows for a message about one item. Only an offer needs the element. */
   forMessage(key: string, isOffer: boolean): Effect.Effect<unknown> {
     const { actor: { mailbox }, changes: { rows } } = this
-    const own = this.unknownRows(key, isOffer)
+    const own = this.unknownRows(key, isOffer, isOffer)
     if (own.length === 0) return Effect.void
     const next = mailbox.peek(Math.min(4 * maxItems, rows.roomFor([]))).flatMap((item) => this.rowsFor(item))
     return rows.read([...own, ...next].slice(0, 3 * maxItems))
@@ -48,17 +48,18 @@ export class ReadAhead {
     if (message?.format !== type.format || message.tag === "Take") return []
     const [decoded] = readable(() => type.read("message", message, undefined))
     if (!hasProperty(decoded, "key") || typeof decoded.key !== "string") return []
-    return this.unknownRows(decoded.key, message.tag === "Offer")
+    return this.unknownRows(decoded.key, message.tag === "Offer", message.tag === "Offer")
   }
 
-  /** The item, the name of its reminder, and its element. */
-  private unknownRows(key: string, hasElement: boolean): ReadonlyArray<string> {
+  /** The item, the name of its reminder, its element and its mark. */
+  private unknownRows(key: string, hasElement: boolean, hasMark = false): ReadonlyArray<string> {
     const { changes } = this
     const sortKey = sortKeyOf(key, "the key of an item")
     return [
       changes.of("items").unknownRow(sortKey),
       changes.of(reminderNames).unknownRow(part(`:${key}`)),
-      hasElement ? changes.of("elements").unknownRow(sortKey) : undefined
+      hasElement ? changes.of("elements").unknownRow(sortKey) : undefined,
+      hasMark ? changes.of("marks").unknownRow(sortKey) : undefined
     ].filter((row) => row !== undefined)
   }
 }

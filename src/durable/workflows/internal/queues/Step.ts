@@ -3,6 +3,8 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { safe, safeLines } from "../../../../core/internal/safeText.js"
 import { briefOf } from "../../../actors/internal/errors.js"
+import { generationPrefix } from "../../../actors/internal/rows/rowKeys.js"
+import { sortKeyOf } from "../../../actors/internal/rows/sortKeys.js"
 import { draftOf } from "../../../actors/internal/step/self.js"
 import { queuePrefix } from "../execution/data.js"
 import { Execution, ItemTroubled, Signal } from "../execution/declaration.js"
@@ -26,8 +28,14 @@ import { cleared, isSuspect, maxLosses, renewed, Suspects, withLoss } from "./Su
 
 const hasEnded = ({ status }: Item): boolean => status === "done" || status === "failed"
 
+const answerToRepetition = (first: string | undefined, digest: string | undefined): true | string =>
+  first === undefined || digest === undefined || first === digest ? true : first
+
 /** The item of an execution that holds on defects is never given up, and waits at most this long for its next attempt. */
 const maxHeldMillis = 60_000
+
+/** A queue checks at most this often whether the dead letter of an item has been discarded. */
+const minReviewMillis = 60_000
 
 /** The reminder that wakes the workers when a paused store is resumed, because none fires until then. No item has this key. */
 const resumeKey = "resume"
@@ -47,13 +55,15 @@ export class Step {
     this.givenUp = new GivenUp(self, this)
   }
 
-  offer({ delay, element, id, key, reopens, waiter }: Offer): Effect.Effect<boolean> {
+  offer({ delay, digest, element, id, key, reopens, waiter }: Offer): Effect.Effect<boolean | string> {
     return Effect.gen(this, function*() {
       const known = yield* this.load(key, true)
-      if (known !== undefined && !(reopens && hasEnded(known))) return true
+      if (known !== undefined && !(reopens && hasEnded(known))) return answerToRepetition(known.digest, digest)
+      const mark = digest === undefined || reopens ? Option.none() : yield* this.self.collections.marks.get(key)
+      if (Option.isSome(mark)) return answerToRepetition(mark.value, digest)
       if (this.state.unfinished >= this.settings.maxItems) return false
       if (known !== undefined) yield* this.reopen(key)
-      yield* this.add({ delay, element, id, key, waiter }, this.next())
+      yield* this.add({ delay, digest, element, id, key, waiter }, this.next())
       return true
     })
   }
@@ -67,7 +77,10 @@ export class Step {
       const known = yield* this.load(key, true)
       if (known !== undefined && known.status !== "failed") return
       yield* this.reopen(key)
-      yield* this.add({ delay: 0, element, id, key, waiter: null }, known?.position ?? this.next())
+      yield* this.add(
+        { delay: 0, digest: known?.digest, element, id, key, waiter: null },
+        known?.position ?? this.next()
+      )
     })
   }
 
@@ -78,10 +91,10 @@ export class Step {
   }
 
   private add(
-    { delay, element, id, key, waiter }: Pick<Offer, "delay" | "element" | "id" | "key" | "waiter">,
+    { delay, digest, element, id, key, waiter }: Pick<Offer, "delay" | "digest" | "element" | "id" | "key" | "waiter">,
     position: number
   ): Effect.Effect<void> {
-    const item: Item = { id, status: "delayed", position, lease: 0, attempts: 0, maxAttempts: 0, waiter }
+    const item: Item = { id, status: "delayed", position, lease: 0, attempts: 0, maxAttempts: 0, waiter, digest }
     this.self.collections.elements.set(key, element)
     this.state = { ...this.state, unfinished: this.state.unfinished + 1 }
     return delay > 0 ? Effect.sync(() => this.keep(key, item, delay)) : this.makeReady(key, item)
@@ -109,6 +122,8 @@ export class Step {
           id: item.id,
           attempt,
           waiter: item.waiter,
+          position: item.position,
+          row: this.rowOf(key),
           element: Option.getOrThrow(yield* elements.get(key))
         },
         event
@@ -154,10 +169,7 @@ export class Step {
     if (key.startsWith(reviewPrefix)) return this.givenUp.review(key.slice(reviewPrefix.length))
     return this.change(key, (item) => {
       if (item === undefined) return Effect.void
-      if (hasEnded(item)) {
-        this.self.collections.items.remove(key)
-        return item.status === "failed" ? this.givenUp.remove(key) : Effect.void
-      }
+      if (hasEnded(item)) return this.expire(key, item)
       if (item.status !== "leased") return this.resume(key, item)
       return item.isWithdrawn === true ? this.drop(key, item) : this.lose(key, withLoss(item))
     })
@@ -177,6 +189,28 @@ export class Step {
         }
         return item?.status === "leased"
       }))
+  }
+
+  /** Ends the retention of an item. One that was given up stays for as long as its dead letter. */
+  private expire(key: string, item: Item): Effect.Effect<void> {
+    const { self: { collections: { items, marks } }, settings } = this
+    return Effect.gen(this, function*() {
+      if (item.status === "failed") {
+        if (yield* this.givenUp.awaitsOperator(key)) {
+          return this.keep(key, item, Math.max(settings.retention, minReviewMillis))
+        }
+        yield* this.givenUp.remove(key)
+      }
+      items.remove(key)
+      if (settings.keepsIds && item.digest !== undefined) marks.set(key, item.digest)
+    })
+  }
+
+  /** Returns the key of the row of an item. A model has other rows than its replay. */
+  private rowOf(key: string): string | undefined {
+    const { actor: { epoch: { env } }, before: { collections } } = draftOf(this.self)
+    const head = env.tasks.mode.outside(collections)?.find(({ name }) => name === "items")
+    return head && generationPrefix(head.generation) + sortKeyOf(key, "the key of an item")
   }
 
   /** A change of a suspect may free a place on trial, and a new suspect asks for one. */

@@ -24,6 +24,7 @@ import { persistently } from "../retries.js"
 import { RetryWatch } from "../RetryWatch.js"
 import { ask } from "./calls.js"
 import { type Lease, Renew } from "./declaration.js"
+import { originOfItem } from "./origin.js"
 import { isWanted } from "./owners.js"
 import { stopNotice } from "./Suspects.js"
 
@@ -129,7 +130,7 @@ export class Work implements Running {
       if (count >= stuckFailures) this.failure = `keeps failing: ${briefOf(error)}`
       tasks.warn(`retries ${id}`, `${this.describe()} has failed, and is retried: ${detailOfCause(Cause.fail(error))}`)
     })
-    const watched = observed(Effect.provideService(effect, CurrentItem, this), {
+    const watched = observed(Effect.provideService(this.withKeys(effect), CurrentItem, this), {
       hasSpan: () => true,
       onFailure,
       onOperation
@@ -141,6 +142,18 @@ export class Work implements Running {
       queue: id,
       itemId,
       ...waiter !== null && { workflow: workflowIn(waiter.execution), executionId: executionIdIn(waiter.execution) }
+    })
+  }
+
+  /** Gives its calls of actors automatic keys. A take inside a handler is a part of that step, and has the keys of the step. */
+  private withKeys<A, E, R>(work: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+    return Effect.flatMap(Effect.serviceOption(CurrentOrigin), (outer) => {
+      if (Option.exists(outer, ({ isEnded, isOfStep }) => isOfStep && !isEnded)) return work
+      const origin = originOfItem(this.queue, this.item)
+      const end = Effect.sync(() => {
+        origin.isEnded = true
+      })
+      return Effect.ensuring(Effect.provideService(origin.enter(work), CurrentOrigin, origin), end)
     })
   }
 

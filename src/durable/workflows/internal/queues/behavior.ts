@@ -13,7 +13,7 @@ import { queuePrefix } from "../execution/data.js"
 import { notifyNeighbours } from "../neighbours.js"
 import { Queue, type Self, type State } from "./declaration.js"
 import { listItems } from "./listing.js"
-import { offer } from "./offers.js"
+import { offer, withSchema } from "./offers.js"
 import { ReadAhead } from "./ReadAhead.js"
 import type { Settings } from "./settings.js"
 import { Step } from "./Step.js"
@@ -79,6 +79,7 @@ export const behaviorOf = (settings: Settings) => {
       const workers = new Workers(settings)
       const services = servicesOf({
         offer: (options) => Effect.flatMap(ground.node, (node) => offer(node, options)),
+        withSchema,
         enter: (home) => Effect.flatMap(ground.node, (node) => workers.enter(node, home)),
         take: (options) => Effect.flatMap(ground.node, (node) => workers.take(node, options)),
         watch: (work) => workers.watch(work)

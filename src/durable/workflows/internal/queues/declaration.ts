@@ -1,7 +1,7 @@
 /**
  * The type of actors that has one actor for each queue. An item that is not ready has one reminder, so no handler reads a clock.
  *
- *     Offer -> delayed -Due-> ready -Take-> leased -Settle-> done or failed -Due-> (deleted)
+ *     Offer -> delayed -Due-> ready -Take-> leased -Settle-> done or failed -Due-> deleted, or only a mark
  *
  * A leased item is delayed after a failure, and is ready again when its lease ends or its worker is interrupted. One that keeps
  * losing its worker is delayed until its turn (see `Suspects`).
@@ -32,17 +32,40 @@ const Item = Schema.Struct({
   /** How often its last lease was renewed, if that has followed a loss. It measures how long the attempt has run. */
   renewals: Schema.optional(Int),
   /** The most `renewals` of an attempt that was lost. */
-  mostRenewals: Schema.optional(Int)
+  mostRenewals: Schema.optional(Int),
+  /** That of its payload, if the application has chosen its id. */
+  digest: Schema.optional(Text)
 })
 export type Item = typeof Item.Type
 
-const Lease = Schema.Struct({ key: Text, lease: Int, id: Text, attempt: Int, element: Text, waiter: Waiter })
+const Lease = Schema.Struct({
+  key: Text,
+  lease: Int,
+  id: Text,
+  attempt: Int,
+  element: Text,
+  waiter: Waiter,
+  /** These two tell it from any other item with its id. `row` is the key of its row in the store. */
+  position: Schema.optional(Int),
+  row: Schema.optional(Text)
+})
 export type Lease = typeof Lease.Type
 
-/** `key` is a hash that stands for the id. It answers with false if the queue is full. */
+/**
+ * `key` is a hash that stands for the id. It answers with false if the queue is full, and with the digest of the first payload if
+ * the id has another one.
+ */
 export class Offer extends Request("Offer", {
-  payload: { key: Text, id: Text, element: Text, delay: Num, reopens: Flag, waiter: Waiter },
-  success: Flag
+  payload: {
+    key: Text,
+    id: Text,
+    element: Text,
+    delay: Num,
+    reopens: Flag,
+    waiter: Waiter,
+    digest: Schema.optional(Text)
+  },
+  success: Schema.Union(Flag, Text)
 }) {}
 /** If no item is ready, the next one comes with an event after `event`. */
 const Taken = Schema.Struct({ taken: Schema.NullOr(Lease), event: Num })
@@ -94,7 +117,9 @@ export const Queue = make("WorkflowQueue", {
     elements: map(Text, Text),
     /** The keys of the ready items, by their positions. */
     ready: map(Int, Text),
-    failed: map(Text, Failure)
+    failed: map(Text, Failure),
+    /** The digests of the items whose retention has ended, and whose ids must never be taken again. */
+    marks: map(Text, Text)
   },
   events: Schema.Literal("ready"),
   keptEvents: 1

@@ -1,6 +1,7 @@
 /** Adds an item to a queue. `DurableQueue.process` does that in the body of a workflow, and so again in each replay. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
 import { withFiber } from "../../../../actor/internal/fiber.js"
 import type { OfferOptions } from "../../../../edition/stores.js"
 import { CaptureDefects, isInterruptible } from "../../../../edition/Workflows.js"
@@ -11,6 +12,7 @@ import { hashed } from "../../../actors/internal/rows/rowKeys.js"
 import { keys, queuePrefix } from "../execution/data.js"
 import { jsonWithin } from "../exits.js"
 import { inBody } from "../methods.js"
+import { digestOf, isSamePayload, otherPayloadOf } from "../payloads.js"
 import { persistently } from "../retries.js"
 import { nested } from "../run/operations.js"
 import { sceneOf } from "../run/Run.js"
@@ -19,17 +21,38 @@ import { ask } from "./calls.js"
 import { Offer, Queue, Withdraw } from "./declaration.js"
 import { uniqueIdOf } from "./owners.js"
 
+/** The Schema of the items of the queue to which a fiber offers. Effect gives a store only the encoded item. */
+class ItemSchema extends Context.Tag("synod/ActorQueues/Schema")<ItemSchema, unknown>() {}
+
+export const withSchema = <A, E, R>(effect: Effect.Effect<A, E, R>, schema: unknown): Effect.Effect<A, E, R> =>
+  Effect.provideService(effect, ItemSchema, schema)
+
+/** Dies unless an item differs from the first one with its id only by fields that its Schema has got since. */
+const expectSame = Effect.fnUntraced(function*({ id, name }: OfferOptions, json: unknown, firstDigest: string) {
+  const schema = yield* Effect.serviceOption(ItemSchema)
+  if (Option.isSome(schema) && (yield* isSamePayload(schema.value, json, firstDigest))) return true
+  const subject = `the item ${JSON.stringify(id)} of the queue ${JSON.stringify(name)}`
+  return yield* Effect.die(new Error(`an offer was refused, because ${otherPayloadOf(subject, "id")}`))
+})
+
 /** An item that cannot be stored is a defect, because `DurableQueue` would repeat a failure without end. */
 const send = (node: Node, options: OfferOptions, key: string, waiter: Offer["waiter"]) =>
   Effect.suspend(() => {
-    const { delay, element: value, id, name, reopens } = options
+    const { delay, element: value, id, isCustomId, name, reopens } = options
     let element: string
     try {
       element = jsonWithin({ value }, maxValueBytesOf(node.env))
     } catch (error) {
       return Effect.die(new Error(`an item of the queue ${name} cannot be stored as JSON: ${briefOf(error)}`))
     }
-    return ask(targetOf(node, Queue, name), new Offer({ key: hashed(key), id, element, delay, reopens, waiter }))
+    // the history of its execution remembers an item that has a waiter
+    const hasDigest = isCustomId && waiter === null
+    const { value: json }: { readonly value?: unknown } = hasDigest ? JSON.parse(element) : {}
+    const digest = hasDigest ? digestOf(json) : undefined
+    return Effect.flatMap(
+      ask(targetOf(node, Queue, name), new Offer({ key: hashed(key), id, element, delay, reopens, waiter, digest })),
+      (answer) => typeof answer === "string" ? expectSame(options, json, answer) : Effect.succeed(answer)
+    )
   })
 
 /** It begins as a child does: not during a replay, not in the check of a deploy, and not after an interruption. */

@@ -11,14 +11,20 @@ import { assertKnown } from "../../../actors/internal/stores/options.js"
 export interface Options {
   /** An item goes to another worker if its worker has not reached the queue for this time. Defaults to 30 seconds. */
   readonly lease?: Duration.DurationInput | undefined
-  /** How long a queue keeps the id of an item that has ended, and the content of one that it has given up. Defaults to 7 days. */
+  /**
+   * A queue forgets the id of an item this long after its end, and then takes that id again. By default it never forgets an id that
+   * you have chosen.
+   */
   readonly retention?: Duration.DurationInput | undefined
   /** A queue with this many unfinished items refuses further ones. Defaults to 100,000. */
   readonly maxItems?: number | undefined
 }
 
 /** Durations are in milliseconds. */
-export type Settings = Readonly<Record<keyof Options, number>>
+export interface Settings extends Readonly<Record<keyof Options, number>> {
+  /** True unless the user has set `retention`. */
+  readonly keepsIds: boolean
+}
 
 /** Throws a `RangeError` for an unknown or invalid option. */
 export const settingsOf = (options: Options): Settings => {
@@ -29,5 +35,5 @@ export const settingsOf = (options: Options): Settings => {
     if (Number.isFinite(value) && value >= 1) continue
     throw new RangeError(`queues: ${name} must be finite and at least 1, got ${value}`)
   }
-  return settings
+  return { ...settings, keepsIds: options.retention === undefined }
 }
