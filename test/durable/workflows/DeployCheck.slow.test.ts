@@ -81,6 +81,10 @@ story("unchanged code is safe wherever its executions stand, and the check does 
 })
 
 const changes = {
+  "a renamed deferred": [
+    ({ step }) => Effect.zipRight(step("two"), wait("renamed")),
+    /has the wait for the deferred "go", but the body now waits for the deferred "renamed"/
+  ],
   "a renamed activity": [({ step }) => step("new"), /has the activity "two", but the body now asks for .* "new"/],
   "a renamed activity in a branch": [({ step }) => together(["new", "more"], (name) => step(name)), /not asked for it/],
   "a body that now fails early": [() => Effect.fail("bug"), /now fails before it.*bug/],
@@ -121,8 +125,8 @@ story("an execution is diverted if the body no longer waits for its signal, and 
       return yield* last
     })
   yield* opened(office, release(wait("go")))
-  const causes = [[wait("renamed"), "waits for the deferred \"renamed\""], [Effect.fail("bug"), "fails there"]]
-  for (const [last, cause] of [...causes, [Effect.succeed("done"), "does not"]]) {
+  const causes = [[Effect.fail("bug"), "fails there"], [Effect.succeed("done"), "does not"]]
+  for (const [last, cause] of causes) {
     expect((yield* checked(office, release(last))).findings).toMatchObject([
       { kind: "diverted", cause: expect.stringContaining(`it waits for the deferred "go", but the body now ${cause}`) }
     ])
@@ -204,7 +208,7 @@ story("the check names the unfinished activities that have called actors", funct
   yield* opened(office, layer, ["a", "b", "silent", "retried"], { actors: [Notes] })
   expect((yield* checked(office, layer, {}, { actors: [Notes] })).message.split("\n")).toEqual([
     "Safe: 4 open, 4 passed, 0 blocked, 0 diverted, 0 unchecked",
-    expect.stringMatching(/safe only if .* same messages.* takes effect again/),
+    expect.stringMatching(/must send the same messages.* refused with KeyReused/),
     `the activity "again" of Job: 1 unfinished after calls of actors`,
     `the activity "hold" of Job: 2 unfinished after calls of actors`,
     "version 1 of Job: 4 open"

@@ -70,7 +70,9 @@ export class Replay implements Line {
     if (request instanceof Write) return Effect.succeed({ isExact: true, event: 0 })
     if (request instanceof Read) return Effect.succeed({ entries: [], length: run.history.length, event: 0 })
     if (request instanceof Block) return Effect.succeed(true)
-    if (request instanceof Rest) return run.turns.isReplaying ? Effect.succeed(true) : this.judge()
+    if (request instanceof Rest) {
+      return run.turns.isReplaying || request.status === "running" ? Effect.succeed(true) : this.judge()
+    }
     // the others come from the body, and are meant for other executions
     if (request instanceof Signal) return Effect.succeed(null)
     if (request instanceof Interrupt || request instanceof Resume) return Effect.succeed("running")
@@ -142,7 +144,7 @@ export class Replay implements Line {
       actorId,
       instance: instanceOf(registration.workflow, executionIdIn(actorId)),
       incarnation: state.incarnation,
-      earlier: { wasLost: state.isActive, hasWaited: state.waits.length > 0 },
+      earlier: { wasLost: state.isActive, hasWaited: state.waits.length > 0, waits: state.waits },
       now: env.tasks.now,
       isDry: true
     })

@@ -31,7 +31,7 @@ export interface CheckReport {
   readonly patches: ReadonlyArray<{ readonly workflow: string; readonly patch: string; readonly open: number }>
   /**
    * The unfinished activities that have called actors. They will run again with this release, and a message whose content it has
-   * changed is another call, which takes effect again. The check runs no activity, so it cannot see that.
+   * changed is refused with `KeyReused`. The check runs no activity, so it cannot see that.
    */
   readonly activities: ReadonlyArray<{ readonly workflow: string; readonly activity: string; readonly open: number }>
   /** The first `maxFindings` executions of each kind that have not passed. */
@@ -50,9 +50,8 @@ const maxNames = 1_000
 
 const kinds = ["blocked", "diverted", "unchecked"] as const
 
-const condition =
-  "the activities below will run again, and that is safe only if this release sends the same messages in " +
-  "them. A message with any other content is another call, and takes effect again. The check cannot see that"
+const condition = "the activities below will run again, and must send the same messages as before. A message with " +
+  "other content is refused with KeyReused. The check cannot see that"
 
 /** Counts the open executions for each value of some fields. */
 class Counts<A extends { readonly open: number }> {
