@@ -40,6 +40,7 @@
  */
 import { Persisted } from "@effect/cluster/ClusterSchema"
 import * as Entity from "@effect/cluster/Entity"
+import type * as Envelope from "@effect/cluster/Envelope"
 import { Sharding } from "@effect/cluster/Sharding"
 import * as Context from "effect/Context"
 import type * as Duration from "effect/Duration"
@@ -56,8 +57,10 @@ import { Occupy } from "../../services/effect-cluster/internal/occupancy.js"
 import type { AnyRpc } from "../../services/effect-cluster/internal/rpc.js"
 import { annotationsOf } from "../../services/effect-cluster/internal/rpc.js"
 import * as DurableActor from "./DurableActor.js"
-import type { DurableActors } from "./DurableActors.js"
+import { DurableActors } from "./DurableActors.js"
+import { targetOf } from "./internal/calls/calls.js"
 import { execute } from "./internal/durableEntity.js"
+import { keyOfRequest } from "./internal/entityKeys.js"
 
 /** The fields of a message. */
 type Fields<M> = {
@@ -104,6 +107,10 @@ const messagesOf = (requests: Iterable<string>, classes: ReadonlyArray<unknown>)
     if (found === undefined) throw new TypeError(`ActorEntity: the actor has no message ${JSON.stringify(tag)}`)
     return [tag, found]
   }))
+
+/** Returns the tags of the persisted requests. */
+const persistedOf = (requests: Iterable<AnyRpc>): ReadonlySet<string> =>
+  new Set([...requests].filter((rpc) => Context.get(annotationsOf(rpc), Persisted)).map(({ _tag }) => _tag))
 
 type Handler = (request: { readonly payload: unknown }) => Effect.Effect<unknown, unknown>
 
@@ -167,11 +174,7 @@ export const layer = <Type extends string, Rpcs extends AnyRpc, M extends Tagged
   const { mailboxCapacity = 1_024, maxIdleTime, supervision = Supervision.restart() } = options
   const mailbox = Mailbox.bounded(mailboxCapacity)
   const messages = messagesOf(entity.protocol.requests.keys(), behavior.messages)
-  const persisted = new Set(
-    Array.from(entity.protocol.requests.values()).filter((rpc) => Context.get(annotationsOf(rpc), Persisted)).map((
-      { _tag }
-    ) => _tag)
-  )
+  const persisted = persistedOf(entity.protocol.requests.values())
   const build = (stops: Map<string, Effect.Latch>) =>
     Effect.gen(function*() {
       // the package starts an idle entity again while it still stops, and `stopping` may save what `initial` loads
@@ -208,7 +211,8 @@ export const layer = <Type extends string, Rpcs extends AnyRpc, M extends Tagged
 /**
  * Registers an entity whose requests a durable actor with the same id handles. The state and the answer of a request are
  * one fenced commit. A request takes effect once, also if the cluster delivers it again or a former runner was paused.
- * That holds for the `keyLifetime` of `DurableActors.layer`, whose list must have the type.
+ * That holds for the `keyLifetime` of `DurableActors.layer`, whose list must have the type. The primary key of a persisted
+ * request is remembered like any idempotency key that you choose.
  *
  * The cluster places the entity, which passes its requests to the actor one at a time. The actor runs at the host that
  * owns its partition. While the store or that host cannot be reached, the request waits. If the handler crashes, the
@@ -243,19 +247,25 @@ export const layerDurable = <Type extends string, Rpcs extends AnyRpc, M extends
 ): Layer.Layer<never, never, Sharding | DurableActors | Needs<Rpcs>> => {
   const messages = messagesOf(entity.protocol.requests.keys(), type.declared.messages)
   const refOf = (id: string) => DurableActor.ref(type as unknown as DurableActor.Type<Tagged>, id)
-  const build = Effect.gen(function*() {
-    const ref = yield* refOf((yield* Entity.CurrentAddress).entityId)
-    const handlers = Object.fromEntries(Array.from(messages, ([tag, Message]) => [
-      tag,
-      ({ payload, requestId }: { readonly payload: unknown; readonly requestId: bigint }) =>
-        execute(ref, new Message(payload), requestId)
-    ]))
-    return handlers as unknown as Entity.HandlersFrom<Rpcs> // `Serves` has compared the types
-  })
+  const persisted = persistedOf(entity.protocol.requests.values())
+  const build = (startedAt: number) =>
+    Effect.gen(function*() {
+      const ref = yield* refOf((yield* Entity.CurrentAddress).entityId)
+      const target = targetOf(yield* DurableActors, type, ref.id)
+      const handlers = Object.fromEntries(Array.from(messages, ([tag, Message]) => [
+        tag,
+        (request: Envelope.Request<AnyRpc>) =>
+          Effect.flatMap(
+            keyOfRequest(target, request, persisted.has(tag), startedAt),
+            (key) => execute(ref, new Message(request.payload), key)
+          )
+      ]))
+      return handlers as unknown as Entity.HandlersFrom<Rpcs> // `Serves` has compared the types
+    })
   return Layer.scopedDiscard(Effect.gen(function*() {
     yield* refOf("") // a type that the node lacks is refused now, and not at the first request
     // calls that wait at the same time have no order
     const options = { mailboxCapacity, maxIdleTime, concurrency: 1, disableFatalDefects: true }
-    yield* (yield* Sharding).registerEntity(entity, build, options)
+    yield* (yield* Sharding).registerEntity(entity, build((yield* DurableActors).env.time.now()), options)
   }))
 }

@@ -76,6 +76,21 @@ describe("ActorEntity.layerDurable", () => {
       expect(yield* ann.Deposit({ amount: 1 })).toBe(11)
     })))
 
+  it.effect("a primary key counts once after the storage of the cluster has lost it", () =>
+    run(Effect.gen(function*() {
+      const rpc = Rpc.make("Deposit", { ...deposit, error: Schema.String, primaryKey: ({ amount }) => `${amount}` })
+      const Keyed = Entity.make("Account", [rpc.annotate(Persisted, true)])
+      const actors = yield* Layer.build(Layer.provide(DurableActors.layer([account]), ActorStore.layerMemory))
+      const application = Layer.provide(ActorEntity.layerDurable(Keyed, account), Layer.succeedContext(actors))
+      const answers = []
+      for (const amounts of [[5], [5, 1]]) {
+        const runner = yield* start(soleConsensus(), amounts.length, application)
+        const ann = (yield* runner.run(Keyed.client))("ann")
+        for (const amount of amounts) answers.push(yield* ann.Deposit({ amount }))
+      }
+      expect(answers).toEqual([5, 5, 6])
+    })))
+
   it.effect.each(["before", "after"] as const)(
     "a request counts once if its runner is paused %s the commit, and continues after the next runner has answered",
     (moment) =>
