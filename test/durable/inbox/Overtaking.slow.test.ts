@@ -5,7 +5,7 @@ import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { inTurn } from "synod/durable/inbox/internal/polls"
 import { interruptBody, startBody } from "synod/durable/inbox/internal/workflows"
 import { expect } from "vitest"
-import { notes, range, together } from "../actors/stage.js"
+import { deadLetters, notes, range, together } from "../actors/stage.js"
 import { body, finish, interrupt, Job, story } from "../workflows/office.js"
 import { Ledger, notesAfterDelivery, relayOf, row } from "./relay.js"
 import { makeTable } from "./table.js"
@@ -90,7 +90,16 @@ story("a direct execute follows the committed start and interruption", function*
   const start = yield* startBody(Job, { id: "a" })
   database.add(start.body, yield* interruptBody(Job, "a"), (yield* startBody(Pay, { cents: 1 })).body)
   expect([yield* a.run(finish()), log]).toEqual(["interrupted", []])
-  expect(yield* a.run(Pay.execute({ cents: 2 }))).toBe(1)
+  const refusal = yield* a.run(Effect.catchAllDefect(Pay.execute({ cents: 2 }), Effect.succeed))
+  expect([refusal.message, yield* a.run(Pay.execute({ cents: 1 }))]).toEqual([
+    expect.stringMatching(/another payload/),
+    1
+  ])
+
+  // the inbox has nobody to refuse
+  database.add((yield* startBody(Pay, { cents: 3 })).body)
+  yield* a.run(Pay.execute({ cents: 1 }))
+  expect(yield* a.run(deadLetters)).toMatchObject([{ cause: expect.stringMatching(/another payload/) }])
 })
 
 story("a direct execute works while the inbox does not answer", function*({ host, step }) {

@@ -8,7 +8,6 @@ import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { sweep } from "synod/durable/inbox/internal/receipts"
 import { receiptTableOf } from "synod/durable/inbox/internal/ReceiptTable"
 import * as SqlInbox from "synod/durable/SqlInbox"
-import * as Metrics from "synod/edition/Metrics"
 import { edition } from "synod/edition/Workflows"
 import { describe, expect, it, onTestFinished } from "vitest"
 import { binaries } from "../../../benchmarks/suites/commit/postgres.js"
@@ -537,9 +536,9 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
 describe.skipIf(binaries() === undefined)("a start from the inbox", () => {
   const open = databases()
 
-  it("is counted and logged if its execution has ended, and only then", async () => {
+  it("becomes a dead letter if its key has another payload, and only then", async () => {
     const { host, logged } = await open()
-    const Order = declare("IgnoredOrder")
+    const Order = declare("IgnoredOrder", { idempotencyKey: () => "one" })
     const id = "a\n\u202e"
     const run = host(
       all,
@@ -548,19 +547,10 @@ describe.skipIf(binaries() === undefined)("a start from the inbox", () => {
       }, Order)
     )
     const place = Effect.zipRight(SqlInbox.start(Order, { id }), SqlInbox.flush)
-    const ignored = Effect.map(
-      Effect.sync(Metrics.snapshot),
-      (series) =>
-        series.find(({ labels, name }) =>
-          name === "synod_workflow_ignored_starts_total" && labels.workflow === "IgnoredOrder"
-        ).state.value
-    )
     await run(Effect.all([place, place, signal("paid", "paid", id, Order), finish(id, Order), start(id, Order)]))
-    expect([await run(ignored), logged(/is ignored/)]).toEqual([0, []])
-    await run(Effect.all([place, place]))
-    expect(await run(ignored)).toBe(2)
-    expect(logged(/is ignored/)).toEqual([
-      expect.stringMatching(/IgnoredOrder\/\w+ \(key "a\\n\\u202e"\) has already ended \(succeeded\)/)
-    ])
+    await run(place)
+    expect(logged(/start was refused/)).toEqual([])
+    await run(Effect.zipRight(SqlInbox.start(Order, { id: "other" }), SqlInbox.flush))
+    expect(logged(/start was refused.*IgnoredOrder.*another payload/)).toHaveLength(1)
   })
 })

@@ -1,5 +1,5 @@
 /**
- * The handlers of an entity whose state is a durable actor. Each request becomes a call whose key is the id of the
+ * The handlers of an entity whose state is a durable actor. Each request becomes a call whose key stands for the
  * request. So the actor executes it once, however often and at whichever runner the cluster delivers it.
  *
  * The cluster stores every outcome of a persisted request, and never delivers the request again. So a call is repeated
@@ -27,10 +27,10 @@ const isUndeclared = (error: unknown): boolean =>
 export const execute = (
   ref: DurableActor.Ref<Tagged>,
   message: Tagged,
-  requestId: bigint
+  key: string
 ): Effect.Effect<unknown, unknown> =>
   Effect.gen(function*() {
-    const options = { key: `entity request ${requestId}` }
+    const options = { key }
     const call: Effect.Effect<unknown, unknown> = isRequest(message)
       ? DurableActor.ask(ref, message as Tagged & AnyRequest, options)
       : DurableActor.tell(ref, message, options)

@@ -4,12 +4,13 @@
  * ```
  * an actor of the application   a tombstone: those numbers, under a hash of its key
  * an execution of a workflow    nothing. Its last number raises the floor of its partition, above which executions begin
+ * one that has a mark           a tombstone with that mark, until a purge
  * ```
  *
  * Applications rely on two promises: an actor counts from 1, and never repeats a number. A floor would keep only the second. That
  * is enough for an execution, whose events only tell its waiters to ask again.
  */
-import type { Epoch } from "../partition/Epoch.js"
+import { type Epoch, removal } from "../partition/Epoch.js"
 import { purgesKey } from "../partition/Pauses.js"
 import { PerEpoch } from "../partition/PerEpoch.js"
 import { numberAt } from "../rows/eventNumbers.js"
@@ -43,7 +44,10 @@ export class Remains {
   /** Lets a step store the numbers of its actor in place of its row. Call the result when the step has been submitted. */
   replaceRow(draft: Draft): () => void {
     draft.dropsRow = true
-    return isExecution(draft.actor) ? this.raiseFloor(draft) : leaveTombstone(draft)
+    const hasMark = draft.row.mark !== undefined
+    if (!isExecution(draft.actor) || (hasMark && !draft.isErased)) return leaveTombstone(draft)
+    if (hasMark) draft.rows.push(removal("actors", purgedKey(draft.actor.key)))
+    return this.raiseFloor(draft)
   }
 
   private raiseFloor(draft: Draft): () => void {
@@ -59,8 +63,8 @@ export class Remains {
 
 const leaveTombstone = (draft: Draft): () => void => {
   const { epoch: { pauses }, key } = draft.actor
-  const { eventOffsets, firstEvent, lastEvent } = draft.row
-  draft.replace(purgedKey(key), actorRow.encode({ ...blankRowOf(""), firstEvent, lastEvent, eventOffsets }), 0)
+  const { eventOffsets, firstEvent, lastEvent, mark } = draft.row
+  draft.replace(purgedKey(key), actorRow.encode({ ...blankRowOf(""), firstEvent, lastEvent, eventOffsets, mark }), 0)
   if (!pauses.hasPurges) draft.rows.push({ table: "counters", key: purgesKey, value: markRow.encode({}) })
   return () => {
     pauses.hasPurges = true

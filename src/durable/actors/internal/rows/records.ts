@@ -250,11 +250,14 @@ const ActorRow = Struct({
   /** Its entries in the indexes. */
   entries: optional(List(Text)),
   /** See `eventNumbers.ts`. */
-  eventOffsets: optional(List(Schema.Tuple(Num, Num)))
+  eventOffsets: optional(List(Schema.Tuple(Num, Num))),
+  /** What a deleted execution of a workflow keeps until a purge. */
+  mark: optional(Text)
 })
 export type ActorRow = WithJson<typeof ActorRow.Type>
 const isLaterRow = (row: ActorRow): boolean =>
-  row.kept !== undefined || row.collections !== undefined || row.entries !== undefined || row.eventOffsets !== undefined
+  row.kept !== undefined || row.collections !== undefined || row.entries !== undefined ||
+  row.eventOffsets !== undefined || row.mark !== undefined
 export const actorRow = withJson<typeof ActorRow.Type>(twoLayouts(
   Struct(actorFields),
   ActorRow,

@@ -4,6 +4,7 @@
  * `docs/internals/workflows.md` explains the design.
  */
 import * as Effect from "effect/Effect"
+import { Renames } from "../deploys/Renames.js"
 import { describeKey, isSleep, keepsFailing, keys } from "../execution/data.js"
 import type { Body } from "../run/Body.js"
 import { noteWritten } from "../run/divergences.js"
@@ -30,6 +31,7 @@ export class Driver {
   private readonly replay: Replay
   private readonly interruption: Interruption
   private readonly ending: Ending
+  private readonly renames: Renames
   /** The length of the history when the actor was last told of a failing activity. */
   private troubledAt = -1
 
@@ -38,6 +40,7 @@ export class Driver {
     this.ending = new Ending(this.moves)
     this.replay = new Replay(this.moves, this.ending)
     this.interruption = new Interruption(this.moves)
+    this.renames = new Renames(this.moves)
   }
 
   readonly drive: Effect.Effect<Verdict> = Effect.gen(this, function*() {
@@ -83,9 +86,10 @@ export class Driver {
       case "replay":
         return this.replay.followClock() ?? this.handOut() ?? moves.exchange() ?? this.replay.wait()
       case "dry run":
-        return this.handOut() ?? beginWork(moves) ?? moves.exchange() ?? ending.endDryRun()
+        return this.renames.check() ?? this.handOut() ?? beginWork(moves) ?? moves.exchange() ?? ending.endDryRun()
       case "new work":
-        return this.handOut() ?? ending.close() ?? beginWork(moves) ?? moves.exchange() ?? this.reportRetries() ??
+        return this.renames.check() ?? this.handOut() ?? ending.close() ?? beginWork(moves) ?? moves.exchange() ??
+          this.reportRetries() ??
           this.stalled()
     }
   }

@@ -251,6 +251,8 @@ export const State = Schema.Struct({
   /** The span of its start. */
   trace: Schema.optional(Trace),
   payloadHash: Schema.optional(Text),
+  /** The key of the dead letter that shows an early one. */
+  letter: Schema.optional(Text),
   /** It applies while the status is `failed` or `suspended`. */
   failureKind: Schema.optional(FailureKind),
   /** True if a compensation has failed, until an operator retries or dismisses it. Its retention waits for that. */

@@ -14,8 +14,12 @@ export interface Setup {
   readonly actorId: string
   readonly instance: Instance
   readonly incarnation: string
-  /** How the last run has ended: it was lost while it worked, or had reached a wait. */
-  readonly earlier: { readonly wasLost: boolean; readonly hasWaited: boolean }
+  /** How the last run has ended: it was lost while it worked, or had reached these waits. */
+  readonly earlier: {
+    readonly wasLost: boolean
+    readonly hasWaited: boolean
+    readonly waits?: ReadonlyArray<string> | undefined
+  }
   /** Milliseconds on a monotonic clock. */
   readonly now: () => number
   /** True in the check of a deploy. The run then only replays: it begins no work, and runs no compensation. */
