@@ -7,6 +7,7 @@ import type * as SqlClient from "@effect/sql/SqlClient"
 import { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
 import { boolean, integer, onlyRow, orNull, reading, type Row, type Rows, text } from "./columns.js"
+import { checkDurability } from "./durability.js"
 import { checkHabits } from "./habits.js"
 import { Refusal } from "./refusal.js"
 import { codeOf, hiddenRows, identifier } from "./sql.js"
@@ -58,33 +59,16 @@ const checkServer = (sql: SqlClient.SqlClient) =>
   Effect.gen(function*() {
     const server = yield* reading(
       sql.unsafe<Row>(
-        `SELECT current_setting('server_version_num') AS number, current_setting('server_version') AS version,
-          current_setting('fsync') AS fsync,
-          current_setting('synchronous_standby_names') <> '' AND current_setting('synchronous_commit') = 'local' AS local`
+        `SELECT current_setting('server_version_num') AS number, current_setting('server_version') AS version`
       ),
-      (rows) => {
-        const row = onlyRow(rows)
-        return {
-          isTooOld: integer(row, "number") < oldest,
-          version: text(row, "version"),
-          isLocal: boolean(row, "local"),
-          fsync: text(row, "fsync")
-        }
-      }
+      (rows) => ({ isTooOld: integer(onlyRow(rows), "number") < oldest, version: text(onlyRow(rows), "version") })
     )
     if (server.isTooOld) {
       const detail = `the server has version ${server.version}, and ${oldest / 10_000} is the oldest`
       return yield* new Refusal({ reason: "Version", detail })
     }
     yield* checkHabits(sql)
-    if (server.isLocal) {
-      yield* Effect.logWarning(
-        "PostgreSQL has synchronous standbys, and synchronous_commit = local: a failover loses confirmed entries. Set it to on"
-      )
-    }
-    if (server.fsync === "off") {
-      yield* Effect.logWarning("PostgreSQL runs with fsync = off: a crash of its machine loses confirmed entries")
-    }
+    yield* checkDurability(sql)
   })
 
 /** Refuses tables that a policy hides, or that still follow another server. It precedes each read of their rows. */

@@ -77,9 +77,15 @@ export const hiding = (tables: ReadonlyArray<string>): string =>
 export const hiddenRows = "row-level security applies to the tables of Synod, and may hide their rows; turn it off " +
   "with ALTER TABLE ... DISABLE ROW LEVEL SECURITY, or give the role BYPASSRLS"
 
-/** Whether the server has synchronous standbys, and this session is not exempt from waiting for them. */
-export const waitsForStandby =
-  "(current_setting('synchronous_standby_names') <> '' AND current_setting('synchronous_commit') <> 'local')"
+/**
+ * An expression that makes the commit of its transaction wait for the disk and for the synchronous standbys. It lasts for
+ * that transaction only, so it also works behind a pooler.
+ */
+export const durableCommit = `set_config('synchronous_commit',
+  CASE current_setting('synchronous_commit') WHEN 'remote_apply' THEN 'remote_apply' ELSE 'on' END, true)`
+
+/** Whether the server has synchronous standbys. */
+export const waitsForStandby = "(current_setting('synchronous_standby_names') <> '')"
 
 /**
  * An expression that delays the answer of its statement until the synchronous standbys have all that the statement
@@ -90,7 +96,7 @@ export const waitsForStandby =
  */
 export const replicationBarrier = (condition: string): string =>
   `CASE WHEN ${waitsForStandby} AND NOT pg_is_in_recovery() THEN CASE WHEN ${condition} THEN
-    set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true)
+    ${durableCommit}
       || pg_logical_emit_message(true, 'synod', '')
   END END`
 

@@ -22,7 +22,7 @@ export interface Timeline {
   readonly started: number
 }
 
-const startTime = "(extract(epoch FROM pg_postmaster_start_time()) * 1000000)::bigint"
+export const startTime = "(extract(epoch FROM pg_postmaster_start_time()) * 1000000)::bigint"
 
 /** The error of a statement that has reached another server than the expected one contains this. */
 export const otherServer = "Synod has noticed a new timeline or a restart"
@@ -31,10 +31,10 @@ export const otherServer = "Synod has noticed a new timeline or a restart"
  * The system identifier, which `initdb` chooses and only a physical copy shares, the timeline, and the time of the start.
  * The name of a WAL file begins with the timeline in hexadecimal. A standby cannot evaluate this.
  */
-const label = `((pg_control_system()).system_identifier || '/' || left(pg_walfile_name(pg_current_wal_lsn()), 8)
+export const label = `((pg_control_system()).system_identifier || '/' || left(pg_walfile_name(pg_current_wal_lsn()), 8)
   || '/' || ${startTime})`
 
-const lookup = `SELECT standby, current_database()::text AS database,
+export const lookup = `SELECT standby, current_database()::text AS database,
   CASE WHEN NOT standby THEN ${label} END AS label FROM ${server}`
 
 /** An expression with the value of an integer, which fails on a primary whose label is not the expected one. */
@@ -50,7 +50,7 @@ export const ifOnServer = (integer: string, expected: Timeline | undefined): str
       ELSE ('${otherServer}: ' || ${startTime})::int END`
 
 /** The server lacks a function, does not support it, or denies it to this role. */
-const cannotTell = (error: SqlError): boolean => /^(42|0A|55000|XX000)/.test(codeOf(error) ?? "")
+export const cannotTell = (error: SqlError): boolean => /^(42|0A|55000|XX000)/.test(codeOf(error) ?? "")
 
 const invalidInteger = "22P02"
 

@@ -275,7 +275,7 @@ describe.skipIf(binaries() === undefined)("the timeline of PostgreSQL", { concur
       expect([...(yield* server.look)!.notes.keys()]).toEqual(["#server/x"])
     })))
 
-  it.scopedLive("is not needed where the role may not read it", () =>
+  it.scopedLive("is not needed where the role may not read it, if the server may lose commits", () =>
     quiet(Effect.gen(function*() {
       const open = Effect.map(
         Layer.build(Layer.provide(storeOf("a", former.port, "denied"), Network.layerMemory())),

@@ -121,7 +121,7 @@ export const start = async (
     "-c listen_addresses=127.0.0.1",
     "-c unix_socket_directories=",
     `-c max_prepared_transactions=${options.prepared ?? 64}`,
-    `-c fsync=${options.fsync === true ? "on" : "off"}`,
+    options.fsync === true ? "-c fsync=on" : "-c fsync=off -c synod.may_lose_commits=on",
     ...(options.settings ?? []).map((setting) => `-c ${setting}`)
   ]
   const control = (...args: ReadonlyArray<string>): void => run("pg_ctl", ["-D", data, "-w", "-t", "60", ...args])
@@ -146,7 +146,14 @@ export const start = async (
   const signal = (name: NodeJS.Signals): void => {
     const first = pid()
     const children = readFileSync(`/proc/${first}/task/${first}/children`, "utf8").split(" ").filter((id) => id !== "")
-    for (const id of [first, ...children]) process.kill(Number(id), name)
+    process.kill(first, name)
+    for (const id of children) {
+      try {
+        process.kill(Number(id), name)
+      } catch {
+        // the backend of a client that has just left may have ended
+      }
+    }
   }
   return {
     host: "127.0.0.1",

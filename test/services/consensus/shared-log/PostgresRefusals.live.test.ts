@@ -10,8 +10,8 @@ import { SharedLog } from "synod/services/consensus/SharedLog"
 import * as PostgresLog from "synod/services/PostgresLog"
 import type { Server } from "../../../../benchmarks/suites/commit/postgres.js"
 import { binaries, start } from "../../../../benchmarks/suites/commit/postgres.js"
-import { logged } from "../../../network/logged.js"
 import { freePort } from "../../../network/support.js"
+import { requireAbsentStandby } from "../../../postgres/standby.js"
 import { quiet } from "../../support.js"
 import { client, password, postgres } from "./postgres.js"
 
@@ -105,7 +105,7 @@ describe.skipIf(!isInstalled)("PostgresLog refuses", () => {
   it.scopedLive("a server that is too old, and tables of a later release", () =>
     quiet(Effect.gen(function*() {
       const sql = Context.get(yield* Layer.build(client(server)), PgClient)
-      const old = { unsafe: () => Effect.succeed([{ number: "120022", version: "12.22", fsync: "on", local: false }]) }
+      const old = { unsafe: () => Effect.succeed([{ number: "120022", version: "12.22" }]) }
       const aged = { ...sql, withoutTransforms: () => old } as unknown as PgClients.PgClient
       const refused = yield* Effect.flip(Effect.provideService(PostgresLog.migrate(), PgClient, aged))
       expect(refused).toMatchObject({ reason: "Version", detail: "the server has version 12.22, and 13 is the oldest" })
@@ -151,22 +151,19 @@ describe.skipIf(!isInstalled)("PostgresLog refuses", () => {
 })
 
 it.scopedLive.skipIf(!isInstalled)(
-  "PostgresLog warns if commits do not wait for the synchronous standbys",
+  "an append waits for the synchronous standbys, although the server has synchronous_commit = local",
   () =>
     Effect.gen(function*() {
       const server = yield* Effect.acquireRelease(
         Effect.promise(() => start()),
         (one) => Effect.promise(async () => one.stop())
       )
-      const sql = Context.get(yield* Layer.build(client(server)), PgClient)
-      yield* sql`ALTER SYSTEM SET synchronous_commit = local`
-      yield* sql`ALTER SYSTEM SET synchronous_standby_names = 'absent'`
-      yield* sql`SELECT pg_reload_conf()`
-      yield* Effect.repeat(sql`SELECT WHERE current_setting('synchronous_commit') = 'local'`, {
-        until: (rows) => rows.length > 0
-      })
-      const lines: Array<string> = []
-      yield* Effect.provide(Layer.build(postgres(server)), logged(lines))
-      expect(lines.join()).toContain("synchronous_commit = local")
+      const admin = Context.get(yield* Layer.build(client(server)), PgClient)
+      yield* admin`CREATE ROLE hasty LOGIN SUPERUSER`
+      yield* admin`ALTER ROLE hasty SET synchronous_commit = local`
+      const logs = yield* Layer.build(postgres(server, {}, { username: "hasty" }))
+      const log = yield* Context.get(logs, SharedLog).open("log")
+      yield* requireAbsentStandby(server.port)
+      expect(yield* Effect.isSuccess(log.append([bytes]))).toBe(false)
     })
 )

@@ -13,7 +13,7 @@
  *
  * @internal
  */
-import { quoted, readOnly, replicationBarrier } from "../../../../../postgres/sql.js"
+import { durableCommit, quoted, readOnly, replicationBarrier } from "../../../../../postgres/sql.js"
 import { ownedTables } from "../../../../../protocols/durable-actors/Rows.js"
 import { type Access, accessTo, hotTables, inRoutine } from "./eras.js"
 
@@ -51,7 +51,7 @@ const opening = `
     SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
   END IF;
   PERFORM ${indexPlansOnly}, set_config('${inRoutine}', 'on', true), set_config('row_security', 'off', true),
-    set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true),
+    ${durableCommit},
     set_config('lock_timeout', wait_millis::text, true);`
 
 /**

@@ -11,7 +11,7 @@ import { createHash } from "node:crypto"
 import type { Rows } from "../../../../../postgres/columns.js"
 import type { Statement } from "../../../../../postgres/runner.js"
 import { prepared } from "../../../../../postgres/runner.js"
-import { hiding, replicationBarrier, server } from "../../../../../postgres/sql.js"
+import { durableCommit, hiding, replicationBarrier, server } from "../../../../../postgres/sql.js"
 import type { LogError } from "../../../SharedLogError.js"
 import type { Tables } from "./tables.js"
 
@@ -89,7 +89,7 @@ const logStatements = ({ entry, lease, log, piece, snapshot }: Tables, check: st
   append: prepared(`WITH moved AS (
       UPDATE ${log} AS log SET head = head + $2::int WHERE id = $1 AND ${check} AND ${hasSeen(entry, "$7", "$8")}
       RETURNING head - $2::int AS previous,
-        set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true)
+        ${durableCommit}
     ), added AS (
       INSERT INTO ${entry} (log, position, mark, data)
       SELECT $1, previous + number, $6, substring($3::bytea FROM start + 1 FOR length)
@@ -103,7 +103,7 @@ const logStatements = ({ entry, lease, log, piece, snapshot }: Tables, check: st
    */
   appendOne: prepared(`WITH moved AS (
       UPDATE ${log} AS log SET head = head + 1 WHERE id = $1 AND ${check} AND ${hasSeen(entry, "$4", "$5")}
-      RETURNING head, set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true)
+      RETURNING head, ${durableCommit}
     )
     INSERT INTO ${entry} (log, position, mark, data) SELECT $1, head, $3, $2 FROM moved RETURNING position - 1 AS previous`),
 
@@ -138,7 +138,7 @@ const logStatements = ({ entry, lease, log, piece, snapshot }: Tables, check: st
   acquire: `INSERT INTO ${lease} AS held (log, term, candidate, until)
     SELECT id, 1, $2::text, clock_timestamp() + $3 * interval '1 ms' FROM ${log} WHERE id = $1
     ON CONFLICT (log) DO UPDATE SET term = held.term + 1, candidate = excluded.candidate, until = excluded.until
-    WHERE held.until < clock_timestamp() RETURNING term`,
+    WHERE held.until < clock_timestamp() RETURNING term, ${durableCommit}`,
   /** $1 log, $2 term, $3 candidate, $4 milliseconds. Terms begin again in a new database. */
   renew: `UPDATE ${lease} SET until = clock_timestamp() + $4 * interval '1 ms'
     WHERE log = $1 AND term = $2 AND candidate = $3 RETURNING term`,
@@ -197,7 +197,7 @@ const snapshotStatements = ({ log, piece, snapshot }: Tables, check: string) => 
         AND data > int8send(coalesce((SELECT position FROM ${snapshot} WHERE log = $1), 0))
     ))`,
     `SELECT (SELECT position FROM ${snapshot} WHERE log = $1),
-      set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true)`
+      ${durableCommit}`
   ],
   load: `SELECT standby, ${hiding([snapshot, piece])}, position, id, pieces, ${isWhole(piece)} AS whole, ${
     replicationBarrier("id IS NOT NULL")
