@@ -38,9 +38,11 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { integer, onlyRow, reading, type Row, text } from "../../postgres/columns.js"
 import { checkClient } from "../../postgres/driver.js"
+import { checkFsync } from "../../postgres/durability.js"
 import { checkHabits } from "../../postgres/habits.js"
 import type { Participant, TxId } from "./AtomicCommit.js"
 import { VoteNo } from "./AtomicCommit.js"
+import type { Owner } from "./internal/owner.js"
 import { clusterWideKey, ownerKey } from "./internal/participantKeys.js"
 import { Branches } from "./internal/postgres/branches.js"
 import { make as branchNames, maxBytes } from "./internal/postgres/branchNames.js"
@@ -71,8 +73,8 @@ export interface Options<in P> {
   /** The name of the participant. It must be unique at its node, and the same after a restart. */
   readonly id: string
   /**
-   * The node that hosts the participant. No other node may use the same name and id on this server, because each node
-   * rolls back unfinished work with its own name.
+   * The name of the node that hosts the participant. A node refuses to start with another name, because it rolls back
+   * the unfinished work that has this one.
    *
    * Leave it out with `TwoPhaseCommit.layerReplicated` on a `ClusterNode`, if this `id` means the same database at
    * every node. Any node then ends the work that a lost one has prepared.
@@ -88,7 +90,8 @@ export interface Options<in P> {
 }
 
 /**
- * Creates the participant. Fails if the server does not answer, or does not support prepared transactions.
+ * Creates the participant. Fails if the server does not answer, does not support prepared transactions, or runs with
+ * `fsync = off`.
  *
  * @example
  * ```ts
@@ -129,6 +132,7 @@ export const make = <P>(
     )
     if (settings.most === 0) return yield* new PreparedTransactionsDisabled({ database: settings.database })
     yield* checkHabits(sql)
+    yield* checkFsync(sql)
     const access = accessOf(client)
     yield* Effect.ignore(access.examine) // the first branch tries again
     return participant(access, settings.role, options)
@@ -138,13 +142,13 @@ const participant = <P>(
   access: Access,
   role: string,
   { id, owner, work }: Options<P>
-): Participant<P> & { readonly [ownerKey]: string | undefined } => {
+): Participant<P> & { readonly [ownerKey]: Owner | undefined } => {
   const ofCluster = new ClusterBranches(access, id)
   const names = owner === undefined ? ofCluster.names : branchNames(owner, id)
   const branches = new Branches(access, names)
   return {
     id,
-    [ownerKey]: owner,
+    [ownerKey]: owner === undefined ? undefined : { name: owner, prepared: branches.listed },
     ...(owner === undefined && { [clusterWideKey]: ofCluster }),
     prepare: (tx, payload) => {
       const name = names.of(tx)

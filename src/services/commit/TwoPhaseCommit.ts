@@ -54,7 +54,6 @@ import type { CommitNode, Settings } from "./internal/node.js"
 import { start } from "./internal/node.js"
 import { join } from "./internal/onePhase.js"
 import { settleOrphans } from "./internal/orphans.js"
-import { checkOwners } from "./internal/owner.js"
 import { start as startPaxosCommit } from "./internal/paxosCommitNode.js"
 import { make, outcomeOfHeld } from "./internal/service.js"
 import { takeOver } from "./internal/takeover.js"
@@ -289,7 +288,6 @@ const serve = (
   node: CommitNode
 ): Effect.Effect<TwoPhaseCommitService, NetworkJoinError, Network | Scope.Scope> =>
   Effect.gen(function*() {
-    yield* checkOwners(node.settings)
     const service = make(node, yield* join(node), yield* joinBackups(node.settings.participants))
     yield* Effect.addFinalizer(() => node.participants.drain(() => node.events.isOver))
     yield* Effect.forkScoped(node.participants.attend(outcomeOfHeld(node, service), node.suspect))

@@ -5,13 +5,15 @@ import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import { buildSync } from "esbuild"
 import { spawnSync } from "node:child_process"
-import { mkdtempSync, rmSync } from "node:fs"
+import { cpSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
-import type { TxId } from "synod/services/commit/AtomicCommit"
+import { make as txId, partsOf } from "synod/protocols/two-phase-commit/TxId"
+import type { Participant, TxId } from "synod/services/commit/AtomicCommit"
 import { enlist } from "synod/services/commit/AtomicCommit"
+import { ownerKey } from "synod/services/commit/internal/participantKeys"
 import * as PostgresParticipant from "synod/services/PostgresParticipant"
 import type { Server } from "../../../benchmarks/suites/commit/postgres.js"
 import { binaries, start } from "../../../benchmarks/suites/commit/postgres.js"
@@ -132,6 +134,55 @@ describe.skipIf(!isInstalled)(
           expect(yield* totals).toEqual(expected)
         })
     )
+
+    /** Returns the data of a node that has run one transaction and has stopped, and a copy of them. */
+    const withCopy = (name: string, participant: Participant<number>) =>
+      Effect.gen(function*() {
+        const [original, copy] = [join(folder, name), join(folder, `${name} copy`)]
+        const transfer = Effect.flatMap(
+          node(original, [participant]),
+          (commit) => commit.run([enlist(participant, 0)], { await: "allAcked" })
+        )
+        const { tx } = yield* Effect.scoped(transfer)
+        cpSync(original, copy, { recursive: true })
+        return { copy, original, last: partsOf(tx) }
+      })
+
+    it.scopedLive("an older copy of a node is refused, and ends no transaction of the newer one", () =>
+      Effect.gen(function*() {
+        const { east, prepared, west } = yield* bank
+        const { copy, original } = yield* withCopy("older", east.account)
+        expect(dies(server.port, original, "committing").signal).toBe("SIGKILL")
+        const before = yield* prepared
+        const { message } = yield* Effect.flip(node(copy, [east.account, west.account]))
+        expect([message, yield* prepared]).toEqual([expect.stringContaining("newer than the data"), before])
+      }))
+
+    it.scopedLive("a copy is refused while its original prepares and ends transactions", () =>
+      Effect.gen(function*() {
+        const { east, totals } = yield* bank
+        const { copy, last } = yield* withCopy("twin", east.account)
+        const tx = txId(last.coordinator, last.epoch, last.sequence + 1)
+        yield* east.account.prepare(tx, 1)
+        const { account } = yield* open(server.port, "east")
+        const listed = { ...account, recover: Stream.ensuring(account.recover, Effect.orDie(east.account.commit(tx))) }
+        expect((yield* Effect.flip(node(copy, [listed]))).message).toContain("is in use")
+        expect(yield* totals).toEqual([101, 100])
+      }))
+
+    it.scopedLive("a node with a wrong owner starts to finish what it has promised, and is refused afterwards", () =>
+      Effect.gen(function*() {
+        const { east, prepared, totals, west } = yield* bank
+        const directory = join(folder, "misnamed")
+        expect(dies(server.port, directory, "committing").signal).toBe("SIGKILL")
+        const participants = [east.account, west.account].map((one) => ({
+          ...one,
+          [ownerKey]: { ...one[ownerKey], name: "other" }
+        }))
+        yield* Effect.scoped(Effect.zipRight(node(directory, participants), settled(prepared)))
+        expect(yield* totals).toEqual([70, 130])
+        expect((yield* Effect.flip(node(directory, participants))).message).toContain("has the owner other")
+      }))
 
     it.scopedLive("a server without prepared transactions is refused with advice", () =>
       Effect.gen(function*() {

@@ -112,15 +112,15 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
       }
     }))
 
-  it.scopedLive("law: of two nodes with one owner, one warns", () =>
+  it.scopedLive("law: of two nodes with one owner, one is refused", () =>
     Effect.gen(function*() {
       const { make } = yield* fresh()
-      const lines: Array<string> = []
-      const logger = Logger.add(Logger.make(({ message }) => void lines.push(String(message))))
-      for (const node of ["a", "b"]) {
-        yield* Effect.provide(startNode(yield* ground, { node, nodes: [node], participants: [yield* make] }), logger)
-      }
-      expect(lines).toEqual([expect.stringContaining("has the owner a, and runs at the node b")])
+      const begin = (node: string) =>
+        Effect.gen(function*() {
+          return yield* startNode(yield* ground, { node, nodes: [node], participants: [yield* make] })
+        })
+      yield* begin("a")
+      expect(String(yield* Effect.exit(begin("b")))).toMatch(/has the owner a.*Set owner to \\?"b/)
     }))
 
   it.scopedLive("an inner transaction that fails undoes its own writes and no others, or the vote is no", () =>

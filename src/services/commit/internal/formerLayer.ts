@@ -18,9 +18,9 @@ import * as ofTwoPhase from "./codec.js"
 import type { Work } from "./codec.js"
 import * as ofPaxos from "./paxosCommitCodec.js"
 
-type Journal = "paxos-commit" | "two-phase-commit"
+export type Journal = "paxos-commit" | "two-phase-commit"
 
-interface Place {
+export interface Place {
   readonly cluster: string
   readonly node: NodeId
   readonly nodes: ReadonlyArray<NodeId>
@@ -37,10 +37,17 @@ export const mayHave = (journal: Journal, { node }: Place): Effect.Effect<boolea
     return (yield* storage.journals(node, [journal])).length < (yield* storage.journals(node, [])).length
   })
 
-/** Returns those of the transactions that a journal has promised. */
-const promisedIn = (journal: Journal, place: Place, transactions: ReadonlyArray<TxId>) =>
+/**
+ * Returns those of the transactions that a journal has promised, and those of which it has any record. `epoch` is that of its
+ * last lifetime, or 0 if it does not tell.
+ */
+export const recordsIn = (journal: Journal, place: Place, transactions: ReadonlyArray<TxId>): Effect.Effect<
+  { readonly promised: ReadonlyArray<TxId>; readonly known: ReadonlyArray<TxId>; readonly epoch: number },
+  StartError,
+  Storage
+> =>
   Effect.scoped(Effect.gen(function*() {
-    if (transactions.length === 0 || !(yield* mayHave(journal, place))) return []
+    if (transactions.length === 0 || !(yield* mayHave(journal, place))) return { promised: [], known: [], epoch: 0 }
     const { cluster, node } = place
     const { recovered } = yield* (yield* Storage).open({ node, cluster: `${cluster}/${journal}`, journal })
     if (journal === "two-phase-commit") {
@@ -49,8 +56,10 @@ const promisedIn = (journal: Journal, place: Place, transactions: ReadonlyArray<
         record: ofTwoPhase.recordCodec,
         durable: ofTwoPhase.durableCodec
       }
-      const { prepared } = yield* recover({ node, codecs, protocol: TwoPhase.protocol<Work>() }, recovered)
-      return transactions.filter((tx) => prepared.has(tx))
+      const durable = yield* recover({ node, codecs, protocol: TwoPhase.protocol<Work>() }, recovered)
+      const { epoch, heuristics, outcomes, prepared } = durable
+      const known = transactions.filter((tx) => prepared.has(tx) || outcomes.has(tx) || heuristics.has(tx))
+      return { promised: transactions.filter((tx) => prepared.has(tx)), known, epoch }
     }
     const codecs = { message: ofPaxos.messageCodec, record: ofPaxos.recordCodec, durable: ofPaxos.durableCodec }
     const read = (name: string) =>
@@ -60,7 +69,9 @@ const promisedIn = (journal: Journal, place: Place, transactions: ReadonlyArray<
       read(journal),
       (error) => error.writtenBy === undefined ? Effect.fail(error) : read(error.writtenBy)
     )
-    return transactions.filter((tx) => inner.prepared.has(tx) || inner.owed.has(tx))
+    const promised = transactions.filter((tx) => inner.prepared.has(tx) || inner.owed.has(tx))
+    const isDecided = (tx: TxId) => inner.recent.has(tx) || inner.older.has(tx) || inner.heuristics.has(tx)
+    return { promised, known: transactions.filter((tx) => promised.includes(tx) || isDecided(tx)), epoch: 0 }
   }))
 
 /** `held` are the transactions that the participants have prepared. Without any, it opens no journal. */
@@ -70,11 +81,11 @@ export const refuseFormerPromises = (
   held: ReadonlyArray<TxId>
 ): Effect.Effect<void, StartError, Storage> =>
   Effect.gen(function*() {
-    const known = new Set(yield* promisedIn(own, place, held))
+    const known = new Set((yield* recordsIn(own, place, held)).promised)
     const [other, layer] = own === "paxos-commit"
       ? ["two-phase-commit", "layer or layerReplicated"] as const
       : ["paxos-commit", "layerPaxosCommit"] as const
-    const [open] = yield* promisedIn(other, place, held.filter((tx) => !known.has(tx)))
+    const { promised: [open] } = yield* recordsIn(other, place, held.filter((tx) => !known.has(tx)))
     if (open === undefined) return
     const detail = `it has promised the transaction ${open} under TwoPhaseCommit.${layer}. ` +
       "Start all nodes with the former layer, and change it when inDoubt is empty"

@@ -33,6 +33,7 @@ import { type Comparison, launch, makeSuccession, makeSuccessionOnLog } from "./
 import { mayHave, refuseFormerPromises } from "./formerLayer.js"
 import { labelled } from "./labels.js"
 import { Opening } from "./opening.js"
+import { checkOwners } from "./owner.js"
 import type { OwnRemoval } from "./OwnRemoval.js"
 import type { Host, Suspect } from "./participants.js"
 import { Participants } from "./participants.js"
@@ -185,6 +186,7 @@ export const start = (
     const participants = new Participants(settings.participants, host, fork)
     yield* participants.recover(settings.node, mayForget && !(yield* mayHave("paxos-commit", settings)))
     yield* refuseFormerPromises("two-phase-commit", settings, participants.undecided())
+    yield* checkOwners("two-phase-commit", settings, participants)
     // only the log can say what became of these, unless the journal has their promises
     const inherited = new Set(mayForget ? participants.inherit() : [])
     const holdings = {

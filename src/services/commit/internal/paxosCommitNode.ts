@@ -36,6 +36,7 @@ import { launch, makeSuccession } from "./disk.js"
 import { refuseFormerPromises } from "./formerLayer.js"
 import type { CommitNode, Endpoint, Question, Settings, View } from "./node.js"
 import { ask, endpointOf, hostOf, pause } from "./node.js"
+import { checkOwners } from "./owner.js"
 import { Participants, type Suspect } from "./participants.js"
 import { durableCodec, messageCodec, recordCodec } from "./paxosCommitCodec.js"
 import { type WithPromises, withPromises } from "./promises.js"
@@ -86,6 +87,7 @@ export const start = (
     const participants = new Participants(settings.participants, host, fork)
     yield* participants.recover(settings.node)
     yield* refuseFormerPromises("paxos-commit", settings, participants.undecided())
+    yield* checkOwners("paxos-commit", settings, participants)
     const disk = yield* makeSuccession
 
     const { config } = settings

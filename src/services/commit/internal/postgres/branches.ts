@@ -85,6 +85,10 @@ export class Branches {
     })
   }
 
+  get listed(): Effect.Effect<ReadonlyArray<TxId>, SqlError> {
+    return Effect.map(this.access.prepared, (all) => this.own(all))
+  }
+
   /** Returns the branches of former processes of this node. Their preparations that still run are ended first. */
   recover(): Effect.Effect<ReadonlyArray<TxId>, Transient> {
     const { access, names } = this
@@ -132,10 +136,7 @@ export class Branches {
     }
     const attempt = (tx: TxId) =>
       Effect.catchAll(settle(tx), (error) => this.report(this.names.of(tx), transient(error)))
-    const search = Effect.flatMap(
-      this.access.prepared,
-      (all) => Effect.forEach(this.own(all), attempt, { discard: true })
-    )
+    const search = Effect.flatMap(this.listed, (all) => Effect.forEach(all, attempt, { discard: true }))
     return Effect.forever(
       Effect.zipRight(
         Durations.sleep(watchMillis),
