@@ -68,8 +68,7 @@ describe("synod actors", { concurrent: false }, () => {
     await old.stop()
     const next = [first, await restored("b")]
     await next[1].run(expectAllMoney)
-    expect((await next[0].actors("backup", path("paused"))).stdout).toContain("of a paused store")
-    expect((await actors("restore", path("paused"), "--data", path("third"))).stdout).toContain("resume-store")
+    expect((await restore(path("third"))).stdout).toContain("resume-store")
     expect(await next[0].run(DurableActors.resume("store"))).toBe(true)
     await Promise.all(next.map((one) => one.stop()))
   })

@@ -48,6 +48,7 @@ describe("the runbook", { concurrent: false }, () => {
       await until(() => expect(site.log.join("\n")).toMatch(/^a: .*not currently accepting connections/m))
       await site.stop("a", "SIGKILL")
       await page.run("status")
+      await page.run("resume-store")
     })
     await traffic.flows()
   })

@@ -70,6 +70,7 @@ describe("the runbook", { concurrent: false }, () => {
       await page.run("restore")
       for (const machine of "abc") page.start(machine)
       await expectVoters(site, page, "abc")
+      await page.run("resume-store")
     })
   })
 
@@ -95,6 +96,7 @@ describe("the runbook", { concurrent: false }, () => {
       await page.run("restore")
       for (const machine of "abc") page.start(machine)
       await expectVoters(site, page, "abc")
+      await page.run("resume-store")
     })
     await site.stop("a")
     await traffic.flows()

@@ -16,6 +16,7 @@ import { SharedLog } from "../../services/consensus/SharedLog.js"
 import type { LogError } from "../../services/consensus/SharedLogError.js"
 import { stretched, usualLostAfter } from "../../services/internal/lostAfter.js"
 import { backupNoteIn } from "./backup/postgresNote.js"
+import { skippingTokens, timeOfCopy } from "./backup/postgresTokens.js"
 import type { StoredNames } from "./backup/take.js"
 import { clusterKeyOf, clusterKeyPrefix, ofOtherCluster } from "./clusterName.js"
 import { limitsFor, onOwnServices, type ReplicaLimits } from "./consensus.js"
@@ -72,13 +73,15 @@ export const sharedLogOf = (
     }).pipe(
       Layer.provide(Layer.succeed(SharedLog, guard.guarding(service)))
     )
-    const consensus = onOwnServices(
+    const plain = onOwnServices(
       yield* Effect.mapError(built(Consensus, layer), (error) => {
         const owner = /belongs to the application (".*"), and this is/.exec(error.message)?.[1]
         return owner === undefined ? error : refusal(ofOtherCluster(String(JSON.parse(owner))))
       })
     )
     const backupNote = yield* Effect.provide(backupNoteIn(schema), client)
+    const copiedAt = yield* Effect.provide(timeOfCopy(schema), client)
+    const consensus = copiedAt === undefined ? plain : skippingTokens(plain, copiedAt)
     return { consensus, guard, backupNote, storedMachines: Effect.provide(machinesIn(schema), client) }
   })
 

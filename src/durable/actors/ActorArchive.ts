@@ -102,7 +102,7 @@ export const backupFile = (
 
 /**
  * Lets hosts serve a sealed store again, and returns whether it was sealed. This cancels a move, or accepts that
- * PostgreSQL has lost commits. Do not cancel a move whose target has served.
+ * PostgreSQL has lost commits. Do not cancel a move whose target has served. The store is then paused, as after an import.
  *
  * @since 0.4.0
  * @category backup
@@ -146,14 +146,15 @@ export const exportFile = (path: string): Effect.Effect<void, ActorArchiveError 
  * @category models
  */
 export interface ImportOptions {
-  /** Holds all jobs and reminders until an operator resumes the store. Calls and sends are served. */
+  /** @deprecated It has no effect, because each import pauses the store. */
   readonly paused?: boolean | undefined
 }
 
 /**
  * Fills an empty store that has the same number of partitions as the source. If an import fails after its first write,
  * no node can host actors of the store until another import has succeeded. That one deletes what the first has written.
- * The store gets a new identity, so it refuses the running nodes of its source.
+ * The store gets a new identity, so it refuses the running nodes of its source. It begins paused: it serves calls, and runs
+ * no job, reminder, workflow or queue item until `synod actors resume-store`.
  *
  * @example
  * ```ts
@@ -176,7 +177,7 @@ export const importStream: {
   ): Effect.Effect<void, ActorArchiveError | ActorStoreError | E, ActorStore | R>
 } = <E, R>(archive: Stream.Stream<Uint8Array, E, R>, options: ImportOptions = {}) => {
   assertKnown("import", options, ["paused"])
-  return Effect.flatMap(ActorStore, (store) => importInto(store, archive, options.paused === true))
+  return Effect.flatMap(ActorStore, (store) => importInto(store, archive))
 }
 
 /**

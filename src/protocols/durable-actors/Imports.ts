@@ -36,6 +36,5 @@ export const obstacleOf = (owner: string): string =>
     ? "the store is sealed, because its actors move. Use the new store, or cancel the move with `synod actors unseal`"
     : owner === rolledBack
     ? "the store has lost confirmed commits, and is sealed. Bring back the newer data, or accept the loss with " +
-      "`synod actors recover` while the nodes are stopped. `synod actors unseal` and ActorArchive.unseal accept it " +
-      "too, but do not pause the jobs that would run again"
+      "`synod actors recover` while the nodes are stopped, or with `synod actors unseal` at a restarted node"
     : "an import into the store is not complete. If it has failed, stop the hosts and run it again"

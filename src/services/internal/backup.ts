@@ -25,8 +25,8 @@ export type Level = "latest" | "stale"
 
 /** How a backup treats one of Synod's own machines. Other machines are copied as they are. */
 export type BackupRule<S> =
-  /** Only the counter of its tokens is restored. */
-  | { readonly _tag: "Locks" }
+  /** Only the counter of its tokens is restored. That is a part of its state, which `skipTo` raises. */
+  | { readonly _tag: "Locks"; skipTo(state: S, revision: number): S }
   /** Its revisions serve as fencing tokens. */
   | { readonly _tag: "KeyValue" }
   /** It decides the transactions that the stores have prepared, and is not restored itself. */

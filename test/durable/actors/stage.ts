@@ -8,6 +8,7 @@ import * as Clocks from "synod/edition/Clocks"
 import { Nodes } from "synod/testing"
 import { it } from "../../simulated.js"
 import { ask, tell } from "./bank.js"
+import { unpause } from "./stores/archives.js"
 import { all } from "./worker.js"
 
 const line = { script: Schema.String, text: Schema.String }
@@ -103,15 +104,16 @@ const stage = ({ crashes = false, allowsDefect = () => crashes, wrap = (store) =
       return given === name ? cluster.start(name, whole) : given.restart({ layer: whole })
     }
     const start = (given, layer) => Effect.tap(launch(given, layer), (node) => node.run(DurableActors.ready))
-    const copy = (source, options = {}) =>
+    const copy = (source, isResumed = true) =>
       Effect.gen(function*() {
         const archive = yield* Effect.provideService(all(source), ActorStore.ActorStore, store)
         store = yield* blank
         yield* Effect.provideService(
-          ActorArchive.importStream(Stream.fromIterable(archive), options),
+          ActorArchive.importStream(Stream.fromIterable(archive)),
           ActorStore.ActorStore,
           store
         )
+        if (isResumed) yield* unpause(store)
       })
     return {
       cluster,
@@ -126,9 +128,9 @@ const stage = ({ crashes = false, allowsDefect = () => crashes, wrap = (store) =
       /** Moves the clocks of the nodes, as a handler does that computes. It fires no timer. */
       compute: (millis) => void (spent += millis),
       keys: (table) => keysOf(store, table),
-      /** Copies the store into a new one, on which the later nodes run. Stop all nodes first. */
+      /** Copies the store into a new and resumed one, on which the later nodes run. Stop all nodes first. */
       restore: copy(ActorArchive.exportStream),
-      restorePaused: copy(ActorArchive.exportStream, { paused: true }),
+      restorePaused: copy(ActorArchive.exportStream, false),
       /** The same with a backup, which may be taken while the nodes run. */
       restoreBackup: copy(ActorArchive.backupStream())
     }

@@ -231,13 +231,12 @@ describe.skipIf(binaries() === undefined)("the program of the guide", { concurre
     await expectShipment(db, production, "1")
     await leaveWaiting(db, production, "waiting")
 
-    const [dump, exports, recover, node, due, discard, resume, ...rest] = recipeOf("Make a copy", { db, staging })
+    const [dump, exports, node, due, discard, resume, ...rest] = recipeOf("Make a copy", { db, staging })
     expect([node, rest]).toEqual([expect.stringMatching(/^node /), []])
     const [http, token] = [`127.0.0.1:${await freePort()}`, "the-token-of-the-operator"]
     const operator = { SYNOD_ENDPOINTS: `http://${http}`, SYNOD_TOKEN: token }
     const variables = { ...assignmentsIn(exports), SYNOD_SECRET: "t".repeat(32) }
     await shell(dump)
-    await shell(recover, variables)
     const copy = await launch(variables.SYNOD_POSTGRES_URL, {
       ...networks.postgres,
       ...variables,

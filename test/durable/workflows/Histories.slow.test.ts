@@ -4,7 +4,7 @@
  * The folder `histories` has archives of stores with open executions, by version and edition. The first test writes such an
  * archive of the present code to `build/histories`. Copy it there at a release, and never change the earlier ones.
  */
-import { Cause, Effect, Option, Stream } from "effect"
+import { Cause, Effect, Option } from "effect"
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { brotliCompressSync, brotliDecompressSync } from "node:zlib"
 import { ActorArchive, ActorStore, DurableActor, DurableActors } from "synod"
@@ -13,6 +13,7 @@ import { edition } from "synod/edition/Workflows"
 import { expect, it } from "vitest"
 import { ask } from "../actors/bank.js"
 import { together } from "../actors/stage.js"
+import { imported } from "../actors/stores/archives.js"
 import { all } from "../actors/worker.js"
 import { Add, Fragile, layersOf, Leg, Till, Trip } from "./histories.js"
 import { finish, interrupt, resume, signal, start, story } from "./office.js"
@@ -62,12 +63,7 @@ story("executions in each kind of state continue in a copy of their store", func
   yield* continues(office)
 }, { crashes: true })
 
-const load = (file, store) =>
-  Effect.provideService(
-    ActorArchive.importStream(Stream.succeed(brotliDecompressSync(readFileSync(new URL(file, stored))))),
-    ActorStore.ActorStore,
-    store
-  )
+const load = (file, store) => imported(store, brotliDecompressSync(readFileSync(new URL(file, stored))))
 
 const files = readdirSync(stored)
 

@@ -27,7 +27,7 @@ export interface Summary {
   readonly rows: Readonly<Record<string, number>>
   /** The other services of the source's node, whose data the archive does not hold. */
   readonly omitted: ReadonlyArray<string>
-  /** Whether the jobs and reminders of the source were paused. They then are after a restore too. */
+  /** Whether the jobs and reminders of the source were paused. */
   readonly paused: boolean
   /** Whether the source uses the SQL inbox, and may have gone on working after the backup. */
   readonly mayRepeatSqlChanges: boolean
@@ -114,7 +114,7 @@ const namesIn = (note: string): Effect.Effect<ReadonlyArray<string>, ActorArchiv
   })
 
 export const linesOf = (file: string, summary: Summary): ReadonlyArray<string> => {
-  const { bytes, manifest, omitted, partitions, paused, rows } = summary
+  const { bytes, manifest, omitted, partitions, rows } = summary
   const total = Object.values(rows).reduce((sum, count) => sum + count, 0)
   const ofActors = `${total} stored ${total === 1 ? "record" : "records"} in ${partitions} partitions`
   const warnings = manifest ? warningsOf(manifest) : omitted.length === 0 ? [] : [`the backup ${omissionOf(omitted)}`]
@@ -126,7 +126,6 @@ export const linesOf = (file: string, summary: Summary): ReadonlyArray<string> =
         `  ${safe(name)}: ${kind === "local store" ? "a transactional store" : `term ${term}, revision ${revision}`}`
       )
     ],
-    ...paused ? ["The backup is of a paused store, so a store that is restored from it is paused too."] : [],
     ...warnings.map((warning) => `WARNING: ${safe(warning)}.`)
   ]
 }

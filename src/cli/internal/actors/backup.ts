@@ -74,12 +74,14 @@ const confirm = (api: Api) =>
       printNote(safe(`The backup is complete, but \`status\` and the metrics may not show it: ${message}`))
     }))
 
+const unsealed = "the store is no longer sealed. Its background work waits for `synod actors resume-store`"
+
 export const unseal = remote(
   "let a sealed store serve again: cancel a move, or accept that commits were lost",
   {},
   (api, { json }) =>
     Effect.map(
       api.call("unseal", {}),
-      (answer) => report(json, answer, [answer.changed ? "the store is no longer sealed" : "the store was not sealed"])
+      (answer) => report(json, answer, [answer.changed ? unsealed : "the store was not sealed"])
     )
 )

@@ -1,8 +1,10 @@
 /** Fills a folder or a schema from a backup that was verified. No node starts on it before all is written. */
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import { restoreIntoFolder } from "../../../cluster/internal/backup/intoFolder.js"
 import type { Manifest } from "../../../cluster/internal/backup/manifest.js"
 import type { Pieces } from "../../../cluster/internal/backup/open.js"
+import { marginMillis, slowClock } from "../../../cluster/internal/backup/tokens.js"
 import type { Plan } from "../../../cluster/internal/settings/plan.js"
 import { describeFolder } from "../../../cluster/internal/storeFolder.js"
 import * as Marks from "../../../cluster/internal/unfinishedRestore.js"
@@ -13,7 +15,7 @@ import { type Summary, withProgress } from "./archives.js"
 
 type Step = Effect.Effect<void, { readonly message: string }>
 
-export const fill = (plan: Plan, backup: Pieces, summary: Summary, isPaused: boolean): Step =>
+export const fill = (plan: Plan, backup: Pieces, summary: Summary): Step =>
   Effect.gen(function*() {
     const [{ store }, { bytes, manifest, partitions, sha256 }] = [plan, summary]
     const pieces = (what: string) =>
@@ -26,9 +28,11 @@ export const fill = (plan: Plan, backup: Pieces, summary: Summary, isPaused: boo
     const importActors = (onBegun: Step): Step =>
       partitions === 0 ? onBegun : ownNode({ ...plan, tcp: undefined, isRestoring: true }).pipe(
         Effect.flatMap((node) => storeOn(node, partitions)),
-        Effect.flatMap((actors) => importInto(actors, pieces("durable actors"), isPaused, onBegun)),
+        Effect.flatMap((actors) => importInto(actors, pieces("durable actors"), onBegun)),
         Effect.scoped
       )
+    const earliest = (manifest?.takenAt ?? 0) - marginMillis
+    if ((yield* Clock.currentTimeMillis) < earliest) return yield* Effect.fail({ message: slowClock("the backup") })
     if (manifest === undefined || manifest.services.length === 0) {
       return yield* Effect.zipRight(inFolder(Marks.markRestore), importActors(inFolder(Marks.unmarkRestore)))
     }

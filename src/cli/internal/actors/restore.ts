@@ -22,8 +22,8 @@ export const states = local("print the states of a type or of one actor from a b
 export const restore = local("fill a new folder or an empty schema of PostgreSQL from a backup", {
   file: Options.argument("FILE"),
   ...target,
-  paused: flag("paused", "hold all jobs, reminders, workflows and queue items until `synod actors resume-store`")
-}, (given) => Effect.flatMap(restoring, ({ restore }) => restore(given)))
+  paused: Options.hidden(flag("paused", "has no effect, because each restore pauses the store"))
+}, ({ paused: _, ...given }) => Effect.flatMap(restoring, ({ restore }) => restore(given)))
 
 export const recover = local("prepare a database that PostgreSQL has restored, before its hosts start", {
   postgresUrl: maybe("postgres-url", "the database; defaults to SYNOD_POSTGRES_URL"),

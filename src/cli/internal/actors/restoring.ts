@@ -44,11 +44,10 @@ export const states = ({ file, ...query }: OfFile & { readonly type: string; rea
 const pauseNotice =
   "Jobs, reminders, workflows and queue items wait for `synod actors resume-store`. `synod actors due` lists them."
 
-const inboxWarning = "WARNING: work that has ended since the backup runs again, and repeats the changes that it has " +
-  "made to your tables with `SqlInbox.once` or `WithTransaction`. Rows that were taken from the SQL inbox since then " +
-  "are lost. Before you start a node, restore your tables to the same time, or restore with --paused and discard that work."
+const inboxNotice = "Work that has ended since the backup repeats its changes to your tables when you resume. " +
+  "Restore those tables to the same time first, or discard that work."
 
-export const restore = ({ file, json, paused, ...given }: OfFile & Target & { readonly paused: boolean }) =>
+export const restore = ({ file, json, ...given }: OfFile & Target) =>
   Effect.gen(function*() {
     const plan = yield* planFor(given)
     const nesting = plan.store._tag === "Postgres" ? undefined : nestingOf(plan.store.data)
@@ -63,7 +62,7 @@ export const restore = ({ file, json, paused, ...given }: OfFile & Target & { re
     if (owner !== undefined) return yield* new CheckFailed({ message: `${file} was not restored: ${owner}` })
     // the other actions start faster without the stores
     const { fill } = yield* Effect.promise(() => import("./fill.js"))
-    yield* fill(plan, pieces, summary, paused).pipe(
+    yield* fill(plan, pieces, summary).pipe(
       Logger.withMinimumLogLevel(LogLevel.None),
       Effect.mapError((error) => {
         // the advice of such an error is for a node that starts
@@ -74,7 +73,7 @@ export const restore = ({ file, json, paused, ...given }: OfFile & Target & { re
       })
     )
     const { cluster, id, store } = plan
-    const isPaused = (paused && summary.partitions > 0) || summary.paused
+    const isPaused = summary.partitions > 0
     report(json, { ...fieldsOf(file, summary), paused: isPaused }, [
       ...linesOf(file, summary),
       store._tag === "Postgres"
@@ -82,7 +81,7 @@ export const restore = ({ file, json, paused, ...given }: OfFile & Target & { re
         : `It is restored. Start one node with SYNOD_DATA=${word(store.data)} SYNOD_ID=${word(id)} ` +
           `SYNOD_CLUSTER=${word(cluster)}. Further nodes join it with that SYNOD_CLUSTER and empty folders. ` +
           "All nodes of a cluster, this one too, need SYNOD_PEERS and SYNOD_JOIN=true.",
-      ...summary.mayRepeatSqlChanges ? [inboxWarning] : [],
+      ...summary.mayRepeatSqlChanges ? [inboxNotice] : [],
       ...isPaused ? [pauseNotice] : []
     ])
   })

@@ -11,20 +11,9 @@ import { definition as locks } from "../../../services/lock/internal/machine.js"
 import type { ActorArchiveError } from "./error.js"
 import { Decoder, decoding } from "./format.js"
 import type { Manifest } from "./manifest.js"
+import { perSecond, reachedAt, usedIn } from "./tokens.js"
 
 export type Bytes = Stream.Stream<Uint8Array, ActorArchiveError>
-
-/**
- * Revisions and terms are fencing tokens, and the old cluster has gone on after the backup. So each continues at the number
- * that a cluster would have reached if it had used this many per second since 2025. A later restore is therefore above an
- * earlier one, whichever file it takes. The token of a lock has 44 bits for its revision, which last for a century.
- */
-const perSecond = { term: 1, lockRevision: 5_000, keyRevision: 1_000_000 }
-
-const origin = Date.UTC(2025, 0, 1)
-
-/** A counter that is ahead of the clock skips as many as the age of its backup allows, and those of this time. */
-const marginMillis = 60_000
 
 /** Calls `write` for one service after the other. It must read its `state` to the end, and only once. */
 export const forEachService = <E, R>(
@@ -34,10 +23,8 @@ export const forEachService = <E, R>(
 ) =>
   Effect.scoped(Effect.gen(function*() {
     const now = yield* Clock.currentTimeMillis
-    const skipped = (counter: number, rate: number): number => {
-      const usedIn = (millis: number) => Math.ceil(rate * (Math.max(0, millis) + marginMillis) / 1_000)
-      return Math.max(usedIn(now - origin), counter + usedIn(now - takenAt))
-    }
+    const skipped = (counter: number, rate: number): number =>
+      Math.max(reachedAt(now, rate), counter + usedIn(now - takenAt, rate))
     const pieces = yield* Queue.bounded<Exit.Exit<Uint8Array, Option.Option<ActorArchiveError>>>(1)
     const decoder = new Decoder()
     yield* Stream.runForEach(file, (bytes) =>

@@ -100,7 +100,7 @@ const growth = (_: Lock.State, { _tag }: Lock.Command): number => _tag === "Open
 export const definition = {
   initial,
   isInitialFixed: true,
-  backup: { _tag: "Locks" } as const,
+  backup: { _tag: "Locks", skipTo: (locks: Lock.State, revision: number) => ({ ...locks, revision }) } as const,
   apply,
   applyAll,
   growth,

@@ -24,11 +24,11 @@ it("law: an import that is cut at any call leaves a store that is unused or unfi
       let left = calls
       const coordinate: typeof store.coordinate = (...all) =>
         Effect.suspend(() => left-- > 0 ? store.coordinate(...all) : Effect.die(new ActorStoreError({ detail: "cut" })))
-      if ((yield* Effect.exit(importInto({ ...store, coordinate }, archive, false)))._tag === "Success") {
+      if ((yield* Effect.exit(importInto({ ...store, coordinate }, archive)))._tag === "Success") {
         return "complete"
       }
       const { epoch, owner } = (yield* store.coordinate([], [])).partitions[0]!
-      yield* importInto(store, archive, false)
+      yield* importInto(store, archive)
       return epoch === 0 ? "unused" : owner.includes("import") ? "unfinished" : "as if served"
     })
     seen.add(await Effect.runPromise(Effect.provide(cutImport, ActorStore.layerMemoryWith({ partitions: 1 }))))

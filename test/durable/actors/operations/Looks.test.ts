@@ -62,7 +62,7 @@ describe("an operator", () => {
     yield* a.stop
     const restored = Layer.tap(
       ActorStore.layerMemoryWith({ partitions: 3 }),
-      (context) => Effect.provide(ActorArchive.importStream(Stream.fromIterable(archive), { paused: true }), context)
+      (context) => Effect.provide(ActorArchive.importStream(Stream.fromIterable(archive)), context)
     )
     const b = yield* cluster.start("b", Layer.provideMerge(DurableActors.layer([Timer]), restored))
     yield* Effect.sleep("2 minutes")

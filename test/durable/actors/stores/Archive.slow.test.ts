@@ -52,7 +52,7 @@ describe("an archive of durable actors", () => {
         yield* imported(target, ...pieces)
         expect(yield* contentOf(target)).toEqual(yield* contentOf(source))
         const [before, after] = [yield* ownersOf(source), yield* target.coordinate([], [])]
-        expect(after.members.map(([key]) => key)).toEqual(["#store"])
+        expect(after.members.map(([key]) => key)).toEqual([expect.stringMatching(/^#copied/), "#store"])
         expect(after.partitions.filter(({ epoch, owner }, i) => owner !== "" || epoch < before[i]!.epoch)).toEqual([])
       })
   )

@@ -21,8 +21,7 @@ const story = (name: string, body, seed = 1) =>
 
 const inMemory = (program) => Effect.provide(program, ActorStore.layerMemoryWith({ partitions: 4 }))
 const hosting = (program, type = Account) => Effect.provide(program, DurableActors.layer([type]))
-const restored = (bytes, program, type = Account, options = {}) =>
-  inMemory(Effect.zipRight(restore(bytes, options), hosting(program, type)))
+const restored = (bytes, program, type = Account) => inMemory(Effect.zipRight(restore(bytes), hosting(program, type)))
 
 const balance = (id) => ask(Account, id, new Balance())
 const deposit = (id) => tell(Account, id, new Deposit({ amount: 1 }))
@@ -329,10 +328,21 @@ describe("a restored store", () => {
     )
   })
 
-  story("holds its reminders if it is paused, until it is resumed", function*() {
+  story("holds its reminders until it is resumed", function*() {
     const bytes = yield* inMemory(hosting(Effect.zipRight(tell(Room, "hall", new Later()), backup()), Room))
     const count = Effect.delay(ask(Room, "hall", new Balance()), 10_000)
     const program = Effect.all([count, DurableActors.resume("store"), count])
-    expect(yield* restored(bytes, program, Room, { paused: true })).toEqual([0, true, 1])
+    expect(yield* restored(bytes, program, Room)).toEqual([0, true, 1])
+  })
+
+  story("is paused like a source that is unsealed", function*() {
+    const count = Effect.delay(ask(Room, "hall", new Balance()), 10_000)
+    const program = Effect.gen(function*() {
+      yield* tell(Room, "hall", new Later())
+      yield* backup({ seal: true })
+      yield* ActorArchive.unseal
+      return yield* Effect.all([count, DurableActors.resume("store"), count])
+    })
+    expect(yield* inMemory(hosting(program, Room))).toEqual([0, true, 1])
   })
 })

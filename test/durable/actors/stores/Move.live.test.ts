@@ -77,6 +77,7 @@ describe.skipIf(binaries() === undefined)("an export and an import", () => {
       for (const store of [postgres, last]) {
         yield* Effect.gen(function*() {
           expect(yield* deposit("ann", 100, "wages")).toBe(100)
+          expect(yield* DurableActors.resume("store")).toBe(true)
           const schedule = Schedule.spaced(10)
           yield* Effect.repeat(balances, {
             until: ([ann, bob]) =>

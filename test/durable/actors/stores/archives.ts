@@ -2,6 +2,9 @@
 import { Effect, Stream } from "effect"
 import * as Prng from "synod/core/Prng"
 import * as ActorArchive from "synod/durable/ActorArchive"
+import { pauseKey } from "synod/durable/actors/internal/rows/rowKeys"
+import { persistently, viewOf } from "synod/durable/actors/internal/stores/archive/access"
+import { identityIn } from "synod/durable/actors/internal/stores/lineage"
 import { ActorStore } from "synod/durable/ActorStore"
 import { ownedTables } from "synod/protocols/durable-actors/Rows"
 import { batch, claim, put, scanAll, whole } from "./conformance.js"
@@ -42,5 +45,18 @@ export const exportOf = (store: Store) => Stream.provideService(ActorArchive.exp
 export const exported = (store: Store) =>
   Effect.map(Stream.runCollect(exportOf(store)), (pieces): Uint8Array => Buffer.concat([...pieces]))
 
+/** Lifts the pause of an import, as `resume-store` does, while no host runs. It changes no owner and no epoch. */
+export const unpause = (store: Store) =>
+  Effect.gen(function*() {
+    const view = yield* viewOf(store)
+    const writes = [{ table: "counters", key: pauseKey, value: undefined }] as const
+    const batches = view.partitions.map(({ epoch }, partition) => ({ partition, epoch, sequence: 1, writes }))
+    yield* persistently(store.commit(batches, identityIn(view)))
+  })
+
+/** Imports an archive, and resumes the store. It then has exactly the rows of the archive. */
 export const imported = (store: Store, ...pieces: ReadonlyArray<Uint8Array>) =>
-  Effect.provideService(ActorArchive.importStream(Stream.fromIterable(pieces)), ActorStore, store)
+  Effect.zipRight(
+    Effect.provideService(ActorArchive.importStream(Stream.fromIterable(pieces)), ActorStore, store),
+    unpause(store)
+  )

@@ -27,7 +27,7 @@ export const backup = (options: ActorArchive.BackupOptions = {}, pauseMillis = 5
     Effect.map((pieces): Uint8Array => Buffer.concat([...pieces]))
   )
 
-export const restore = (bytes: Uint8Array, options = {}) => ActorArchive.importStream(Stream.make(bytes), options)
+export const restore = (bytes: Uint8Array) => ActorArchive.importStream(Stream.make(bytes))
 
 const hasSends = (bytes: Uint8Array) =>
   new Decoder().push(bytes).some((frame) => frame._tag === "Rows" && frame.table === "outbox")

@@ -1,8 +1,11 @@
 /** Opens a database for `synod actors recover`. Import this file dynamically, since it loads the driver. */
 import * as PgClients from "@effect/sql-pg/PgClient"
+import type { SqlClient } from "@effect/sql/SqlClient"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { ActorArchiveError } from "../../../../cluster/internal/backup/error.js"
+import { marginMillis, perSecond, reachedAt, slowClock } from "../../../../cluster/internal/backup/tokens.js"
 import { built } from "../../../../cluster/internal/foundation.js"
 import { defaultSchema, type Plan } from "../../../../cluster/internal/settings/plan.js"
 import * as Network from "../../../../network/Network.js"
@@ -14,15 +17,29 @@ import { type Failure, viewOf } from "../stores/archive/access.js"
 import { recover } from "../stores/archive/recover.js"
 import { failure } from "../stores/postgres/store.js"
 import { exists, startFailure } from "../stores/postgres/tables.js"
-import { ActorStore } from "../stores/types.js"
+import { ActorStore, ActorStoreError } from "../stores/types.js"
 
-/** The state machines of a `ClusterNode` have their own notes about the server. Those of its accepted runs refuse nothing. */
-const liftRefusalOfMachines = (schema: string) =>
+/**
+ * The state machines of a `ClusterNode` have their own notes about the server. Those of its accepted runs refuse nothing.
+ * The terms of their leaders are fencing tokens, so they jump.
+ */
+const recoverMachines = (schema: string) =>
   Effect.gen(function*() {
     const sql = (yield* PgClients.PgClient).withoutTransforms()
     const found = yield* sql.unsafe("SELECT 1 FROM pg_tables WHERE schemaname = $1 AND tablename = 'piece'", [schema])
     if (found.length === 0) return
     yield* sql.unsafe(`DELETE FROM ${identifier(schema)}.piece WHERE log = 0 AND data NOT LIKE '#server/%'`)
+    const term = reachedAt(yield* Clock.currentTimeMillis, perSecond.term)
+    yield* sql.unsafe(`UPDATE ${identifier(schema)}.lease SET term = greatest(term + 1, ${term})`)
+  })
+
+/** The new fencing tokens follow from the clock of this machine. */
+const checkClock = (sql: SqlClient) =>
+  Effect.gen(function*() {
+    const latest = (yield* Clock.currentTimeMillis) + marginMillis
+    const late = sql.unsafe(`SELECT 1 WHERE now() > to_timestamp(${latest / 1_000})`)
+    if ((yield* Effect.mapError(late, failure)).length === 0) return
+    return yield* new ActorStoreError({ detail: slowClock("that of the database") })
   })
 
 /** It creates no store, because the operator would then believe that the real one is paused. */
@@ -31,6 +48,7 @@ export const recoverDatabase = (
 ): Effect.Effect<void, Failure> =>
   Effect.gen(function*() {
     const sql = (yield* PgClients.PgClient).withoutTransforms()
+    yield* checkClock(sql)
     if (!(yield* Effect.mapError(exists(sql, schema), startFailure))) {
       const detail = "it has no store of durable actors; check the database and the schema"
       return yield* new ActorArchiveError({ reason: "Unused", detail })
@@ -43,5 +61,5 @@ export const recoverDatabase = (
       return yield* new ActorArchiveError({ reason: "Unused", detail })
     }
     yield* recover(store)
-    yield* Effect.mapError(liftRefusalOfMachines(schema), failure)
+    yield* Effect.mapError(recoverMachines(schema), failure)
   }).pipe(Effect.scoped, Effect.provide(Layer.mapError(layerClient({ url }, 0), failure)))

@@ -1,14 +1,16 @@
 /**
- * The notes of `members` that tell a restored store from its source. Both are 0 in a store that was never restored.
+ * The notes of `members` that tell a restored store from its source. All are 0 in a store that was never restored.
  *
  * ```
  * #store     its identity. Nodes refuse the messages of another one, and the store refuses its commits
+ * #copied/N  N is when it was last restored, recovered or copied. A rename and a failover keep it
  * #events    what new events add to their numbers, so that none gets the number of a lost one
  * ```
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
+import { copiedPrefix } from "../../../../cluster/internal/backup/tokens.js"
 import type { View, Write } from "../../../../protocols/durable-actors/Rows.js"
 import { stored } from "../rows/records.js"
 
@@ -40,3 +42,16 @@ export const successorOf = (previous: number): Effect.Effect<number> =>
     const micros = 1_000 * Math.floor(yield* Clock.currentTimeMillis)
     return (micros > previous ? micros : previous + 2 ** 32) + (yield* Random.nextIntBetween(0, 1_000))
   })
+
+const copyKeysIn = ({ members }: Pick<View<unknown>, "members">): ReadonlyArray<string> =>
+  members.map(([key]) => key).filter((key) => key.startsWith(copiedPrefix))
+
+export const copiedAt = (view: Pick<View<unknown>, "members">): number =>
+  Math.max(0, ...copyKeysIn(view).map((key) => Number(key.slice(copiedPrefix.length))))
+
+/** Returns the writes which record that the store has just been restored, recovered or copied. */
+export const markCopied = (view: Pick<View<unknown>, "members">): Effect.Effect<ReadonlyArray<Write<Uint8Array>>> =>
+  Effect.map(successorOf(copiedAt(view)), (time) => [
+    ...copyKeysIn(view).map((key) => ({ table: "members", key, value: undefined }) as const),
+    note(copiedPrefix + time, 1)
+  ])

@@ -137,16 +137,21 @@ const markOf = <S, C, R>({ disk }: Machine<S, C, R>, before: Versioned<S>, index
 }
 
 /** The result of a skip that takes effect has the next revision. */
-const skipped = <S>(before: Versioned<S>, { from, to }: Extract<Control, { readonly _tag: "Skip" }>) =>
-  before.revision === from
-    ? { state: { ...before, revision: to }, result: new Results<never>(to + 1, 0, []) }
-    : { state: before, result: new Results<never>(0, 0, []) }
+const skipped = <S, C, R>(
+  { backup }: Machine<S, C, R>,
+  before: Versioned<S>,
+  { from, to }: Extract<Control, { readonly _tag: "Skip" }>
+) => {
+  if (before.revision !== from) return { state: before, result: new Results<never>(0, 0, []) }
+  const state = backup?._tag === "Locks" ? backup.skipTo(before.state, to) : before.state
+  return { state: { ...before, state, revision: to }, result: new Results<never>(to + 1, 0, []) }
+}
 
 const control = <S, C, R>(machine: Machine<S, C, R>, before: Versioned<S>, entry: Control, index: number) =>
   entry._tag === "Mark"
     ? { state: before, result: markOf(machine, before, index) }
     : entry._tag === "Skip"
-    ? skipped(before, entry)
+    ? skipped(machine, before, entry)
     : {
       state: entry._tag === "Outcomes"
         ? before

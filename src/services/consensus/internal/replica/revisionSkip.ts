@@ -23,6 +23,8 @@ export class Restore extends Context.Tag("synod/internal/Restore")<Restore, {
   /** The revision of the backup. `undefined` if the cluster began empty. */
   readonly revision: () => number | undefined
   readonly onSkip: (revision: number) => void
+  /** Set if the revision of the backup is unknown, and `revision` is a bound. Any node then skips to the next one. */
+  readonly isBound?: boolean
 }>() {}
 
 /** Revisions are microseconds since the beginning of 2025. They are safe integers for 285 years. */
@@ -65,7 +67,12 @@ export const make = (
         if (isDone) return // `isDue` sets it
         const from = restore.revision()
         yield* Effect.sleep(from === undefined ? 50 * lookMillis : lookMillis)
-        if (from === undefined || !isDue() || !isLeader()) continue
+        if (from === undefined || !isDue()) continue
+        if (restore.isBound === true) {
+          order(controlBatch({ _tag: "Skip", from: state()?.machine.revision ?? 0, to: from + 1 }))
+          continue
+        }
+        if (!isLeader()) continue
         const byClock = 1_000 * ((yield* Clock.currentTimeMillis) - epochMillis)
         if (byClock <= from && !isWarned) {
           isWarned = true

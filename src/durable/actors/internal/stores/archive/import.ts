@@ -12,9 +12,10 @@ import type { Manifest } from "../../../../../cluster/internal/backup/manifest.j
 import { importerOf, isIncomplete, isUnused } from "../../../../../protocols/durable-actors/Imports.js"
 import type { Ownership, Write } from "../../../../../protocols/durable-actors/Rows.js"
 import { isNote, overheadBytes, ownedTables } from "../../../../../protocols/durable-actors/Rows.js"
+import { pausedStore } from "../../partition/Pauses.js"
 import { markRow } from "../../rows/records.js"
 import { pauseKey } from "../../rows/rowKeys.js"
-import { eventOffsetKey, identityIn, identityKey, note, numberOf, successorOf } from "../lineage.js"
+import { eventOffsetKey, identityIn, identityKey, markCopied, note, numberOf, successorOf } from "../lineage.js"
 import type { ActorStoreService } from "../types.js"
 import { areEqual, claim, type Failure, idle, inUse, pagesOf, persistently, type Rows, viewOf } from "./access.js"
 import { isArchivedNote, isTripwire, outlivedKey } from "./notes.js"
@@ -22,11 +23,13 @@ import { isArchivedNote, isTripwire, outlivedKey } from "./notes.js"
 /** A batch ends after this many bytes, so that a slow store commits it in time. */
 const batchBytes = 1_048_576
 
-/** `onBegun` runs as soon as the store itself records that the import is unfinished. */
+/**
+ * Leaves the store paused, because its source may have run the waiting work since.
+ * `onBegun` runs as soon as the store itself records that the import is unfinished.
+ */
 export const importInto = <E, R>(
   store: ActorStoreService,
   archive: Stream.Stream<Uint8Array, E, R>,
-  isPaused: boolean,
   onBegun: Effect.Effect<void, E> = Effect.void
 ): Effect.Effect<void, E | Failure, R> =>
   Effect.gen(function*() {
@@ -53,7 +56,7 @@ export const importInto = <E, R>(
       const detail = "the backup has no durable actors; restore its services with `synod admin restore`"
       return yield* new ActorArchiveError({ reason: "Unused", detail })
     }
-    for (let partition = 0; partition < (isPaused ? store.partitions : 0); partition++) {
+    for (let partition = 0; partition < store.partitions; partition++) {
       yield* target!.write(
         { _tag: "Rows", table: "counters", partition, rows: [[pauseKey, markRow.encode({})]] },
         "set"
@@ -63,8 +66,9 @@ export const importInto = <E, R>(
     const offset = notes.has(outlivedKey) ? yield* successorOf(before) : before
     const kept = [...notes].filter(([key]) => isArchivedNote(key) || isTripwire(key))
       .map(([key, value]) => note(key, numberOf(value)))
-    const added = offset > 0 ? [note(eventOffsetKey, offset)] : []
+    const added = [...yield* markCopied(yield* viewOf(store)), ...offset > 0 ? [note(eventOffsetKey, offset)] : []]
     yield* target!.finish([...kept.filter(({ key }) => added.every((one) => one.key !== key)), ...added])
+    yield* Effect.logInfo(`durable actors: ${pausedStore}`)
   })
 
 const warnOfOthers = ({ services }: Manifest): Effect.Effect<void> =>

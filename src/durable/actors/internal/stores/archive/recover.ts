@@ -1,6 +1,6 @@
 /**
- * Lets a store continue after the tools of its database have taken it back to an earlier moment. Nothing in such a store
- * shows that later steps were lost, and PostgreSQL looks the same as after a failover. So the operator has to say it.
+ * Lets a store continue after the tools of its database have taken it back to an earlier moment.
+ * It also serves a copy that `../postgres/home.ts` cannot recognize.
  *
  * The store is sealed first, as by a host that has noticed the loss. If this is interrupted, no host serves until it has
  * run again.
@@ -9,11 +9,8 @@ import * as Effect from "effect/Effect"
 import { ActorArchiveError } from "../../../../../cluster/internal/backup/error.js"
 import { isIncomplete, moved, obstacleOf, rolledBack } from "../../../../../protocols/durable-actors/Imports.js"
 import { isNote, type Write } from "../../../../../protocols/durable-actors/Rows.js"
-import { markRow } from "../../rows/records.js"
-import { pauseKey } from "../../rows/rowKeys.js"
-import { identityIn } from "../lineage.js"
 import type { ActorStoreService } from "../types.js"
-import { claim, type Failure, idle, incomplete, inUse, persistently, viewOf } from "./access.js"
+import { claim, type Failure, idle, incomplete, inUse, viewOf } from "./access.js"
 import { unseal } from "./seal.js"
 
 const hostsRun = new ActorArchiveError({
@@ -35,9 +32,6 @@ export const recover = (store: ActorStoreService): Effect.Effect<void, Failure> 
     const formerHosts = view.members.flatMap(([key]): Array<Write<Uint8Array>> =>
       isNote(key) ? [] : [{ table: "members", key, value: undefined }]
     )
-    const owners = yield* claim(store, before, rolledBack, undefined, formerHosts)
-    const writes: Array<Write<Uint8Array>> = [{ table: "counters", key: pauseKey, value: markRow.encode({}) }]
-    const batches = owners.map(({ epoch }, partition) => ({ partition, epoch, sequence: 1, writes }))
-    const verdicts = yield* persistently(store.commit(batches, identityIn(view)))
-    if (verdicts.some((verdict) => verdict !== "Committed") || !(yield* unseal(store))) return yield* inUse
+    yield* claim(store, before, rolledBack, undefined, formerHosts)
+    if (!(yield* unseal(store))) return yield* inUse
   })

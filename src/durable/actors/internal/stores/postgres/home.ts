@@ -8,26 +8,49 @@
  * A comment on the table of versions records where the store was opened. It is a hash, so that it survives when somebody
  * replaces the name in a dump. A dump without comments gets it again when its owner opens the store.
  *
- * A comment on the table `schemas` records the OIDs of the database and of the table of versions. A rename keeps them, and
- * a copy does not. Without that comment, a store that has moved counts as a copy.
+ * A row of `members` records the server and the OIDs, by which `place.ts` tells a copy under any name. Stores of version 1
+ * have only the OIDs, in a comment on the table `schemas`. Without either, a store that has moved counts as a copy.
+ *
+ * A copy of the server's files keeps its identity. Its hosts then still compare it with its source, and make way for that.
  *
  * @internal
  */
 import type { SqlClient } from "@effect/sql/SqlClient"
 import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
-import { boolean, onlyRow, optionalRow, orNull, reading, type Row, text } from "../../../../../postgres/columns.js"
+import * as Durations from "../../../../../edition/time/Durations.js"
+import { boolean, onlyRow, orNull, reading, type Row, text } from "../../../../../postgres/columns.js"
 import { Refusal } from "../../../../../postgres/refusal.js"
 import type { Layout } from "../../../../../postgres/schema.js"
 import { exclusively } from "../../../../../postgres/schema.js"
 import { codeOf, identifier, quoted, reasonOf } from "../../../../../postgres/sql.js"
+import { isNote, type Write } from "../../../../../protocols/durable-actors/Rows.js"
 import { markRow } from "../../rows/records.js"
 import { pauseKey } from "../../rows/rowKeys.js"
-import { eventOffsetKey, identityKey, note, numberOf, successorOf } from "../lineage.js"
+import { eventOffsetKey, identityKey, markCopied, note, noteIn, successorOf } from "../lineage.js"
+import { type Copy, copyAt, Place, placeOf, runsIn, serverOf } from "./place.js"
+
+const origins: { readonly [copy in Copy]: string } = {
+  "dump": "was copied from another server, database or schema",
+  "files": "is on a copy of the files of its server",
+  "point in time": "is on a server that was recovered from a backup"
+}
 
 const pausedCopy = "It begins paused, because its source may run the same waiting work. " +
-  "`synod actors due` lists that work, and `synod actors resume-store` starts it"
+  "`synod actors due` lists that work, and `synod actors resume-store` starts it. " +
+  "If it replaces a source that went on after the copy, first stop its hosts and run `synod actors recover`"
+
+/** The partition of the row with the place. No host reads it, and no backup has it. */
+const placePartition = -3
+
+/** A running host finds a new server within this time, and accepts it unless it is a copy. */
+const followMillis = 3_000
+const pollMillis = 250
+
+const decodePlace = Schema.decodeUnknownOption(Place)
 
 /** `extensions` are the layouts that a store may have in addition. */
 export const settle = (
@@ -36,7 +59,12 @@ export const settle = (
   extensions: ReadonlyArray<Layout>
 ): Effect.Effect<void, Refusal | SqlError> =>
   Effect.gen(function*() {
-    if (!(yield* examine(sql, layout, extensions)).isDue) return
+    let found = yield* examine(sql, layout, extensions)
+    for (let waited = 0; found.awaitsHosts && waited < followMillis; waited += pollMillis) {
+      yield* Durations.sleep(pollMillis)
+      found = yield* examine(sql, layout, extensions)
+    }
+    if (!found.isDue) return
     yield* Effect.mapError(
       exclusively(sql, layout, recordHome(sql, layout, extensions)),
       (error) =>
@@ -56,15 +84,22 @@ export const recordHome = (
 ): Effect.Effect<void, SqlError> =>
   Effect.gen(function*() {
     const schema = identifier(layout.schema)
-    const { hasMoved, home, isCopy, oids, stale } = yield* examine(sql, layout, extensions)
-    yield* sql.unsafe(`COMMENT ON TABLE ${layout.version} IS ${quoted(home)}`)
-    yield* sql.unsafe(`COMMENT ON TABLE ${schema}.schemas IS ${quoted(oids)}`)
-    if (!hasMoved) return
+    const { copy, hasMoved, home, members, needsComment, place, stale } = yield* examine(sql, layout, extensions)
+    if (needsComment) yield* sql.unsafe(`COMMENT ON TABLE ${layout.version} IS ${quoted(home)}`)
     for (const statement of stale) yield* sql.unsafe(statement)
-    yield* renewIdentity(sql, schema)
-    const isPaused = isCopy && (yield* pause(sql, schema))
-    const news = `PostgreSQL: the schema ${schema} was renamed or copied, and is now a store of its own`
-    yield* Effect.logWarning(isPaused ? `${news}. ${pausedCopy}` : news)
+    yield* write(sql, schema, placePartition, { key: "place", value: Buffer.from(JSON.stringify(place)) })
+    if (!hasMoved && copy === undefined) return
+
+    for (const key of hasMoved || copy === "dump" ? [eventOffsetKey, identityKey] : [eventOffsetKey]) {
+      yield* write(sql, schema, 0, note(key, yield* successorOf(noteIn({ members }, key))))
+    }
+    if (copy === undefined) {
+      return yield* Effect.logWarning(`PostgreSQL: the schema ${schema} was renamed, and is now a store of its own`)
+    }
+
+    for (const row of yield* markCopied({ members })) yield* write(sql, schema, 0, row)
+    const news = `PostgreSQL: the store in the schema ${schema} ${origins[copy]}`
+    yield* Effect.logWarning((yield* pause(sql, schema)) ? `${news}. ${pausedCopy}` : news)
   })
 
 /** The statements that create routines, by the names of these. */
@@ -74,8 +109,41 @@ export const routinesIn = ({ migrations }: Layout): ReadonlyArray<readonly [stri
     return name === undefined ? [] : [[name, statement] as const]
   })
 
-/** A body names no schema or only one, and that at least once after a space. */
 const examine = (sql: SqlClient, layout: Layout, extensions: ReadonlyArray<Layout>) =>
+  Effect.gen(function*() {
+    const { formerOids, hasMoved, home, needsComment, oids, stale } = yield* examineNames(sql, layout, extensions)
+    const members = yield* membersIn(sql, layout, 0)
+    const [row] = yield* membersIn(sql, layout, placePartition)
+    const recorded = row && Option.getOrUndefined(decodePlace(JSON.parse(new TextDecoder().decode(row[1]))))
+    const accepted = members.flatMap(([key]) => runsIn(key))
+    const server = yield* serverOf(sql)
+
+    const timeline = accepted.length === 0 ? null : Math.max(...accepted.map((run) => run.timeline))
+    const former = {
+      oids: formerOids ?? (hasMoved ? "" : oids),
+      system: null,
+      timeline,
+      directory: null,
+      addresses: []
+    }
+    const last = recorded ?? former
+    const copy = copyAt(last, oids, server, accepted)
+    const place = placeOf(oids, server, copy === undefined ? last : undefined)
+    const isDue = needsComment || copy !== undefined || JSON.stringify(place) !== JSON.stringify(recorded)
+    const awaitsHosts = copy !== undefined && copy !== "dump" && members.some(([key]) => !isNote(key))
+    return { awaitsHosts, copy, hasMoved, home, isDue, members, needsComment, place, stale }
+  })
+
+const membersIn = (sql: SqlClient, { schema }: Layout, partition: number) =>
+  reading(
+    sql.unsafe<Row>(
+      `SELECT key, encode(value, 'hex') AS hex FROM ${identifier(schema)}.members WHERE partition = ${partition}`
+    ),
+    (rows) => rows.map((row) => [text(row, "key"), Buffer.from(text(row, "hex"), "hex")] as const)
+  )
+
+/** A body names no schema or only one, and that at least once after a space. */
+const examineNames = (sql: SqlClient, layout: Layout, extensions: ReadonlyArray<Layout>) =>
   reading(
     sql.unsafe<Row>(
       `SELECT encode(sha256(convert_to(current_database() || $2::text, 'UTF8')), 'hex') AS home,
@@ -94,9 +162,9 @@ const examine = (sql: SqlClient, layout: Layout, extensions: ReadonlyArray<Layou
       const stale = text(row, "strangers").split(" ").flatMap((name) => routines.get(name) ?? [])
       const isRecorded = /^[0-9a-f]{64}$/.test(recorded ?? "")
       const hasMoved = stale.length > 0 || (isRecorded && recorded !== home)
-      const oids = text(row, "oids")
-      const isCopy = orNull(text, row, "recorded_oids") !== oids
-      return { home, oids, stale, hasMoved, isCopy, isDue: hasMoved || (owns && (!isRecorded || isCopy)) }
+      const needsComment = hasMoved || (owns && !isRecorded)
+      const formerOids = /^\d+\/\d+$/.exec(orNull(text, row, "recorded_oids") ?? "")?.[0]
+      return { formerOids, hasMoved, home, needsComment, oids: text(row, "oids"), stale }
     }
   )
 
@@ -113,22 +181,12 @@ const pause = (sql: SqlClient, schema: string) =>
     (rows) => rows.length > 0
   )
 
-/** The store continues as a restored one does. */
-const renewIdentity = (sql: SqlClient, schema: string) =>
-  Effect.gen(function*() {
-    for (const key of [eventOffsetKey, identityKey]) {
-      const previous = yield* reading(
-        sql.unsafe<Row>(`SELECT encode(value, 'hex') AS hex FROM ${schema}.members WHERE key = $1`, [key]),
-        (rows) => {
-          const row = optionalRow(rows)
-          return numberOf(row && Buffer.from(text(row, "hex"), "hex"))
-        }
-      )
-      const next = yield* successorOf(previous)
-      yield* sql.unsafe(
-        `INSERT INTO ${schema}.members VALUES (0, $1, decode($2, 'hex'))
-        ON CONFLICT (partition, key) DO UPDATE SET value = excluded.value`,
-        [key, Buffer.from(note(key, next).value!).toString("hex")]
-      )
-    }
-  })
+/** Writes or deletes a row of `members`. */
+const write = (sql: SqlClient, schema: string, partition: number, { key, value }: Omit<Write<Uint8Array>, "table">) =>
+  value === undefined
+    ? sql.unsafe(`DELETE FROM ${schema}.members WHERE partition = ${partition} AND key = $1`, [key])
+    : sql.unsafe(
+      `INSERT INTO ${schema}.members VALUES (${partition}, $1, decode($2, 'hex'))
+      ON CONFLICT (partition, key) DO UPDATE SET value = excluded.value`,
+      [key, Buffer.from(value).toString("hex")]
+    )

@@ -1,0 +1,170 @@
+/** A copy of a store begins paused, and the store itself never does. The nodes have the rights of an ordinary role. */
+import { describe, expect, it } from "@effect/vitest"
+import { Clock, Effect, Layer, Redacted, Schedule } from "effect"
+import { execFileSync } from "node:child_process"
+import { existsSync } from "node:fs"
+import { join } from "node:path"
+import process from "node:process"
+import { ActorNode, DistributedLock, KeyValue } from "synod/cluster"
+import { recoverDatabase } from "synod/durable/actors/internal/actor-node/recovery"
+import * as DurableActors from "synod/durable/DurableActors"
+import * as Clocks from "synod/edition/Clocks"
+import { binaries, type Server, start } from "../../benchmarks/suites/commit/postgres.js"
+import { on } from "../cluster/support.js"
+import { Account, ask, Balance, Deposit, tell } from "../durable/actors/bank.js"
+import { address } from "../network/postgresClient.js"
+import { quiet } from "../services/support.js"
+import { startOf, storeOf, withClient } from "./support.js"
+
+const urlOf = ({ port }: { readonly port: number }, user = "bank") => `postgres://${user}@127.0.0.1:${port}/postgres`
+
+const run = (program: string, args: ReadonlyArray<string>, input = "") =>
+  execFileSync(join(binaries()!, program), args, { input }).toString().trim()
+
+const psql = (server: Server, script: string) =>
+  run("psql", ["-XqAt", "-v", "ON_ERROR_STOP=1", urlOf(server, "synod")], script)
+
+const until = (server: Server, condition: string) =>
+  Effect.repeat(Effect.sync(() => psql(server, `SELECT ${condition}`)), {
+    until: (answer) => answer === "t",
+    schedule: Schedule.spaced(100)
+  })
+
+const serverOf = (options: Parameters<typeof start>[0] = {}) =>
+  Effect.acquireRelease(Effect.promise(() => start(options)), (one) => Effect.sync(one.stop))
+
+const blank = Effect.tap(
+  serverOf(),
+  (server) => Effect.sync(() => psql(server, "CREATE ROLE bank LOGIN; GRANT CREATE ON DATABASE postgres TO bank"))
+)
+
+/** Runs a host until it has taken a deposit. Returns whether the store was paused, and resumes it. */
+const isPausedAt = (server: { readonly port: number }, user?: string) =>
+  Effect.gen(function*() {
+    yield* DurableActors.ready
+    yield* tell(Account, "ann", new Deposit({ amount: 1 }))
+    return yield* DurableActors.resume("store")
+  }).pipe(
+    Effect.provide(ActorNode.layer([Account], {
+      postgresUrl: urlOf(server, user),
+      listen: "127.0.0.1:0",
+      partitions: 2,
+      timeout: "1 minute"
+    }))
+  )
+
+const production = Effect.tap(blank, (server) => isPausedAt(server))
+
+const story = (name: string, body) => it.scopedLive(name, () => quiet(Effect.gen(body)))
+
+/** A clock that is an hour behind. */
+const slowClock = Layer.unwrapEffect(Effect.map(Clock.clockWith(Effect.succeed), (clock) =>
+  Layer.setClock(Clocks.make(
+    () => Clocks.timeOfDay(clock) - 3_600_000,
+    () => Clocks.monotonic(clock),
+    (duration) => clock.sleep(duration)
+  ))))
+
+describe.skipIf(binaries() === undefined)("a store in PostgreSQL", { concurrent: false }, () => {
+  story("pauses once in a dump that is loaded under the same names, elsewhere or in its place", function*() {
+    const [source, staging] = [yield* production, yield* blank]
+    const dump = run("pg_dump", [urlOf(source, "synod")])
+    psql(staging, dump)
+    expect([yield* isPausedAt(staging), yield* isPausedAt(staging)]).toEqual([true, false])
+    expect(yield* isPausedAt(source)).toBe(false)
+    psql(source, `SET client_min_messages = warning; DROP SCHEMA synod_actors CASCADE; ${dump}`)
+    expect(yield* isPausedAt(source)).toBe(true)
+  })
+
+  story("pauses once on a copy of the files", function*() {
+    const source = yield* production
+    const copy = yield* serverOf({ copyOf: source })
+    expect([yield* isPausedAt(copy), yield* isPausedAt(copy), yield* isPausedAt(source)]).toEqual([true, false, false])
+  })
+
+  story("pauses on a copy at the address of its source, if the role can read the data directory", function*() {
+    const source = yield* blank
+    const name = yield* address(source.port)
+    yield* isPausedAt(name, "synod")
+    name.leadTo((yield* serverOf({ copyOf: source })).port)
+    expect(yield* isPausedAt(name, "synod")).toBe(true)
+  })
+
+  story("pauses after a recovery to a point in time, also at the address of its source", function*() {
+    const source = yield* blank
+    const name = yield* address(source.port)
+    yield* isPausedAt(name)
+    const settings = ["recovery_target_name=before", "recovery_target_action=promote"]
+    const recovered = yield* serverOf({ standbyOf: source, settings })
+    psql(source, "SELECT pg_create_restore_point('before'), pg_switch_wal()")
+    yield* until(recovered, "NOT pg_is_in_recovery()")
+    name.leadTo(recovered.port)
+    expect(yield* isPausedAt(name)).toBe(true)
+  })
+
+  story("continues on a promoted standby at a new address, although no node has run meanwhile", function*() {
+    const standby = yield* serverOf({ standbyOf: yield* production })
+    yield* until(standby, "pg_last_wal_receive_lsn() IS NOT NULL")
+    psql(standby, "SELECT pg_promote()")
+    expect(yield* isPausedAt(standby, "synod")).toBe(false)
+    standby.kill()
+    standby.restart()
+    expect(yield* isPausedAt(standby, "synod")).toBe(false)
+  })
+
+  story("continues after a crash, at a new address, and after a restart at a new address", function*() {
+    const server = yield* production
+    server.kill()
+    server.restart()
+    expect([yield* isPausedAt(server), yield* isPausedAt(yield* address(server.port))]).toEqual([false, false])
+
+    const started = psql(server, "SELECT pg_postmaster_start_time()")
+    const lock = join(psql(server, "SHOW data_directory"), "postmaster.pid")
+    process.kill(server.pid(), "SIGINT")
+    yield* Effect.repeat(Effect.sync(() => existsSync(lock)), { while: Boolean, schedule: Schedule.spaced(50) })
+    server.restart()
+    expect(psql(server, "SELECT pg_postmaster_start_time()")).not.toBe(started)
+    expect(yield* isPausedAt(yield* address(server.port))).toBe(false)
+  })
+
+  story("repeats no fencing token after recover, which refuses a slow clock", function*() {
+    const [source, recovered] = [yield* blank, yield* blank]
+    const services = Layer.mergeAll(
+      ActorNode.layer([Account], { partitions: 2, timeout: "1 minute" }),
+      DistributedLock.layer(),
+      KeyValue.layer
+    )
+    const tokensAt = (server: Server) =>
+      Effect.gen(function*() {
+        yield* ask(Account, "ann", new Balance())
+        const lock = yield* DistributedLock.withLock("x")(({ token }) => Effect.succeed(token))
+        const { revision } = yield* KeyValue.transact({ success: [{ _tag: "Put", key: "x", value: "y" }] })
+        return { lock, revision }
+      }).pipe(Effect.provide(on(services, { id: "a", postgresUrl: urlOf(server), listen: "127.0.0.1:0" })))
+    yield* tokensAt(source)
+    psql(recovered, run("pg_dump", [urlOf(source, "synod")]))
+    const lost = yield* tokensAt(source)
+
+    const recover = recoverDatabase({ _tag: "Postgres", url: Redacted.make(urlOf(recovered)) })
+    expect((yield* Effect.flip(Effect.provide(recover, slowClock))).message).toContain("clock")
+    yield* recover
+    const [first, second] = [yield* tokensAt(recovered), yield* tokensAt(recovered)]
+    expect([first.lock > lost.lock, first.revision > lost.revision]).toEqual([true, true])
+    expect([second.lock > first.lock, second.revision]).toEqual([true, first.revision + 1])
+  })
+
+  story("refuses a server that can lose commits, unless that is allowed", function*() {
+    const server = yield* blank
+    const login = (username: string) => ({ host: server.host, port: server.port, database: "postgres", username })
+    psql(server, "ALTER ROLE bank SET synod.may_lose_commits = off")
+    for (const user of ["store", "log", "participant"] as const) {
+      expect(yield* startOf(withClient(user, login("bank")))).toMatch(/fsync = off.*synod.may_lose_commits/)
+    }
+    const url = Redacted.make(`${urlOf(server)}?options=-c%20synod.may_lose_commits%3Don`)
+    expect(yield* startOf(storeOf({ url }))).toBe("started")
+
+    const durable = yield* serverOf({ fsync: true })
+    psql(durable, "CREATE ROLE bank LOGIN; REVOKE EXECUTE ON FUNCTION pg_control_system FROM PUBLIC")
+    expect(yield* startOf(storeOf({ url: Redacted.make(urlOf(durable)) }))).toContain("does not tell its timeline")
+  })
+})
