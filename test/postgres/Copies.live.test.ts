@@ -1,6 +1,6 @@
 /** A copy of a store begins paused, and the store itself never does. The nodes have the rights of an ordinary role. */
 import { describe, expect, it } from "@effect/vitest"
-import { Clock, Effect, Layer, Redacted, Schedule } from "effect"
+import { Clock, Deferred, Effect, Fiber, Layer, Redacted, Schedule } from "effect"
 import { execFileSync } from "node:child_process"
 import { existsSync } from "node:fs"
 import { join } from "node:path"
@@ -151,6 +151,31 @@ describe.skipIf(binaries() === undefined)("a store in PostgreSQL", { concurrent:
     const [first, second] = [yield* tokensAt(recovered), yield* tokensAt(recovered)]
     expect([first.lock > lost.lock, first.revision > lost.revision]).toEqual([true, true])
     expect([second.lock > first.lock, second.revision]).toEqual([true, first.revision + 1])
+  })
+
+  story("lets a node keep its lock while a later one makes the tokens of a copy jump", function*() {
+    const [source, copy] = [yield* production, yield* blank]
+    psql(copy, run("pg_dump", [urlOf(source, "synod")]))
+    const services = Layer.merge(ActorNode.layer([Account], { timeout: "1 minute" }), DistributedLock.layer())
+    const nodeOf = (id: string) =>
+      Effect.map(
+        Layer.build(on(services, { id, postgresUrl: urlOf(copy), listen: "127.0.0.1:0" })),
+        (context) => Effect.provide(context)
+      )
+    const tokenOf = (name: string) => DistributedLock.withLock(name)(({ token }) => Effect.succeed(token))
+    const a = yield* nodeOf("a")
+    const [entered, released] = [yield* Deferred.make<bigint>(), yield* Deferred.make<void>()]
+    const hold = DistributedLock.withLock("x")(({ token }) =>
+      Effect.zipRight(Deferred.succeed(entered, token), Deferred.await(released))
+    )
+    const holder = yield* Effect.fork(a(hold))
+    const held = yield* Deferred.await(entered)
+    const b = yield* nodeOf("b")
+    expect((yield* b(tokenOf("y"))) > 1_000n * held).toBe(true)
+    const waiter = yield* Effect.fork(b(tokenOf("x")))
+    yield* Effect.zipRight(Deferred.succeed(released, undefined), Fiber.join(holder))
+    const next = yield* Fiber.join(waiter)
+    expect([next > held, (yield* a(tokenOf("x"))) > next]).toEqual([true, true])
   })
 
   story("refuses a server that can lose commits, unless that is allowed", function*() {

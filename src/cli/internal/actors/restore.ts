@@ -23,7 +23,10 @@ export const restore = local("fill a new folder or an empty schema of PostgreSQL
   file: Options.argument("FILE"),
   ...target,
   paused: Options.hidden(flag("paused", "has no effect, because each restore pauses the store"))
-}, ({ paused: _, ...given }) => Effect.flatMap(restoring, ({ restore }) => restore(given)))
+}, (options) => {
+  const { paused: _, ...given } = options
+  return Effect.flatMap(restoring, ({ restore }) => restore(given))
+})
 
 export const recover = local("prepare a database that PostgreSQL has restored, before its hosts start", {
   postgresUrl: maybe("postgres-url", "the database; defaults to SYNOD_POSTGRES_URL"),

@@ -30,10 +30,10 @@ import type { Work } from "./codec.js"
 import { durableCodec, messageCodec, recordCodec } from "./codec.js"
 import type { Decider, Settled } from "./decider.js"
 import { type Comparison, launch, makeSuccession, makeSuccessionOnLog } from "./disk.js"
-import { mayHave, refuseFormerPromises } from "./formerLayer.js"
+import { mayHave } from "./formerLayer.js"
 import { labelled } from "./labels.js"
 import { Opening } from "./opening.js"
-import { checkOwners } from "./owner.js"
+import { checkBranches } from "./owner.js"
 import type { OwnRemoval } from "./OwnRemoval.js"
 import type { Host, Suspect } from "./participants.js"
 import { Participants } from "./participants.js"
@@ -185,8 +185,7 @@ export const start = (
     )
     const participants = new Participants(settings.participants, host, fork)
     yield* participants.recover(settings.node, mayForget && !(yield* mayHave("paxos-commit", settings)))
-    yield* refuseFormerPromises("two-phase-commit", settings, participants.undecided())
-    yield* checkOwners("two-phase-commit", settings, participants)
+    yield* checkBranches("two-phase-commit", settings, participants)
     // only the log can say what became of these, unless the journal has their promises
     const inherited = new Set(mayForget ? participants.inherit() : [])
     const holdings = {

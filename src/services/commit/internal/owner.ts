@@ -18,7 +18,7 @@ import { partsOf, type TxId } from "../../../protocols/two-phase-commit/TxId.js"
 import type { Storage } from "../../../storage/Storage.js"
 import type { StartError } from "../../consensus/ReplicatedStateMachine.js"
 import type { Participant } from "../AtomicCommit.js"
-import { type Journal, type Place, recordsIn } from "./formerLayer.js"
+import { type Journal, type Place, recordsIn, refuseFormerPromises } from "./formerLayer.js"
 import { ownerKey } from "./participantKeys.js"
 import type { Participants } from "./participants.js"
 
@@ -35,7 +35,17 @@ const byHand = "If that node is gone for good, look at the other participants, a
   "with COMMIT PREPARED or ROLLBACK PREPARED"
 
 /** Call it after the participants have listed their branches, and before the node decides any. */
-export const checkOwners = (
+export const checkBranches = (
+  journal: Journal,
+  place: Place,
+  participants: Participants
+): Effect.Effect<void, StartError, Storage> =>
+  Effect.zipRight(
+    refuseFormerPromises(journal, place, participants.undecided()),
+    checkOwners(journal, place, participants)
+  )
+
+const checkOwners = (
   journal: Journal,
   place: Place,
   participants: Participants

@@ -33,10 +33,9 @@ import type { StartError } from "../../consensus/ReplicatedStateMachine.js"
 import type { TxEvent } from "../AtomicCommit.js"
 import type { Work } from "./codec.js"
 import { launch, makeSuccession } from "./disk.js"
-import { refuseFormerPromises } from "./formerLayer.js"
 import type { CommitNode, Endpoint, Question, Settings, View } from "./node.js"
 import { ask, endpointOf, hostOf, pause } from "./node.js"
-import { checkOwners } from "./owner.js"
+import { checkBranches } from "./owner.js"
 import { Participants, type Suspect } from "./participants.js"
 import { durableCodec, messageCodec, recordCodec } from "./paxosCommitCodec.js"
 import { type WithPromises, withPromises } from "./promises.js"
@@ -86,8 +85,7 @@ export const start = (
     )
     const participants = new Participants(settings.participants, host, fork)
     yield* participants.recover(settings.node)
-    yield* refuseFormerPromises("paxos-commit", settings, participants.undecided())
-    yield* checkOwners("paxos-commit", settings, participants)
+    yield* checkBranches("paxos-commit", settings, participants)
     const disk = yield* makeSuccession
 
     const { config } = settings

@@ -22,7 +22,7 @@ import {
   type Versioned
 } from "./batch.js"
 import { caught } from "./caught.js"
-import { type Control, controlOf } from "./controlEntries.js"
+import { type Control, controlOf, skipsFrom } from "./controlEntries.js"
 import type { Untyped } from "./machine.js"
 import { mustFail, noteInvalidValue } from "./outcomes/verdicts.js"
 import { isCheckedAt } from "./sequences.js"
@@ -140,9 +140,10 @@ const markOf = <S, C, R>({ disk }: Machine<S, C, R>, before: Versioned<S>, index
 const skipped = <S, C, R>(
   { backup }: Machine<S, C, R>,
   before: Versioned<S>,
-  { from, to }: Extract<Control, { readonly _tag: "Skip" }>
+  skip: Extract<Control, { readonly _tag: "Skip" }>
 ) => {
-  if (before.revision !== from) return { state: before, result: new Results<never>(0, 0, []) }
+  if (!skipsFrom(skip, before.revision)) return { state: before, result: new Results<never>(0, 0, []) }
+  const { to } = skip
   const state = backup?._tag === "Locks" ? backup.skipTo(before.state, to) : before.state
   return { state: { ...before, state, revision: to }, result: new Results<never>(to + 1, 0, []) }
 }

@@ -17,7 +17,7 @@ export type Control =
    * that begin with a migration.
    */
   | { readonly _tag: "Version"; readonly version: number; readonly migrations?: ReadonlyArray<number> }
-  /** If the revision is `from`, it becomes `to` (`revisionSkip.ts`). */
+  /** If the revision is `from`, or `from` is `anyLower`, it becomes `to` (`revisionSkip.ts`). */
   | { readonly _tag: "Skip"; readonly from: number; readonly to: number }
   /** The votes of a member. An outcome is decided if `quorum` members have now voted for it. */
   | {
@@ -51,6 +51,12 @@ const SKIP = 3
 
 /** An entry of outcomes begins like a skip from this revision, which never occurs. */
 const noRevision = Number.MAX_SAFE_INTEGER
+
+/** The `from` of a skip that takes effect at each revision below its `to`, whatever other nodes append meanwhile. */
+export const anyLower = noRevision - 1
+
+export const skipsFrom = ({ from, to }: Extract<Control, { readonly _tag: "Skip" }>, revision: number): boolean =>
+  from === anyLower ? revision < to : from === revision
 
 /** The batch with a control entry. */
 export const controlBatch = (control: Control): Batch<never> => {

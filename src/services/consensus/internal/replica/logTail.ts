@@ -13,7 +13,7 @@ import { Execution } from "../../../../protocols/replication/Execution.js"
 import type { Machine } from "../../ReplicatedStateMachine.js"
 import type { Algorithm, OpenAlgorithm, Replicating } from "./algorithm.js"
 import { type Batch, Results, type Versioned } from "./batch.js"
-import { controlOf } from "./controlEntries.js"
+import { controlOf, skipsFrom } from "./controlEntries.js"
 
 export interface LogTail<C> {
   /** The last entry of the log. */
@@ -116,5 +116,5 @@ export const tailOf = <S, C, R>(
 const revisionAfter = (revision: number, { bytes, size }: Batch<unknown>): number => {
   if (size > 0) return revision + size
   const control = controlOf(bytes)
-  return control._tag === "Skip" && control.from === revision ? control.to : revision
+  return control._tag === "Skip" && skipsFrom(control, revision) ? control.to : revision
 }

@@ -16,7 +16,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import type { Batch } from "./batch.js"
-import { controlBatch } from "./controlEntries.js"
+import { anyLower, controlBatch } from "./controlEntries.js"
 
 /** Provided to the replica of a member that may have been restored. */
 export class Restore extends Context.Tag("synod/internal/Restore")<Restore, {
@@ -69,7 +69,7 @@ export const make = (
         yield* Effect.sleep(from === undefined ? 50 * lookMillis : lookMillis)
         if (from === undefined || !isDue()) continue
         if (restore.isBound === true) {
-          order(controlBatch({ _tag: "Skip", from: state()?.machine.revision ?? 0, to: from + 1 }))
+          order(controlBatch({ _tag: "Skip", from: anyLower, to: from + 1 }))
           continue
         }
         if (!isLeader()) continue
