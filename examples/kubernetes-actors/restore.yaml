@@ -20,7 +20,7 @@ spec:
       containers:
         - name: restore
           image: registry.example/bank:1
-          command: [synod, admin, restore, /backups/FILE, --id, bank-0, --paused]
+          command: [synod, admin, restore, /backups/FILE, --id, bank-0]
           envFrom: [{ configMapRef: { name: bank } }]
           volumeMounts: [{ name: data, mountPath: /data }, { name: backups, mountPath: /backups, readOnly: true }]
       # one machine must be able to mount both, so keep them in one zone

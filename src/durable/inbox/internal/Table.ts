@@ -5,7 +5,8 @@ import * as Effect from "effect/Effect"
 import { Buffer } from "node:buffer"
 import { sqlError } from "../../../edition/Postgres.js"
 import { server } from "../../../postgres/sql.js"
-import { query, readCommitted } from "./schema.js"
+import { cannotTell, startTime } from "../../../postgres/timeline.js"
+import { query, readCommitted, schemaName } from "./schema.js"
 
 /** Rows are named by their random `id` too, because a table that is created again repeats each `seq`. */
 export interface Taken {
@@ -40,10 +41,12 @@ export const maxSeq = String(2n ** 63n - 1n)
 
 /** Each read fails on a standby, which may show a row that has been removed. */
 export interface Table {
-  /** The token of the cluster that takes the rows, if one has claimed them. */
+  /** The claim of the cluster that takes the rows, if there is one (`ownership.ts`). */
   readonly owner: Effect.Effect<string | undefined, SqlError>
-  /** Does nothing if the table has an owner. */
-  readonly claim: (token: string) => Effect.Effect<void, SqlError>
+  /** Does nothing if the table has another claim than `replaced`. */
+  readonly claim: (text: string, replaced?: string) => Effect.Effect<void, SqlError>
+  /** `place` differs in a dump of the table, and `started` names the run of its server. Undefined if the server does not tell. */
+  readonly site?: Effect.Effect<{ readonly place: string; readonly started: number } | undefined, SqlError>
   readonly backlog: Effect.Effect<Backlog, SqlError>
   /** Returns the oldest rows in order. It ends with the row at which they reach `maxBytes`. */
   readonly oldest: (limit: number, maxBytes: number, only?: Selection) => Effect.Effect<ReadonlyArray<Row>, SqlError>
@@ -99,6 +102,12 @@ const remove = `WITH removed AS (
 
 const claim = "INSERT INTO synod_inbox.owner (token) VALUES ($1::text) ON CONFLICT DO NOTHING"
 
+const reclaim = "UPDATE synod_inbox.owner SET token = $1::text WHERE token = $2::text"
+
+const site = `SELECT concat_ws('/', (pg_control_system()).system_identifier, d.oid, c.oid), ${startTime}::text
+  FROM pg_catalog.pg_database AS d, pg_catalog.pg_class AS c JOIN pg_catalog.pg_namespace AS n ON n.oid = relnamespace
+  WHERE datname = current_database() AND nspname = $1::text AND relname = 'owner'`
+
 /** The default isolation level of each client, as its last read has found it. */
 const levels = new WeakMap<SqlClient, string>()
 
@@ -133,7 +142,12 @@ const bySeq = (a: Row, b: Row): number => Number(BigInt(a.seq) - BigInt(b.seq))
 
 export const tableOf = (sql: SqlClient): Table => ({
   owner: Effect.map(read<[string]>(sql, "SELECT token FROM synod_inbox.owner"), ([row]) => row?.[0]),
-  claim: (token) => Effect.asVoid(execute(sql, claim, [token])),
+  claim: (text, replaced) =>
+    Effect.asVoid(replaced === undefined ? execute(sql, claim, [text]) : execute(sql, reclaim, [text, replaced])),
+  site: Effect.flatMap(schemaName, (name) => read<[string, string]>(sql, site, [name])).pipe(
+    Effect.map(([row]) => row && { place: row[0], started: Number(row[1]) }),
+    Effect.catchIf(cannotTell, () => Effect.succeed(undefined))
+  ),
   backlog: Effect.map(
     read<[string, string]>(sql, backlog),
     ([row]) => ({ rows: Number(row![0]), seconds: Math.max(0, Number(row![1])) })

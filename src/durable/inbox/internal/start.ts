@@ -10,7 +10,7 @@ import { actorKey, partitionOf } from "../../actors/internal/rows/rowKeys.js"
 import { typeOf } from "../../actors/internal/schemas/ActorType.js"
 import { Formats } from "../../actors/internal/schemas/Formats.js"
 import type { ActorStoreService } from "../../actors/internal/stores/types.js"
-import { foreignInbox } from "./polls.js"
+import { standingOf } from "./ownership.js"
 import { Relay } from "./relay.js"
 import { defaultSchema, lacksTables, query, schemaName, spelled } from "./schema.js"
 import type { Table } from "./Table.js"
@@ -20,7 +20,7 @@ const needed = {
   messages: ["SELECT", "DELETE"],
   rejected: ["INSERT"],
   receipts: ["SELECT", "INSERT", "UPDATE", "DELETE"],
-  owner: ["SELECT", "INSERT"]
+  owner: ["SELECT", "INSERT", "UPDATE"]
 }
 
 /** Returns a row for each of these tables that exists, with the rights that the role lacks. Reading the catalog needs none. */
@@ -51,19 +51,19 @@ export const checkTables = Effect.fnUntraced(function*(sql: SqlClient) {
   }
 })
 
-/** Returns whether the relay of this store has another token, or none. The relay stores its token before it claims an inbox. */
-const isForeign = Effect.fnUntraced(function*(store: ActorStoreService, owner: string) {
+/** Returns the token of the relay, which stores it before it claims an inbox. Returns undefined if it cannot tell yet. */
+const tokenIn = Effect.fnUntraced(function*(store: ActorStoreService) {
   const { partitions } = yield* store.coordinate([], [])
   // a restore that is under way may still bring the token
-  if (partitions.some((one) => isImporter(one.owner))) return false
+  if (partitions.some((one) => isImporter(one.owner))) return undefined
   const key = actorKey(relayType, relayId)
   const [row] = yield* store.get([{ table: "actors", partition: partitionOf(key, store.partitions), key }])
   const value = row && actorRow.decode(row).state
-  if (value === undefined) return true
+  if (value === undefined) return ""
   const type = typeOf(Relay.declared)
   const format = yield* new Formats(store).fetch(type, value)
   const { token } = type.read("state", value, format, relayId) as { readonly token: string } // its Schema has decoded it
-  return token !== owner
+  return token
 })
 
 /** A database that is down, or a store that still lacks its majority, delays a start by at most this time. */
@@ -78,7 +78,10 @@ export const checkStart = (
   const checks = Effect.gen(function*() {
     yield* Effect.catchAll(prepare, () => Effect.void)
     const owner = yield* table.owner
-    if (owner !== undefined && (yield* isForeign(store, owner))) yield* Effect.flatMap(foreignInbox, Effect.die)
+    const token = owner === undefined ? undefined : yield* tokenIn(store)
+    if (token === undefined) return
+    const error = (yield* standingOf(store, table, token)).errorAt(owner)
+    if (error !== undefined) yield* Effect.die(error)
   })
   return Effect.catchAll(Effect.interruptible(inTime(checks, patienceMillis)), () => Effect.void)
 }
