@@ -4,7 +4,6 @@ import * as Statement from "@effect/sql/Statement"
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import * as Logger from "effect/Logger"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import * as Choice from "synod/core/Choice"
@@ -112,15 +111,15 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
       }
     }))
 
-  it.scopedLive("law: of two nodes with one owner, one warns", () =>
+  it.scopedLive("law: of two nodes with one owner, one is refused", () =>
     Effect.gen(function*() {
       const { make } = yield* fresh()
-      const lines: Array<string> = []
-      const logger = Logger.add(Logger.make(({ message }) => void lines.push(String(message))))
-      for (const node of ["a", "b"]) {
-        yield* Effect.provide(startNode(yield* ground, { node, nodes: [node], participants: [yield* make] }), logger)
-      }
-      expect(lines).toEqual([expect.stringContaining("has the owner a, and runs at the node b")])
+      const begin = (node: string) =>
+        Effect.gen(function*() {
+          return yield* startNode(yield* ground, { node, nodes: [node], participants: [yield* make] })
+        })
+      yield* begin("a")
+      expect(String(yield* Effect.exit(begin("b")))).toMatch(/has the owner a.*Set owner to \\?"b/)
     }))
 
   it.scopedLive("an inner transaction that fails undoes its own writes and no others, or the vote is no", () =>
