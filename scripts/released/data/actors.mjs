@@ -139,6 +139,7 @@ const openActors = async (store, expected) => {
     Effect.gen(function*() {
       same(yield* Effect.provide(stored, DurableActors.layerCaller(types, { timeout: patience })), expected.stored) // without a host, nothing moves
       yield* hosting(Effect.gen(function*() {
+        yield* DurableActors.resume("store") // an import has paused it
         for (const round of rounds) {
           yield* unchanged(round)
           same(yield* eventsOf(round, 2, 4), numbered(3, [30, 40, 50, 60]))

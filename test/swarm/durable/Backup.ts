@@ -70,16 +70,16 @@ export class Backup {
 
   /** It needs a backup, and nodes that have stopped. */
   readonly restore: Effect.Effect<void> = Effect.gen(this, function*() {
-    const { cluster, stage: { count, draws, tell, used, violation }, store } = this.scene
-    const [{ pieces, rewind }, paused] = [this.taken!, draws.chance(0.4)]
+    const { cluster, stage: { count, tell, used, violation }, store } = this.scene
+    const { pieces, rewind } = this.taken!
     used("backups")
-    tell(`the backup is restored${paused ? ", and paused" : ""}`)
-    const error = yield* obstacleOf(store.replace(ActorArchive.importStream(Stream.fromIterable(pieces), { paused })))
+    tell("the backup is restored")
+    const error = yield* obstacleOf(store.replace(ActorArchive.importStream(Stream.fromIterable(pieces))))
     if (error !== undefined) return violation("a backup can be restored", error)
     if (store.keysOf("outbox").length > 0) count("a backup has pending sends")
     rewind()
     for (const name of cluster.names) cluster.revive(name)
-    if (paused) yield* this.resume
+    yield* this.resume
   })
 
   private readonly resume = Effect.gen(this, function*() {

@@ -72,7 +72,10 @@ export class Messages {
   tableOn(statement: Statement): Table {
     return {
       owner: statement(() => this.owner),
-      claim: (token) => statement(() => void (this.owner ??= token)),
+      claim: (text, replaced) =>
+        statement(() => {
+          if (this.owner === replaced) this.owner = text
+        }),
       backlog: statement(() => ({ rows: this.waiting.length, seconds: 0 })),
       oldest: (limit, _, only) =>
         statement(() =>

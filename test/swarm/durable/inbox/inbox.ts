@@ -102,7 +102,7 @@ class Trial implements Load {
     this.connections = new Connections(stage)
     this.workers = new Workers(stage, { cluster, faults, store }, this.connections, this.orders)
     this.restore = draws.chance(0.6) ? draws.pick(restores) : undefined
-    this.isPaused = this.restore === "only Synod's data" && draws.chance(0.5)
+    this.isPaused = this.restore === "only Synod's data"
     // a slow statement crashes the step of the relay, and an attempt that was replaced dies in `once`
     cluster.expectedDefect = /the SqlClient has not answered|this attempt may not change the database/
   }
@@ -191,7 +191,7 @@ class Trial implements Load {
 
   /** The database is copied at one instant. Synod's own backup takes time, and a fault may end it. */
   private readonly backUp: Effect.Effect<void> = Effect.gen(this, function*() {
-    const { cluster, isPaused: paused, messages, orders, stage: { tell }, store, workers } = this
+    const { cluster, messages, orders, stage: { tell }, store, workers } = this
     const restore = this.restore! // only such a run takes a backup
     tell(`a backup of ${restore} begins`)
     const adapt = orders.mark(this.tables)
@@ -203,7 +203,11 @@ class Trial implements Load {
     if (restore === "only Synod's data") {
       const pieces = Option.flatten(yield* cluster.at(caller, Effect.option(download)))
       if (Option.isNone(pieces)) return
-      importing = obstacleOf(store.replace(ActorArchive.importStream(Stream.fromIterable(pieces.value), { paused })))
+      importing = obstacleOf(store.replace(ActorArchive.importStream(Stream.fromIterable(pieces.value))))
+      // the operator lets the restored store take the inbox over
+      rewinds.push(() => {
+        messages.owner = undefined
+      })
     }
     const rewind = Effect.sync(() => {
       adapt(restore, this.tables)

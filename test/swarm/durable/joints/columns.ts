@@ -226,7 +226,7 @@ const rollBack: Column["strike"] = (run, load, victim) =>
  */
 const restore = (run: Run, load: Effect.Effect<void>, victim: Victim) =>
   Effect.gen(function*() {
-    const { clients, design, fleet, history, script, stage: { draws, tell, violation } } = run
+    const { clients, design, fleet, history, script, stage: { tell, violation } } = run
     yield* load
     yield* victim.drawLock() ?? Effect.void
     const [end, rewind] = [history.open("restore"), history.mark()]
@@ -238,20 +238,18 @@ const restore = (run: Run, load: Effect.Effect<void>, victim: Victim) =>
     for (const node of fleet.cluster.names) fleet.cluster.machine(node).kill()
     rewind()
     end()
-    const paused = draws.chance(0.3)
-    tell(`the backup is restored${paused ? ", and paused" : ""}`)
+    tell("the backup is restored")
     const error = yield* obstacleOf(
-      fleet.store!.replace(ActorArchive.importStream(Stream.fromIterable(pieces), { paused }))
+      fleet.store!.replace(ActorArchive.importStream(Stream.fromIterable(pieces)))
     )
     if (error !== undefined) return violation("a backup can be restored", error)
     noteRestoredEvents(run)
     fleet.isHalted = false
     for (const node of fleet.cluster.names) fleet.revive(node)
     const from = history.clock
-    for (const actor of paused ? design.actors : []) history.paused.add(actor)
+    for (const actor of design.actors) history.paused.add(actor)
     yield* together(lost.map((plan) => clients.call(plan)))
     history.paused.clear()
-    if (!paused) return
     const fired = history.steps.slice(from).find(({ plan }) => plan.way === "reminder" && !plan.mayDie)
     if (fired) violation("a paused store begins no job or reminder", describe(fired.plan))
     yield* operate(run, () => DurableActors.resume("store"))

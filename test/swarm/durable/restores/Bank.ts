@@ -84,7 +84,7 @@ export class Bank {
   restore(name: string): Effect.Effect<void> {
     const importing = Effect.gen(this, function*() {
       const node = yield* ownNode({ ...yield* choosePlan({ cluster }, chooseSchema), isRestoring: true })
-      yield* importInto(yield* storeOn(node, partitions), Stream.fromIterable(this.backup), false)
+      yield* importInto(yield* storeOn(node, partitions), Stream.fromIterable(this.backup))
     })
     return Effect.gen(this, function*() {
       this.observations.tell(`the backup is restored at ${name}`)

@@ -250,7 +250,7 @@ class Trial {
     for (const name of cluster.names) cluster.machine(name).kill()
     for (const task of tasks.values()) task.mayRepeat = true
     tell("the backup is restored, and paused")
-    const fill = ActorArchive.importStream(Stream.fromIterable(pieces), { paused: true })
+    const fill = ActorArchive.importStream(Stream.fromIterable(pieces))
     const error = yield* obstacleOf(store.replace(fill))
     if (error !== undefined) return violation("a backup can be restored", error)
 

@@ -134,7 +134,7 @@ export const restore = (
         ownNode({ ...plan, isRestoring: true }),
         (node) => storeOn(node, frame.epochs.length)
       )
-      yield* Effect.scoped(Effect.flatMap(store, (actors) => importInto(actors, file, false)))
+      yield* Effect.scoped(Effect.flatMap(store, (actors) => importInto(actors, file)))
     }
   })
 

@@ -180,6 +180,7 @@ class Bank implements Surroundings {
     const node = draws.pick(fleet.names)
     const load = (bytes: Uint8Array, cut = draws.between(0, bytes.length)) =>
       ActorArchive.importStream(Stream.make(bytes.subarray(0, cut), bytes.subarray(cut)))
+    const resume = Effect.asVoid(DurableActors.resume("store"))
     let [archive, attempts] = [Buffer.alloc(0), 0]
     const save = Effect.map(
       Stream.runCollect(ActorArchive.exportStream),
@@ -207,6 +208,7 @@ class Bank implements Surroundings {
       const attempt = () => (attempts++, Effect.catchIf(load(archive), isDone, () => Effect.void))
       yield* fleet.require(at, "an import succeeds", attempt, [node])
       yield* fleet.deploy(this.program = { ...this.program, store: 1 })
+      yield* fleet.require(at, "a store is resumed", () => this.hosted(node, () => resume), [node])
       count("upkeep: a move")
     })
   }
