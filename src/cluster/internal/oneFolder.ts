@@ -7,15 +7,24 @@ import * as Scope from "effect/Scope"
 import * as fsp from "node:fs/promises"
 import { dirname } from "node:path"
 import { absolute, makeFile } from "../../storage/internal/FileStorage.js"
-import { codeOf, type FileSystem, nodeFileSystem, syncDirectory } from "../../storage/internal/FileSystem.js"
+import {
+  closeToOthers,
+  codeOf,
+  type FileSystem,
+  modes,
+  nodeFileSystem,
+  syncDirectory
+} from "../../storage/internal/FileSystem.js"
 import { pinFolder, replacedFolder } from "../../storage/internal/pinnedFolder.js"
 import type { StorageService } from "../../storage/Storage.js"
 import { StorageFailed } from "../../storage/StorageError.js"
 
 /** Creates no parent, so it fails if the folder of the node is gone. No earlier check could rule that out. */
 const createInside = async (disk: FileSystem, folder: string): Promise<void> => {
-  if (disk.exists(folder)) return
-  await fsp.mkdir(folder).catch((error: unknown) => codeOf(error) === "EEXIST" ? undefined : Promise.reject(error))
+  if (disk.exists(folder)) return closeToOthers(folder)
+  await fsp.mkdir(folder, modes.folder).catch((error: unknown) =>
+    codeOf(error) === "EEXIST" ? undefined : Promise.reject(error)
+  )
   await syncDirectory(disk, dirname(folder))
 }
 

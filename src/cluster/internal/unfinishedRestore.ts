@@ -15,7 +15,7 @@ const mark = "actors-restore.tmp"
 /** A folder that has a store gets no mark. The restore may be a mistake, and that store must then still open. */
 export const markRestore = async (data: string): Promise<void> => {
   if (hasActorStore(data)) return
-  await mkdir(join(data, mark), { recursive: true })
+  await mkdir(join(data, mark), { recursive: true, mode: 0o700 })
   await syncDirectory(nodeFileSystem, data)
 }
 
@@ -27,7 +27,7 @@ export const isUsed = (data: string): boolean => hasStore(data) && !existsSync(j
 
 /** Marks a folder that is not used, and deletes what an interrupted restore has written. */
 export const beginWholeRestore = async (data: string): Promise<void> => {
-  await mkdir(join(data, wholeMark), { recursive: true })
+  await mkdir(join(data, wholeMark), { recursive: true, mode: 0o700 })
   await syncDirectory(nodeFileSystem, data)
   for (const name of await readdir(data)) {
     if (name.startsWith("journal-") || name === mark) await rm(join(data, name), { recursive: true })

@@ -45,7 +45,7 @@ export interface Neighbours extends Omit<KernelLocks, "tryLock"> {
 }
 
 export interface FileSystem {
-  /** Creates a folder and its parents durably. */
+  /** Creates a folder and its parents durably, for this user alone. An existing folder is closed to other users. */
   readonly mkdir: (path: string) => Promise<void>
   readonly readdir: (path: string) => Promise<ReadonlyArray<string>>
   /** Returns the path without symbolic links. */
@@ -129,8 +129,34 @@ const preload = async (fd: number, position: number, length: number): Promise<vo
   }
 }
 
+/** The permissions of data, which only their user may read. */
+export const modes = { file: 0o600, folder: 0o700 }
+
+const stickyBit = 0o1000
+
+/**
+ * Takes the permissions of other users from a folder, if this user owns it. A folder such as /tmp stays as it is, and
+ * so does one in a file system without permissions.
+ */
+export const closeToOthers = async (path: string): Promise<void> => {
+  const { mode, uid } = await fsp.stat(path)
+  if ((mode & 0o077) === 0 || (mode & stickyBit) !== 0 || uid !== process.geteuid?.()) return
+  await fsp.chmod(path, mode & 0o7700).catch(() => undefined)
+}
+
+const isOfData = (name: string): boolean => /^(journal-|addresses\.json|lost\+found$)/.test(name)
+
+/** The folder above a journal is closed only if nothing else is in it, since it may be a project or a home folder. */
+const closeWithDataFolder = async (path: string): Promise<void> => {
+  await closeToOthers(path)
+  const parent = nodePath.dirname(path)
+  const names = await fsp.readdir(parent).catch(() => [])
+  if (names.length > 0 && names.every(isOfData)) await closeToOthers(parent)
+}
+
 const mkdir = async (files: FileSystem, path: string): Promise<void> => {
-  const first = await fsp.mkdir(path, { recursive: true })
+  const first = await fsp.mkdir(path, { recursive: true, mode: modes.folder })
+  await closeWithDataFolder(path)
   if (first === undefined || files.syncsFolders === false) return
   // a new folder is durable once its parent is synced, so sync every parent of the new folders, from the innermost
   // outwards
@@ -183,7 +209,9 @@ const heartbeats: Omit<Neighbours, keyof KernelLocks> = {
 }
 
 const open = (path: string, flags: string | number): Promise<number> =>
-  new Promise((resolve, reject) => fs.open(path, flags, (error, fd) => error === null ? resolve(fd) : reject(error)))
+  new Promise((resolve, reject) =>
+    fs.open(path, flags, modes.file, (error, fd) => error === null ? resolve(fd) : reject(error))
+  )
 
 /**
  * If the system syncs each write (O_DSYNC), a commit is a single call in the threadpool. Measured with 2.4 KB: 5.5 k

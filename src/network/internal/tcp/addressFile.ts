@@ -42,8 +42,8 @@ const firstLine = (error: unknown): string => String(error).split("\n", 1)[0]!
 
 /** Replaces the text atomically and durably. */
 const replace = async (file: string, text: string): Promise<void> => {
-  await mkdir(dirname(file), { recursive: true })
-  const draft = await open(`${file}.tmp`, "w")
+  await mkdir(dirname(file), { recursive: true, mode: 0o700 })
+  const draft = await open(`${file}.tmp`, "w", 0o600)
   try {
     await draft.writeFile(text)
     await draft.sync()

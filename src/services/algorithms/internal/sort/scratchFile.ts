@@ -45,7 +45,7 @@ const openFile = (name: string): Effect.Effect<Scratch, DatasetError> => {
     attempt(async () => {
       const folder = await fsp.mkdtemp(`${name}-`) // other processes may use this name
       try {
-        return await fsp.open(path.join(folder, "elements"), "w+")
+        return await fsp.open(path.join(folder, "elements"), "w+", 0o600)
       } finally {
         await fsp.rm(folder, { recursive: true })
       }

@@ -5,7 +5,7 @@
  */
 import type { Transaction } from "lmdb"
 import type { Buffer } from "node:buffer"
-import { lackOfRoom, nodeFileSystem } from "../../../../../../storage/internal/FileSystem.js"
+import { lackOfRoom, modes, nodeFileSystem } from "../../../../../../storage/internal/FileSystem.js"
 import { requireNative } from "../../../../../../storage/internal/native.js"
 import { StateDamaged } from "../damage.js"
 import { groupWeight } from "./backlog.js"
@@ -74,6 +74,9 @@ const bytesOf = (tree: Tree): number => {
   return (treeBranchPageCount + treeLeafPageCount + overflowPages) * pageSize
 }
 
+/** The types of the package lack this option. */
+const permissions = { permissionsMode: modes.file }
+
 const packageName = "lmdb"
 
 /**
@@ -103,6 +106,7 @@ export const openRoot = async (path: string, readOnly = false): Promise<Root> =>
     keyEncoding: "binary",
     encoding: "binary",
     maxDbs: 8,
+    ...permissions,
     eventTurnBatching: false // if a commit fails, nobody handles the promise of such a batch
   })
 }
