@@ -9,6 +9,7 @@ import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Redacted from "effect/Redacted"
+import { connect } from "node:net"
 import { createSecureContext } from "node:tls"
 import { hasAddress, loginOf, sqlError, tlsReadingOf } from "../edition/Postgres.js"
 import * as Sides from "../edition/Sides.js"
@@ -18,6 +19,7 @@ import { Runner } from "./runner.js"
 import type { Driver } from "./sessions.js"
 import { borrowed, withClient } from "./sessions.js"
 import { mistake, reasonOf, standby } from "./sql.js"
+import { awaitDatabase, startMillisOf } from "./start.js"
 import { ignoredBy, type Tls, tlsOf } from "./tls.js"
 
 /** What must be equal for two connections, so that one can do the work of the other. */
@@ -78,18 +80,41 @@ const readTls = (config: PgClientConfig): Effect.Effect<Tls, SqlError> =>
 export const withTlsInOption = (config: PgClientConfig): Effect.Effect<PgClientConfig, SqlError> =>
   Effect.gen(function*() {
     const pg = yield* Effect.promise(loadPg)
-    const { binding, ssl } = yield* readTls(config)
-    return yield* checking(() => {
+    const { binding, isOptional, ssl } = yield* readTls(config)
+    const [bare, login] = yield* checking(() => {
       if (binding === "require") {
         throw mistake("a PgClient does not honour channel_binding=require; remove it, and use sslmode=verify-full")
       }
       // the client of Effect 4 would throw for a malformed key or list in a listener of its socket, which ends the process
       if (ssl) createSecureContext(ssl)
       const bare = { ...config, url: config.url && Redacted.make(withoutTls(Redacted.value(config.url))) }
-      // without it, Node.js checks the name "localhost" for an IP address
-      if (ssl && pg) ssl.host ??= new pg.Client(loginOf(bare)).host
-      return { ...bare, ssl }
+      return [bare, pg ? new pg.Client(loginOf(bare)) : loginOf(bare)] as const
     })
+    const { host = "localhost", port = 5432 } = login
+    if (ssl) ssl.host ??= host // without it, Node.js checks the name "localhost" for an IP address
+    if (!isOptional) return { ...bare, ssl }
+
+    const isTcp = loginOf(bare).stream === undefined && !host.startsWith("/")
+    return { ...bare, ssl: isTcp && (yield* awaitDatabase(offersTls(host, port), startMillisOf())) && ssl }
+  })
+
+/** The message SSLRequest of PostgreSQL's protocol. */
+const sslRequest = Uint8Array.of(0, 0, 0, 8, 4, 210, 22, 47)
+
+/** Asks a server whether it has TLS. Effect's clients cannot both accept any certificate and do without one. */
+const offersTls = (host: string, port: number): Effect.Effect<boolean, SqlError> =>
+  Effect.async((resume) => {
+    const socket = connect({ host, port, timeout: probeMillis })
+    const fail = (cause: Error) => resume(Effect.fail(sqlError(cause.message, cause)))
+    socket.on("error", fail)
+    socket.on("close", () => fail(Object.assign(new Error("the server has not answered"), { code: "ECONNRESET" })))
+    socket.on("timeout", () => socket.destroy())
+    socket.once("data", (answer) => {
+      resume(Effect.succeed(answer.toString() !== "N"))
+      socket.destroy()
+    })
+    socket.write(sslRequest)
+    return Effect.sync(() => socket.destroy())
   })
 
 /** Returns undefined without the package `pg`. Fails if a setting cannot be honoured. */

@@ -71,9 +71,32 @@ export const makeLogin = (pg: Pick<typeof Pg, "Client">, config: PgClientConfig)
         })
         Object.assign(this, { binary: false }) // no option overrides `pg.defaults.binary`
         if (tls.ssl) tls.ssl.host ??= this.host // without it, Node.js checks the name "localhost" for an IP address
+        if (tls.isOptional) allowPlain(this.connection)
         if (tls.binding === "require") requireBinding(this.connection)
       }
     }
+  }
+}
+
+/** The methods of a connection that the types of `pg` lack. */
+interface Connecting {
+  connect(port: number | string, host?: string): void
+  attachListeners(stream: Pg.Connection["stream"]): void
+}
+
+/** `pg` gives up when the server declines TLS. This takes that answer in its place, and lets the login begin. */
+const allowPlain = (given: Pg.Connection): void => {
+  const connection = given as Pg.Connection & Connecting
+  const connect = connection.connect.bind(connection)
+  connection.connect = (port: number | string, host?: string) => {
+    connect(port, host)
+    const { stream } = connection
+    const onAnswer = stream.listeners("data").at(-1) as (answer: Buffer) => void // `connect` has just added it
+    stream.off("data", onAnswer).once("data", (answer: Buffer) => {
+      if (answer.toString() !== "N") return onAnswer(answer)
+      connection.attachListeners(stream)
+      connection.emit("sslconnect")
+    })
   }
 }
 

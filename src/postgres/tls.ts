@@ -3,6 +3,7 @@
  * libpq. Each driver reads only some of them, and drops the others without a word.
  *
  * A setting allows a range of protection. The connection gets the most that all allow, and never less than one demands.
+ * If none demands or forbids TLS, it is used as libpq does: when the server offers it, and with any certificate.
  *
  * @internal
  */
@@ -22,6 +23,8 @@ export interface Settings {
 
 export interface Tls {
   readonly ssl: false | ConnectionOptions
+  /** Whether the connection goes on without `ssl` if the server has no TLS. */
+  readonly isOptional: boolean
   readonly binding: string
   readonly isDirect: boolean
   /** Names two settings that contradict each other. */
@@ -82,7 +85,7 @@ const withVariables = [...Object.keys({ ...choices, ...fields }), "sslcrldir", "
 
 /** Reads the files. Throws if a setting cannot be honoured. */
 export const tlsOf = (settings: Settings): Tls => {
-  const { least, level, options, values, warning } = meaningOf(settings)
+  const { isOptional, least, level, options, values, warning } = meaningOf(settings)
   const own = options.checkServerIdentity
   const checksName = level === named && (own === undefined || least === named)
   return {
@@ -94,6 +97,7 @@ export const tlsOf = (settings: Settings): Tls => {
         (checksName ? checkServerIdentity(options.servername || host, certificate) : undefined) ??
           own?.(host, certificate)
     },
+    isOptional,
     binding: level > plain ? values["channel_binding"] ?? "disable" : "disable",
     isDirect: values["sslnegotiation"] === "direct",
     warning
@@ -150,10 +154,11 @@ const meaningOf = (settings: Settings) => {
   const [strictest, [least]] = [...ranges].toSorted(([, a], [, b]) => b[0] - a[0])[0] ?? ["", off]
   const [laxest, [, most]] = [...ranges].toSorted(([, a], [, b]) => a[1] - b[1])[0] ?? ["", off]
   const limits = [...ranges.values()].map(([, limit]) => limit).filter((limit) => limit >= least)
-  const level = least > most ? Math.min(...limits) : most
+  const isOptional = ranges.size === 0 || (least <= optional && most > plain)
+  const level = isOptional ? encrypted : least > most ? Math.min(...limits) : most
   const warning = least > most ? `${laxest} contradicts ${strictest}, which is stricter and applies` : undefined
   const options = level > plain ? optionsOf(values, given, nameOf) : {}
-  return { least, most, level, strictest, warning, options, values, nameOf }
+  return { isOptional, least, most, level, strictest, warning, options, values, nameOf }
 }
 
 /** As in libpq, a variable stands in for a setting that the program does not give. */
@@ -178,9 +183,8 @@ const rangeOf = (name: string, values: Texts, hasAuthority: boolean, setting: st
   if (!Object.hasOwn(known, value)) throw mistake(`${setting} is not supported; use ${Object.keys(known).join(", ")}`)
   // anybody gets a certificate from a public authority, so only a private one can replace the check of the name
   if (value === "verify-ca" && hasAuthority) return [signed, signed]
-  if (name === "sslmode" && values["uselibpqcompat"] === "true") {
-    if (value === "prefer") return [optional, encrypted]
-    if (value === "require") return hasAuthority ? [signed, signed] : unverified
+  if (name === "sslmode" && value === "require" && values["uselibpqcompat"] === "true") {
+    return hasAuthority ? [signed, signed] : unverified
   }
   return known[value] ?? null
 }

@@ -37,7 +37,9 @@ const trusting = { rejectUnauthorized: false }
 const none = undefined
 
 const table: ReadonlyArray<Row> = [
-  ...["", "ssl=0", "ssl=false", "sslmode=disable", "PGSSLMODE=disable", "sslmode=disable&sslrootcert=@ca"]
+  ...["", "sslmode=allow", "sslmode=prefer", "PGSSLMODE=prefer", "user=scram&channel_binding=prefer"]
+    .map((settings): Row => [settings, none, [ok, ok, ok]]),
+  ...["ssl=0", "ssl=false", "sslmode=disable", "PGSSLMODE=disable", "sslmode=disable&sslrootcert=@ca"]
     .map((settings): Row => [settings, none, plain]),
   ...["ssl=true", "ssl=1", "sslmode=require", "sslmode=verify-ca", "sslmode=verify-full", "sslrootcert=system"]
     .map((settings): Row => [settings, none, publicOnly]),
