@@ -8,8 +8,7 @@
  *
  * The subjects are `PREFIX.CLUSTER.node.NODE` and `PREFIX.CLUSTER.link.ID`. Characters of names that have a meaning in
  * subjects are encoded. The user needs the permission to publish and subscribe to `PREFIX.CLUSTER.>`. The secret of the
- * cluster proves which nodes are its members, but it does not encrypt: use TLS, and accounts or permissions to keep
- * other users of the server from these subjects.
+ * cluster proves which nodes are its members, and encrypts their messages.
  *
  * @since 0.2.0
  */
@@ -44,7 +43,7 @@ export type { NatsLogin, NatsOptions } from "./internal/types.js"
  *   servers: ["nats://10.0.0.1:4222", "nats://10.0.0.2:4222"],
  *   login: { user: "orders", password: "..." },
  *   cluster: "orders",
- *   secret: "shared by the nodes",
+ *   secret: process.env["SYNOD_SECRET"]!,
  *   node: "a",
  *   peers: ["a", "b", "c"]
  * })

@@ -89,7 +89,7 @@ export const layerMemory = (options: MemoryOptions = {}): Layer.Layer<Network> =
  * import { Network } from "synod"
  *
  * const peers = { a: { host: "10.0.0.1", port: 7000 }, b: { host: "10.0.0.2", port: 7000 } }
- * Network.layerTcp({ cluster: "shop", secret: "change me", node: "a", listen: peers.a, peers })
+ * Network.layerTcp({ cluster: "shop", secret: process.env["SYNOD_SECRET"]!, node: "a", listen: peers.a, peers })
  * ```
  *
  * @since 0.1.0
@@ -133,7 +133,8 @@ export type { BrokerOptions } from "./internal/types.js"
  * ```ts
  * import { Network } from "synod"
  *
- * Network.layerNats({ servers: "nats://10.0.0.1", cluster: "shop", secret: "change me", node: "a", peers: ["a", "b"] })
+ * const secret = process.env["SYNOD_SECRET"]!
+ * Network.layerNats({ servers: "nats://10.0.0.1", cluster: "shop", secret, node: "a", peers: ["a", "b"] })
  * ```
  *
  * @since 0.2.0

@@ -27,7 +27,7 @@ export class NetworkJoinError extends Data.TaggedError("NetworkJoinError")<{
 
 /**
  * The listener could not be opened: the port is in use, the address does not belong to this host, permission is
- * missing, or the cluster has no secret.
+ * missing, or the secret of the cluster is too short.
  *
  * @since 0.1.0
  * @category errors
@@ -46,7 +46,7 @@ export class NetworkListenError extends Data.TaggedError("NetworkListenError")<{
 /**
  * The server that carries the messages of a network cannot be used. `reason` is:
  *
- * - `options`: an option is invalid, or the cluster has no secret;
+ * - `options`: an option is invalid, or the secret of the cluster is too short;
  * - `missing-client`: the package of the server's client is not installed;
  * - `unreachable`: no server answers;
  * - `credentials`: the server refuses the user, the password, the token or the key;

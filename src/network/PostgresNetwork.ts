@@ -8,9 +8,9 @@
  * one connection that listens, and one or two that send. It opens them with the configuration of the `PgClient`, and
  * creates no tables.
  *
- * The channels have names such as `synod_node_6c1f...`, which are hashes of the cluster and the node. Every user of the
- * database can listen to them, so the messages are not secret there. The secret of the cluster proves which nodes are
- * its members. A proxy that pools transactions, such as PgBouncer, does not forward notifications.
+ * The channels have names such as `synod_node_6c1f...`, which are hashes of the cluster and the node. The secret of the
+ * cluster proves which nodes are its members, and encrypts their messages. A proxy that pools transactions, such as PgBouncer,
+ * does not forward notifications.
  *
  * @since 0.2.0
  */
@@ -44,7 +44,8 @@ export {
  * import { Layer, Redacted } from "effect"
  * import * as PostgresNetwork from "synod/network/PostgresNetwork"
  *
- * const network = PostgresNetwork.layer({ cluster: "shop", secret: "shared by the nodes", node: "a", peers: ["a", "b", "c"] }).pipe(
+ * const secret = process.env["SYNOD_SECRET"]!
+ * const network = PostgresNetwork.layer({ cluster: "shop", secret, node: "a", peers: ["a", "b", "c"] }).pipe(
  *   Layer.provide(PgClient.layer({ url: Redacted.make("postgres://app@localhost/shop") }))
  * )
  * ```

@@ -79,11 +79,18 @@ export interface TcpOptions {
   /** The name of the cluster. Nodes of other clusters are refused. */
   readonly cluster: string
   /**
-   * A secret that all nodes of the cluster share. It proves membership in both directions, and does not encrypt. An
-   * empty secret is refused.
+   * A secret that all nodes of the cluster share. It proves membership in both directions, and encrypts all
+   * connections. It has at least 16 characters: `openssl rand -hex 32` makes one.
    */
   readonly secret: string
-  /** Encrypts all connections. Either all nodes have it or none. */
+  /**
+   * Sends messages as plain text, which others on the network can read and forge. It is for Bun and Deno, which cannot
+   * encrypt with a secret, and for a mesh that encrypts. Either all nodes have it or none.
+   *
+   * @since 0.9.0
+   */
+  readonly insecurePlainMessages?: boolean | undefined
+  /** Encrypts with certificates instead of the secret. Either all nodes have it or none. */
   readonly tls?: TlsOptions | undefined
   /** Certificates that replace those of `tls` for new connections. Invalid ones are logged and not used. */
   readonly newTls?: Stream.Stream<TlsOptions> | undefined

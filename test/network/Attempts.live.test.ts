@@ -7,7 +7,7 @@ import { frame } from "../../src/network/internal/tcp/frame.js"
 import type { NetworkService } from "../../src/network/Network.js"
 import { logged } from "./logged.js"
 import { a, at, b, freePort, serviceOf, tcp } from "./support.js"
-import { hello } from "./tcpSupport.js"
+import { connect, hello } from "./tcpSupport.js"
 
 const aborted = (network: NetworkService) =>
   Effect.repeat(network.stats, {
@@ -49,7 +49,7 @@ it.scopedLive("a connection that ends within its HELLO is logged", () => {
   return Effect.gen(function*() {
     const port = yield* freePort
     const listener = yield* serviceOf(tcp(b, { b: port }))
-    Net.connect({ ...at(port) }).on("error", () => {}).end(frame(hello({})).subarray(0, 20))
+    connect(port).on("error", () => {}).end(frame(hello({})).subarray(0, 20))
     yield* aborted(listener)
     assert.deepStrictEqual(lines, ["WARN unknown handshake-aborted: network: handshake-aborted"])
   }).pipe(Effect.provide(logged(lines)))

@@ -8,7 +8,7 @@ import { beat, frame } from "../../src/network/internal/tcp/frame.js"
 import type * as Network from "../../src/network/Network.js"
 import { authority, member, stranger } from "./certificates.js"
 import { a, at, b, freePort, serviceOf, tcp, text, turn, until } from "./support.js"
-import { hello, impostor, impostorListener, listener, messages, naming, quick, raw } from "./tcpSupport.js"
+import { hello, impostor, impostorListener, listener, messages, naming, quick } from "./tcpSupport.js"
 
 /** Node.js accepts any certificate if this is 0. */
 const trustsAll = "NODE_TLS_REJECT_UNAUTHORIZED"
@@ -80,7 +80,8 @@ describe("layerTcp with TLS", () => {
   it.scopedLive("a peer without TLS is refused", () =>
     Effect.gen(function*() {
       const { network, port } = yield* listener({ tls })
-      yield* raw(port, frame(hello({})))
+      Net.connect(at(port)).on("error", () => {}).end(frame(hello({}))).resume()
+      yield* counted(network, ({ dropped }) => dropped.untrusted !== undefined)
       const { connections, dropped } = yield* network.stats
       assert.deepStrictEqual({ connections, dropped }, { connections: 0, dropped: { untrusted: 1 } })
     }))
@@ -91,7 +92,7 @@ describe("layerTcp without a secret", () => {
     Effect.gen(function*() {
       for (const secret of ["", " \n", "\0\0"]) {
         const error = yield* Effect.flip(serviceOf(tcp(a, { a: 0 }, { secret })))
-        assert.strictEqual(error.message, "cannot listen on 127.0.0.1:0: the secret of the cluster is empty")
+        assert.match(error.message, /^cannot listen on 127.0.0.1:0: the secret of the cluster is empty: /)
       }
     }))
 })

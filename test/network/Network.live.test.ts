@@ -43,7 +43,7 @@ const overPostgres: Pair = (first) =>
   Effect.gen(function*() {
     const network = (node: NodeId) =>
       serviceOf(Layer.provide(
-        PostgresNetwork.layer({ cluster: "test", secret: "secret", node, peers: ["a", "b"] }),
+        PostgresNetwork.layer({ cluster: "test", secret: "secret-0123456789abcdef", node, peers: ["a", "b"] }),
         Layer.orDie(postgresClient(database))
       ))
     return yield* Effect.all([Scope.extend(network(a), first), network(b)], { concurrency: 2 })

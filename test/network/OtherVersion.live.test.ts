@@ -4,13 +4,12 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import { createHmac } from "node:crypto"
-import * as Net from "node:net"
 import { foundationOf } from "../../src/cluster/internal/foundation.js"
 import type { Plan } from "../../src/cluster/internal/settings/plan.js"
 import { frame } from "../../src/network/internal/tcp/frame.js"
 import { logged } from "./logged.js"
 import { a, at, b, freePort, serviceOf, tcp, text, until } from "./support.js"
-import { hello, identity, listener, quick, raw } from "./tcpSupport.js"
+import { createServer, hello, identity, listener, quick, raw } from "./tcpSupport.js"
 
 /** The bytes of a REFUSAL for `wrong-version` are the same in every release. */
 const refusal = frame(Uint8Array.of(4, 0))
@@ -27,7 +26,7 @@ const helloOf = (version: number, secret = identity.secret): Uint8Array => {
 const refusing = (port: number) =>
   Effect.gen(function*() {
     const seen = { refused: 0 }
-    const server = Net.createServer((socket) => {
+    const server = createServer((socket) => {
       socket.on("error", () => {})
       socket.once("data", () => socket.end(refusal, () => seen.refused++))
     })

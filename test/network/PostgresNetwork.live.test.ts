@@ -30,7 +30,13 @@ describe.skipIf(!isInstalled)(`PostgresNetwork${isInstalled ? "" : " (PostgreSQL
   afterAll(() => server?.stop())
 
   const network = (node: string, options: Partial<BrokerOptions> = {}) =>
-    PostgresNetwork.layer({ cluster: "it's \"$1\" %", secret: "secret", node, peers: ["a", "b", "c"], ...options })
+    PostgresNetwork.layer({
+      cluster: "it's \"$1\" %",
+      secret: "secret-0123456789abcdef",
+      node,
+      peers: ["a", "b", "c"],
+      ...options
+    })
       .pipe(
         Layer.provide(Layer.orDie(postgresClient(server)))
       )
@@ -63,7 +69,7 @@ describe.skipIf(!isInstalled)(`PostgresNetwork${isInstalled ? "" : " (PostgreSQL
       process.on("uncaughtException", note)
       yield* Effect.addFinalizer(() => Effect.sync(() => process.off("uncaughtException", note)))
       const { ended, port } = yield* endingLogins(server.port, [2, 3])
-      const layer = PostgresNetwork.layer({ cluster: "ended", secret: "secret", node: a, peers: [a] })
+      const layer = PostgresNetwork.layer({ cluster: "ended", secret: "secret-0123456789abcdef", node: a, peers: [a] })
       yield* serviceOf(Layer.provide(layer, Layer.orDie(postgresClient({ ...server, port }))))
       expect(ended()).toBeGreaterThan(0)
       expect(uncaught).toEqual([])
@@ -89,7 +95,7 @@ describe.skipIf(!isInstalled)(`PostgresNetwork${isInstalled ? "" : " (PostgreSQL
       const setUp = "CREATE ROLE mute LOGIN; REVOKE EXECUTE ON FUNCTION pg_notify FROM PUBLIC"
       yield* Effect.provide(Effect.flatMap(PgClient.PgClient, (sql) => runScript(sql, setUp)), postgresClient(server))
       const mute = Layer.orDie(PgClient.layer({ host, port, username: "mute", database: "postgres" }))
-      const options = { cluster: "one", secret: "secret", node: a, peers: ["b"] }
+      const options = { cluster: "one", secret: "secret-0123456789abcdef", node: a, peers: ["b"] }
       expect(yield* Effect.flip(serviceOf(Layer.provide(PostgresNetwork.layer(options), mute)))).toMatchObject({
         reason: "forbidden",
         detail: "permission denied for function pg_notify"
@@ -107,7 +113,12 @@ describe.skipIf(!isInstalled)(`PostgresNetwork${isInstalled ? "" : " (PostgreSQL
         PgClient.layer({ url: Redacted.make(`postgres://${login}@${server.host}:${server.port}/postgres`) })
       const query = Effect.flatMap(PgClient.PgClient, (wrong) => wrong`SELECT 1`)
       yield* Effect.eventually(Effect.flip(Effect.provide(query, client("guarded:wrong")))) // the rule applies
-      const layer = PostgresNetwork.layer({ cluster: "guarded", secret: "secret", node: a, peers: [a] })
+      const layer = PostgresNetwork.layer({
+        cluster: "guarded",
+        secret: "secret-0123456789abcdef",
+        node: a,
+        peers: [a]
+      })
       yield* serviceOf(Layer.provide(layer, Layer.orDie(client("guarded:p%40ss"))))
       const listeners = "SELECT 1 FROM pg_stat_activity WHERE usename = 'guarded' AND query LIKE 'LISTEN %'"
       expect(yield* sql.unsafe(listeners)).toHaveLength(1)

@@ -30,7 +30,7 @@ describe("law 53: layerTcp handshake", () => {
   const version = hello({}).slice()
   version[6] = 9
   const abuses: Record<string, readonly [Network.DropReason, ReadonlyArray<Uint8Array>]> = {
-    "a wrong secret": ["wrong-secret", [frame(hello({ secret: "guess" }))]],
+    "a wrong secret": ["wrong-secret", [frame(hello({ secret: "guess-0123456789abcdef" }))]],
     "a wrong cluster": ["wrong-cluster", [frame(hello({ cluster: "other" }))]],
     "an unknown peer": ["unknown-peer", [frame(hello({ node: c }))]],
     "a peer that means another node": ["unknown-peer", [frame(Handshake.dial(identity, c).hello)]],
@@ -68,7 +68,7 @@ describe("law 53: layerTcp handshake", () => {
     Effect.gen(function*() {
       const ports = { a: yield* freePort, b: yield* freePort }
       const one = yield* serviceOf(tcp(a, ports, quick))
-      const other = yield* serviceOf(tcp(b, ports, { ...quick, secret: "other" }))
+      const other = yield* serviceOf(tcp(b, ports, { ...quick, secret: "other-0123456789abcdef" }))
       yield* until(() => false).pipe(
         Effect.raceFirst(Effect.repeat(one.stats, {
           until: (s) => s.dropped["wrong-secret"] !== undefined,
@@ -243,7 +243,7 @@ describe("layerTcp log", () => {
       const lines: Array<string> = []
       const { port } = yield* Effect.provide(listener(), logged(lines))
       for (let round = 0; round < 5; round++) {
-        yield* raw(port, frame(hello({ secret: "guess" })))
+        yield* raw(port, frame(hello({ secret: "guess-0123456789abcdef" })))
         yield* raw(port, frame(hello({ cluster: "other" })))
         yield* raw(port, frame(Buffer.from("garbage")))
         yield* raw(port, Buffer.from("GET / HTTP/1.1\r\n\r\n"))

@@ -29,7 +29,7 @@ it.scopedLive("1,000 short connections in each direction leave no socket and no 
     const accepted = Effect.all([
       impostor(port, messages(naming), new Uint8Array(headerBytes)),
       impostor(port, frame(Uint8Array.of(1))),
-      raw(port, frame(hello({ secret: "guess" }))),
+      raw(port, frame(hello({ secret: "guess-0123456789abcdef" }))),
       raw(port, frame(new Uint8Array(3)))
     ], { concurrency: "unbounded" })
     yield* accepted

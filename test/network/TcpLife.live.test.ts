@@ -7,13 +7,13 @@ import * as Schedule from "effect/Schedule"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as TestClock from "effect/TestClock"
-import * as Net from "node:net"
+import type * as Net from "node:net"
 import type { NodeId } from "../../src/core/NodeId.js"
 import { frame, FrameParser } from "../../src/network/internal/tcp/frame.js"
 import * as Handshake from "../../src/network/internal/tcp/handshake.js"
 import * as Network from "../../src/network/Network.js"
 import { a, at, b, c, freePort, serviceOf, tcp, text, turn, until } from "./support.js"
-import { identity, listener, quick } from "./tcpSupport.js"
+import { createServer, identity, listener, quick } from "./tcpSupport.js"
 
 describe("the lifetime of layerTcp", () => {
   it.scopedLive("a port in use is a typed error that names host and port", () =>
@@ -104,7 +104,7 @@ describe("the lifetime of layerTcp", () => {
       const ports = { a: yield* freePort, b: yield* freePort }
       const dials: Array<Net.Socket> = []
       let established = 0
-      const server = Net.createServer((socket) => {
+      const server = createServer((socket) => {
         dials.push(socket)
         socket.on("error", () => {})
         const { onFrame } = Handshake.accept({ ...identity, node: b }, () => true)

@@ -58,7 +58,7 @@ const earlierContinues = <E>(layerOf: (node: NodeId) => Layer.Layer<Network.Netw
     yield* expectOutcome(peer, earlier, yield* launch(a, layerOf(a)))
   })
 
-const brokered = { cluster: "test", secret: "secret", peers: [a, b] }
+const brokered = { cluster: "test", secret: "secret-0123456789abcdef", peers: [a, b] }
 
 class Add extends Actor.Request("Add", { success: Schema.Int }) {}
 const Counter = DurableActor.make("Counter", { messages: [Add], state: Schema.Int, initial: () => 0 })

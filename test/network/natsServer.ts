@@ -79,4 +79,11 @@ export const nats = (
   servers: string,
   options: Partial<NatsNetwork.NatsOptions> = {}
 ): Layer.Layer<Network.Network, Network.BrokerError> =>
-  NatsNetwork.layer({ cluster: "test", secret: "secret", node, servers, peers: ["a", "b"], ...options })
+  NatsNetwork.layer({
+    cluster: "test",
+    secret: "secret-0123456789abcdef",
+    node,
+    servers,
+    peers: ["a", "b"],
+    ...options
+  })

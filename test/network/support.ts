@@ -40,7 +40,7 @@ export const tcp = (
 ): Layer.Layer<Network.Network, Network.NetworkListenError> =>
   Network.layerTcp({
     cluster: "test",
-    secret: "secret",
+    secret: "secret-0123456789abcdef",
     node,
     listen: at(ports[node]!),
     peers: Object.fromEntries(Object.entries(ports).map(([id, port]) => [id, at(port)])),

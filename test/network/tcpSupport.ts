@@ -1,15 +1,28 @@
 /** Raw sockets that take the place of a peer in tests of the TCP network. */
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
-import * as Net from "node:net"
+import { hkdfSync } from "node:crypto"
+import type * as Net from "node:net"
+import * as Tls from "node:tls"
 import * as Codec from "../../src/network/Codec.js"
 import { frame, FrameParser, headerBytes } from "../../src/network/internal/tcp/frame.js"
 import * as Handshake from "../../src/network/internal/tcp/handshake.js"
 import type * as Network from "../../src/network/Network.js"
 import { a, at, b, freePort, serviceOf, tcp, text } from "./support.js"
 
-export const identity = { cluster: "test", secret: "secret", node: a }
+export const identity = { cluster: "test", secret: "secret-0123456789abcdef", node: a }
 export const quick = { reconnect: Schedule.spaced("5 millis") }
+
+const psk = Buffer.from(hkdfSync("sha256", identity.secret, "", "synod tls 1.3", 32))
+const ciphers = "TLS_AES_128_GCM_SHA256"
+
+/** A connection with the key of the cluster, ready for the handshake of the nodes. */
+export const connect = (port: number, onOpen?: () => void): Net.Socket =>
+  Tls.connect({ ...at(port), ciphers, pskCallback: () => ({ identity: "synod", psk }) }, onOpen).setNoDelay(true)
+
+/** A listener with the key of the cluster. */
+export const createServer = (onSocket: (socket: Net.Socket) => void): Net.Server =>
+  Tls.createServer({ ciphers, noDelay: true, pskCallback: () => psk }, onSocket)
 
 /** A single node b, whose peer a is a raw socket of the test. */
 export const listener = (options: Partial<Network.TcpOptions> = {}) =>
@@ -24,7 +37,7 @@ export const listener = (options: Partial<Network.TcpOptions> = {}) =>
 export const raw = (port: number, ...writes: ReadonlyArray<Uint8Array>): Effect.Effect<Buffer> =>
   Effect.async((resume) => {
     const chunks: Array<Buffer> = []
-    const socket = Net.connect({ ...at(port) }, () => {
+    const socket = connect(port, () => {
       for (const bytes of writes) socket.write(bytes)
     })
     socket.on("data", (chunk) => chunks.push(chunk))
@@ -36,7 +49,7 @@ export const raw = (port: number, ...writes: ReadonlyArray<Uint8Array>): Effect.
 export const impostor = (port: number, ...afterwards: ReadonlyArray<Uint8Array>): Effect.Effect<void> =>
   Effect.async((resume) => {
     const { hello, onFrame } = Handshake.dial(identity, b)
-    const socket = Net.connect({ ...at(port) }, () => socket.write(frame(hello)))
+    const socket = connect(port, () => socket.write(frame(hello)))
     socket.once("data", (chunk) => {
       const step = onFrame(chunk.subarray(headerBytes))
       if (step._tag !== "Refused" && step.reply !== undefined) socket.write(frame(step.reply))
@@ -50,7 +63,7 @@ export const impostor = (port: number, ...afterwards: ReadonlyArray<Uint8Array>)
 export const impostorListener = (port: number, onMember: (socket: Net.Socket) => void) =>
   Effect.acquireRelease(
     Effect.async<Net.Server>((resume) => {
-      const server = Net.createServer((socket) => {
+      const server = createServer((socket) => {
         socket.on("error", () => {})
         const { onFrame } = Handshake.accept({ ...identity, node: b }, () => true)
         const parser = new FrameParser(10_000)

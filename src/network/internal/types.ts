@@ -31,7 +31,7 @@ export type DropReason =
   | "unknown-peer"
   | "handshake-timeout"
   | "handshake-aborted" // the other side closed the connection during the handshake
-  | "untrusted" // no TLS, or a certificate that the cluster's authority has not signed
+  | "untrusted" // no TLS, or another kind of it, or a certificate that the cluster's authority has not signed
   | "silent" // an open connection received nothing for `silenceTimeoutMillis`
   | "too-many-connections"
 
@@ -263,7 +263,9 @@ export interface MemoryOptions {
  * @since 0.2.0
  * @category models
  */
-export interface BrokerOptions extends Pick<TcpOptions, "cluster" | "secret" | "node" | "limits" | "reconnect"> {
+export interface BrokerOptions
+  extends Pick<TcpOptions, "cluster" | "secret" | "insecurePlainMessages" | "node" | "limits" | "reconnect">
+{
   /** The nodes to connect to, which may connect to this one. The own id may be among them. */
   readonly peers: ReadonlyArray<string>
   /** Peers that are known later. */

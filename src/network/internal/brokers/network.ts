@@ -4,18 +4,30 @@ import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { NodeId } from "../../../core/NodeId.js"
 import { BrokerError } from "../../NetworkError.js"
+import type { Link } from "../tcp/connection.js"
 import { throughServer } from "../tcp/directory.js"
+import { acceptEncrypted, dialEncrypted, protectionProblem, usesSharedKey } from "../tcp/encryption.js"
 import { admit } from "../tcp/sockets.js"
-import { emptySecret, hasSecret, makeLinked } from "../tcp/tcp.js"
+import { makeLinked } from "../tcp/tcp.js"
 import type { Wire } from "../tcp/wire.js"
 import type { BrokerOptions, Identified, NetworkService } from "../types.js"
-import type { Packets } from "./packets.js"
+import type { PacketLink, Packets } from "./packets.js"
 
 /** Fails if the options of a node are invalid. `server` appears in the error. */
-export const checkOptions = (options: BrokerOptions, server: string): Effect.Effect<void, BrokerError> =>
-  hasSecret(options)
-    ? Effect.void
-    : Effect.fail(new BrokerError({ server, reason: "options", detail: emptySecret }))
+export const checkOptions = (options: BrokerOptions, server: string): Effect.Effect<void, BrokerError> => {
+  const detail = protectionProblem(options)
+  return detail === undefined ? Effect.void : Effect.fail(new BrokerError({ server, reason: "options", detail }))
+}
+
+/** Lets a TLS socket take the place of the link below it. The link must outlive the bytes that the socket still holds. */
+const inPlaceOf = (link: PacketLink, socket: Link): Link => {
+  link.closesAtEnd = false
+  socket.once("end", () => socket.destroy())
+  return Object.defineProperties(socket, {
+    remoteAddress: { value: link.remoteAddress },
+    remotePort: { value: link.remotePort }
+  })
+}
 
 /** `addressOf` returns the address at which a node accepts links. */
 export const makeBrokered = (
@@ -36,14 +48,18 @@ export const makeBrokered = (
             return void link.destroy()
           }
           admit(host, link)
-          onLink(link)
+          if (usesSharedKey(options)) acceptEncrypted(host, link, (socket) => onLink(inPlaceOf(link, socket)))
+          else onLink(link)
         }
         return (done) => {
           packets.onLink = undefined
           done()
         }
       }),
-    connect: (_host, peer, _address, onOpen, isInquiry) => packets.connect(addressOf(peer), onOpen, isInquiry)
+    connect: (host, peer, _address, onOpen, isInquiry) => {
+      const link = packets.connect(addressOf(peer), onOpen, isInquiry)
+      return usesSharedKey(options) ? inPlaceOf(link, dialEncrypted(host, peer, { socket: link })) : link
+    }
   }
   const { newPeers, peers, ...others } = options
   return makeLinked({

@@ -100,6 +100,8 @@ export class PacketLink extends Duplex {
   readonly remoteAddress = "server"
   readonly remotePort: number
   readonly id: string
+  /** Whether the link closes when it has delivered the last bytes of the other side. */
+  closesAtEnd = true
   private sent = 0
   private received = 0
   /** The number of bytes that may be sent before the other side has read more. */
@@ -123,7 +125,9 @@ export class PacketLink extends Duplex {
     this.credit = onOpen === undefined ? window : 0
     if (onOpen === undefined) this.received = 1 // its Open
     packets.links.set(this.id, this)
-    this.once("end", () => this.destroy())
+    this.once("end", () => {
+      if (this.closesAtEnd) this.destroy()
+    })
   }
 
   get isAsker(): boolean {
@@ -161,6 +165,7 @@ export class PacketLink extends Duplex {
         if (this.onOpen === undefined || this.received !== 1) return void this.destroy()
         this.to = body.toString()
         this.credit = window
+        this.pump()
         return this.onOpen()
       }
       case Kind.Data: {

@@ -8,7 +8,7 @@
  * ```
  * Every mac is an HMAC-SHA256 of a label and all earlier bytes in both directions. So the proof of one side cannot be
  * replayed to the other side or in another handshake. The mac of HELLO only lets the listener detect a wrong secret
- * immediately. Non-goal: secrecy. Frames after the handshake are not authenticated individually.
+ * immediately. TLS below the handshake keeps it and the later frames secret and intact.
  *
  * A listener refuses a HELLO with another version than its own, so such nodes exchange no frame. HELLO and REFUSAL must
  * keep their layout in every version, or the two nodes could not tell their operator why.

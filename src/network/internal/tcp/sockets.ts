@@ -9,6 +9,7 @@ import type { NodeId } from "../../../core/NodeId.js"
 import { NetworkListenError } from "../../NetworkError.js"
 import type { Address } from "../../TcpOptions.js"
 import type { Link } from "./connection.js"
+import { acceptEncrypted, dialEncrypted, usesSharedKey } from "./encryption.js"
 import type { Host, Wire } from "./wire.js"
 
 const keepAliveInitialDelay = 5_000
@@ -21,7 +22,8 @@ const createServer = (host: Host, onSocket: (socket: Net.Socket) => void): Net.S
   if (tls === undefined) {
     return Net.createServer(common, (socket) => {
       admit(host, socket)
-      onSocket(socket)
+      if (usesSharedKey(host.options)) acceptEncrypted(host, socket, onSocket)
+      else onSocket(socket)
     })
   }
   const server = Tls.createServer({
@@ -34,7 +36,10 @@ const createServer = (host: Host, onSocket: (socket: Net.Socket) => void): Net.S
   }, onSocket)
   host.renew = (tls) => server.setSecureContext({ ...tls, minVersion })
   server.on("connection", (socket: Net.Socket) => admit(host, socket))
-  server.on("tlsClientError", (error) => ledger.refuse("unknown", "untrusted", detailOf(error)))
+  server.on("tlsClientError", (error, socket) => {
+    ledger.refuse("unknown", "untrusted", detailOf(error))
+    socket.destroy()
+  })
   return server
 }
 
@@ -54,10 +59,10 @@ export const admit = ({ greeting, ledger, limits }: Host, socket: Link): void =>
   oldest.destroy()
 }
 
-/** `onOpen` is called when the socket is ready for the handshake. */
+/** `onOpen` is called when the socket is ready for the handshake. A host name is resolved again each time. */
 const connect = (host: Host, peer: NodeId, address: Address, onOpen: () => void): Net.Socket => {
-  const { ledger, tls } = host
-  // both resolve a host name again each time
+  const { ledger, options, tls } = host
+  if (usesSharedKey(options)) return tuned(dialEncrypted(host, peer, address)).once("connect", onOpen)
   if (tls === undefined) return Net.connect({ ...common, ...address }, onOpen)
   const socket = Tls.connect({
     ...address,
@@ -66,16 +71,15 @@ const connect = (host: Host, peer: NodeId, address: Address, onOpen: () => void)
     rejectUnauthorized: true, // otherwise NODE_TLS_REJECT_UNAUTHORIZED=0 would disable it
     checkServerIdentity: () => undefined // the authority signs only members, and the secret proves which member it is
   }, onOpen)
-  // `Tls.connect` has no options for these. Without the first, a small write after another waits up to 40 ms for an
-  // acknowledgement
-  socket.setNoDelay(true)
-  socket.setKeepAlive(true, keepAliveInitialDelay)
   socket.on("error", (error: NodeJS.ErrnoException) => {
     // an error with a system call concerns the network, not trust
     if (error.syscall === undefined) ledger.refuse(peer, "untrusted", detailOf(error))
   })
-  return socket
+  return tuned(socket)
 }
+
+/** `Tls.connect` has no options for these. Without the first, a small write after another waits up to 40 ms. */
+const tuned = (socket: Net.Socket): Net.Socket => socket.setNoDelay(true).setKeepAlive(true, keepAliveInitialDelay)
 
 const listen = (
   host: Host,

@@ -28,6 +28,7 @@ import { converse, type Link } from "./connection.js"
 import { Contacts } from "./contacts.js"
 import { keepDialled } from "./dialer.js"
 import { directoryOf } from "./directory.js"
+import { protectionProblem } from "./encryption.js"
 import * as Handshake from "./handshake.js"
 import { inboundSession } from "./inbound.js"
 import { answerInquiry } from "./inquiries.js"
@@ -49,11 +50,6 @@ export const defaultLimits: TcpLimits = {
 const closeTimeoutMillis = 5_000
 const selfCapacity = 65_536
 
-/** HMAC pads a key with zeros, so a secret of zeros is an empty one. */
-export const hasSecret = ({ secret }: Pick<TcpOptions, "secret">): boolean => secret.replaceAll("\0", "").trim() !== ""
-
-export const emptySecret = "the secret of the cluster is empty"
-
 /** A member needs all three parts. Programs without types may leave one out. */
 const memberProblem = ({ ca = "", cert = "", key = "" }: Partial<TlsOptions>) => tlsProblem({ ca, cert, key })
 
@@ -61,7 +57,7 @@ export const makeTcp = (
   options: TcpOptions & Identified
 ): Effect.Effect<NetworkService, NetworkListenError, Scope.Scope> =>
   Effect.suspend(() => {
-    const code = hasSecret(options) ? options.tls && memberProblem(options.tls) : emptySecret
+    const code = protectionProblem(options) ?? (options.tls && memberProblem(options.tls))
     return code === undefined ? makeLinked(options, sockets) : new NetworkListenError({ ...options.listen, code })
   })
 
