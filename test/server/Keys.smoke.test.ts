@@ -46,17 +46,21 @@ describe("the routes for many keys", () => {
 
   it.scopedLive("watch keys, continue after the last event, and report a compacted revision", () =>
     quiet(Effect.gen(function*() {
-      const { ask, origin, server } = yield* serveStore({ watchCapacity: 10 })
+      const { ask, origin, server, store } = yield* serveStore({ watchCapacity: 10 })
       yield* ask("PUT", "/kv/a", "1")
       yield* ask("PUT", "/kv/b", "2")
       yield* ask("PUT", "/kv/a", "line\n\nevent: x")
       const change = (revision: number, value: string) => ({
         name: "change",
-        id: String(revision),
+        id: `${revision}@${store.replica.unsafeHistory!().join(".")}`,
         data: { revision, events: [{ _tag: "Put", key: "a", value }] }
       })
       const since = yield* eventsUntil(`${origin}/watch?key=a`, "change", { "last-event-id": "1" })
       assert.deepEqual(since.filter(({ name }) => name === "change"), [change(3, "line\n\nevent: x")])
+      const resumed = yield* eventsUntil(`${origin}/watch?key=a`, "change", { "last-event-id": change(1, "").id })
+      assert.deepEqual(resumed, since)
+      const [foreign] = yield* eventsUntil(`${origin}/watch?key=a`, "compacted", { "last-event-id": "1@0" })
+      assert.include(JSON.stringify(foreign), "another cluster")
       for (let i = 0; i < 40; i++) yield* ask("PUT", "/kv/b", String(i))
       const [gone] = (yield* eventsUntil(`${origin}/watch?from=1`, "compacted")).slice(-1)
       assert.deepInclude(gone, { name: "compacted", id: undefined })

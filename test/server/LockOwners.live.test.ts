@@ -162,12 +162,17 @@ describe("leases and tokens", () => {
       const deletion = [{ _tag: "Delete", key: `bank/a/${lease}` }]
       const refusals = [
         yield* teller("DELETE", `/locks/bank%2Fa/${lease}`),
-        yield* teller("DELETE", `/elections/bank%2Fa/${lease}`),
-        yield* teller("DELETE", `/kv/bank%2Fa%2F${lease}`),
-        yield* teller("POST", "/txn", { success: deletion }),
-        (yield* teller("POST", "/batch", { operations: deletion })).outcomes[0]
+        yield* teller("DELETE", `/elections/bank%2Fa/${lease}`)
       ]
       for (const refusal of refusals) assert.strictEqual(refusal._tag, "Forbidden")
+      for (const client of [teller, as("bank"), operator]) {
+        const deletions = [
+          yield* client("DELETE", `/kv/bank%2Fa%2F${lease}`),
+          yield* client("POST", "/txn", { success: deletion }),
+          (yield* client("POST", "/batch", { operations: deletion })).outcomes[0]
+        ]
+        for (const refusal of deletions) assert.include(refusal.message, "is a claim")
+      }
       assert.isFalse((yield* teller("DELETE", "/locks/bank%2Fa/99999")).released)
       assert.isTrue((yield* as("bank")("DELETE", `/locks/bank%2Fa/${lease}`)).released)
       yield* as("bank")("POST", "/locks/bank%2Fa", { lease })

@@ -72,21 +72,35 @@ describe("a member that lags", () => {
     })
   const never = [{ key: "other", target: "version", value: 9 }] as const
 
-  it.effect("law: does not replace a claim that it has not seen", () =>
+  it.effect("law: does not replace or delete a claim that it has not seen", () =>
     Effect.gen(function*() {
       const { claim, queue, store } = yield* lagging()
       const holder = yield* claim("a")
       const put = { _tag: "Put", key: `a/${holder.lease}`, value: "mine" } as const
+      const deletion = { _tag: "Delete", key: put.key } as const
       const writes: ReadonlyArray<Effect.Effect<unknown, unknown>> = [
         store.put(put.key, "mine"),
         store.compareAndSet(put.key, "", "mine"),
         store.putBytes(put.key, { bytes: Uint8Array.of(255) }),
         store.transact({ success: [put] }),
         store.transact({ compare: never, failure: [put] }),
-        Effect.async<unknown, unknown>((resume) => store.replica.unsafePropose(put, resume))
+        Effect.async<unknown, unknown>((resume) => store.replica.unsafePropose(put, resume)),
+        store.delete(put.key),
+        store.transact({ success: [deletion] }),
+        store.transact({ compare: never, failure: [deletion] }),
+        Effect.async<unknown, unknown>((resume) => store.replica.unsafePropose(deletion, resume))
       ]
       for (const write of writes) assert.include(String(yield* Effect.flip(write)), "is a claim")
       assert.deepEqual(yield* queue.look("a"), [holder])
+    }))
+
+  it.effect("law: executes the writes of failed comparisons, if the key is no claim", () =>
+    Effect.gen(function*() {
+      const { store } = yield* lagging()
+      const failure = [{ _tag: "Put", key: "a/90", value: "z" }] as const
+      const { results, succeeded } = yield* store.transact({ compare: never, failure })
+      assert.deepEqual([succeeded, results], [false, [{ _tag: "Put", key: "a/90" }]])
+      assert.strictEqual((yield* store.compareAndSet("a/90", "z", "")).written, true)
     }))
 
   it.effect("law: does not take a claim for a deleted key of that name", () =>
@@ -107,6 +121,8 @@ describe("a member that lags", () => {
           store.compareAndSet("a/90", "x", "y"),
           store.transact({ compare: never, success, failure: [{ _tag: "Get", key: "a/90" }] }),
           store.transact({ success }),
+          store.delete("a/90"),
+          store.delete("a/90"),
           Effect.flatMap(store.leases.grant("1 minute"), ({ lease }) => {
             const key = `a/${lease}`
             return Effect.all([

@@ -1,22 +1,26 @@
 /**
- * Refuses a write to a key that is a claim, because it would take the lock from its holder. A client may delete a claim.
+ * Refuses to write or delete a key that is a claim, because that would take the lock from its holder.
  *
  * Only lease N can claim the key `name/N`. If that lease may exist, the write becomes a transaction that compares the
  * lease of the key. So the log decides, also at a member that lags, and the write waits for nothing.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import { type Entry, entryOf, EntryStore } from "../../protocols/key-value/Entries.js"
+import { type Entry, EntryStore } from "../../protocols/key-value/Entries.js"
 import type { Command, Result, Store } from "../../protocols/key-value/KeyValue.js"
+import type { Compare } from "../../protocols/key-value/Transaction.js"
 import { Unavailable } from "../../services/consensus/ReplicatedStateMachine.js"
 import { claimType } from "../../services/key-value/internal/claimMarks.js"
 import { firstKeyOf } from "../../services/key-value/internal/commandCodecs.js"
 import { type KeyValueService, make, type Transaction } from "../../services/key-value/KeyValue.js"
 
-type Write = Exclude<Command, { readonly _tag: "Delete" | "Lease" }>
+type Write = Exclude<Command, { readonly _tag: "Lease" }>
 
 /** The number of a lease is a revision. Keys with far greater numbers, such as times, get no guard. */
 const maxLag = 1_048_576
+
+/** How often a transaction in two steps begins again, if other writes come between them. */
+const maxAttempts = 16
 
 /** Returns the store for the routes that write ordinary keys. */
 export const guardClaims = (store: KeyValueService): KeyValueService => {
@@ -35,10 +39,8 @@ export const guardClaims = (store: KeyValueService): KeyValueService => {
   const proposeWith = (keys: ReadonlyArray<string>): typeof replica.propose => (command, options) => {
     const write = command as Write // only writes have suspects
     const plain = () => replica.propose(write, options)
-    // a transaction has only one other branch, and the guard needs it
     if (write._tag === "Transact" && write.failure?.some(({ _tag }) => _tag !== "Get") === true) {
-      const look = replica.read((data) => refusalOf(keys.map((key) => entryOf(data, key))), options)
-      return Effect.flatMap(look, (refusal) => refusal ?? plain())
+      return inTwoSteps(write, (step) => proposeWith(keys)(step, options), maxAttempts)
     }
     return Effect.flatMap(
       replica.propose(guardOf(write, keys), options),
@@ -47,10 +49,10 @@ export const guardClaims = (store: KeyValueService): KeyValueService => {
   }
 
   const guarded = <A, E>(
-    puts: ReadonlyArray<{ readonly key: string; readonly contentType?: string | undefined }>,
+    changed: ReadonlyArray<{ readonly key: string; readonly contentType?: string | undefined }>,
     write: (through: KeyValueService) => Effect.Effect<A, E>
   ): Effect.Effect<A, E | Unavailable> => {
-    const numbered = puts.filter(({ key }) => isNumbered(key))
+    const numbered = changed.filter(({ key }) => isNumbered(key))
     if (numbered.length === 0) return write(store)
     if (numbered.some(({ contentType }) => contentType === claimType)) return Effect.fail(reserved)
     return Effect.suspend(() => {
@@ -60,7 +62,7 @@ export const guardClaims = (store: KeyValueService): KeyValueService => {
   }
 
   const unsafePropose: typeof replica.unsafePropose = (command, onDone, timeoutMillis) => {
-    if ((command._tag !== "Put" && command._tag !== "CompareAndSet") || !isNumbered(command.key)) {
+    if (command._tag === "Transact" || command._tag === "Lease" || !isNumbered(command.key)) {
       return replica.unsafePropose(command, onDone, timeoutMillis)
     }
     const keys = suspects([command.key])
@@ -75,13 +77,47 @@ export const guardClaims = (store: KeyValueService): KeyValueService => {
   return {
     ...store,
     put: (key, ...rest) => guarded([{ key }], ({ put }) => put(key, ...rest)),
+    delete: (key, options) => guarded([{ key }], (through) => through.delete(key, options)),
     compareAndSet: (key, ...rest) => guarded([{ key }], ({ compareAndSet }) => compareAndSet(key, ...rest)),
     putBytes: (key, content, options) =>
       guarded([{ ...content, key }], ({ putBytes }) => putBytes(key, content, options)),
-    transact: (transaction, options) => guarded(putsOf(transaction), ({ transact }) => transact(transaction, options)),
+    transact: (transaction, options) =>
+      guarded(changesOf(transaction), ({ transact }) => transact(transaction, options)),
     replica: { ...replica, unsafePropose }
   }
 }
+
+/**
+ * Executes a transaction that writes if its comparisons fail. The guard needs that branch, so the first step only reads
+ * the compared keys there. The second step writes if they have not changed since.
+ */
+const inTwoSteps = <E>(
+  write: Transaction,
+  propose: (step: Command) => Effect.Effect<Result, E>,
+  attempts: number
+): Effect.Effect<Result, E | Unavailable> =>
+  Effect.gen(function*() {
+    const { compare = [], failure, success } = write
+    const reads = [...new Set(compare.map(({ key }) => key))].map((key) => ({ _tag: "Get", key } as const))
+    const first = yield* propose(commandOf({ compare, success, failure: reads }))
+    if (typeof first.transacted !== "object" || first.transacted.succeeded) return first
+
+    const unchanged = first.transacted.results.map((done): Compare => (
+      { key: done.key, target: "modRevision", value: done._tag === "Get" ? done.entry?.modRevision ?? 0 : 0 }
+    ))
+    const second = yield* propose(commandOf({ compare: unchanged, success: failure }))
+    const { transacted } = second
+    if (typeof transacted !== "object") return second
+    if (transacted.succeeded) return { ...second, transacted: { ...transacted, succeeded: false } }
+    if (attempts > 1) return yield* inTwoSteps(write, propose, attempts - 1)
+    return yield* new Unavailable({ reason: "Overloaded" })
+  })
+
+const commandOf = (transaction: Transaction): Command => ({
+  _tag: "Transact",
+  key: firstKeyOf(transaction),
+  ...transaction
+})
 
 const isNumbered = (key: string): boolean => /\/[1-9]\d{0,15}$/.test(key)
 
@@ -97,7 +133,7 @@ const mayBeClaim = (data: Store, revision: number, key: string): boolean => {
 
 const transactionOf = (write: Write): Transaction => {
   if (write._tag === "Transact") return write
-  if (write._tag === "Put") return { success: [write] }
+  if (write._tag === "Put" || write._tag === "Delete") return { success: [write] }
   const { from, key, to } = write
   return {
     compare: [from === undefined ? { key, target: "version", value: 0 } : { key, target: "value", value: from }],
@@ -108,12 +144,11 @@ const transactionOf = (write: Write): Transaction => {
 /** Returns a command that executes a write unless one of the keys has the lease of its name. Then it reads them. */
 const guardOf = (write: Write, keys: ReadonlyArray<string>): Command => {
   const { compare = [], failure = [], success } = transactionOf(write)
-  const guard: Transaction = {
+  return commandOf({
     compare: [...compare, ...keys.map((key) => ({ key, target: "lease", is: "!=", value: leaseOf(key) } as const))],
     success,
     failure: [...failure, ...keys.map((key) => ({ _tag: "Get", key } as const))]
-  }
-  return { _tag: "Transact", key: firstKeyOf(guard), ...guard }
+  })
 }
 
 /** Returns the outcome of a write from that of its guard, or undefined if an ordinary key has stopped it. */
@@ -125,6 +160,10 @@ const outcomeOf = (
   const { transacted } = result
   if (typeof transacted !== "object") return write._tag === "Transact" ? Exit.succeed(result) : undefined
   if (transacted.succeeded) {
+    const [done] = transacted.results
+    if (write._tag === "Delete") {
+      return Exit.succeed({ applied: done?._tag === "Delete" && done.existed, previous: undefined })
+    }
     return Exit.succeed(write._tag === "CompareAndSet" ? { applied: true, previous: write.from } : result)
   }
   const entries = transacted.results.slice(-keys.length).map((one) => one._tag === "Get" ? one.entry : undefined)
@@ -138,13 +177,13 @@ const refusalOf = (entries: ReadonlyArray<Entry | undefined>): Exit.Exit<never, 
   return claim && Exit.fail(claimed(claim.key))
 }
 
-const putsOf = ({ failure = [], success = [] }: Transaction) =>
-  [...success, ...failure].filter((one) => one._tag === "Put")
+const changesOf = ({ failure = [], success = [] }: Transaction) =>
+  [...success, ...failure].filter((one) => one._tag !== "Get")
 
 const claimed = (key: string) =>
   new Unavailable({
     reason: "Unsupported",
-    detail: `${JSON.stringify(key)} is a claim to a lock: write it after the lock is released, or rename the lock`
+    detail: `${JSON.stringify(key)} is a claim to a lock: release the lock first, or use another key`
   })
 
 const reserved = new Unavailable({ reason: "Unsupported", detail: `only claims have the content type ${claimType}` })

@@ -7,6 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import type * as Api from "../../cluster/contract/api.js"
+import { areApart } from "../../node/internal/identity/rules.js"
 import { Compacted } from "../../services/consensus/ReplicatedStateMachine.js"
 import type { Change, WatchOptions } from "../../services/key-value/internal/watch.js"
 import { progressing } from "../../services/key-value/internal/watch.js"
@@ -29,7 +30,7 @@ export interface Source {
 }
 
 /** JSON has no line breaks, so the data are one line. */
-const event = (name: string, data: object, id?: number): string =>
+const event = (name: string, data: object, id?: string): string =>
   `event: ${name}\n${id === undefined ? "" : `id: ${id}\n`}data: ${JSON.stringify(data)}\n\n`
 
 const unavailable = ({ _tag, executed, message, reason }: Api.NotExecuted): string =>
@@ -48,17 +49,25 @@ const ticks = Stream.fromSchedule(Schedule.spaced(progressMillis))
 const refuse = (message: string) =>
   Effect.succeed(HttpServerResponse.unsafeJson({ _tag: "BadRequest", executed: false, message }, { status: 400 }))
 
-/** Answers `GET /watch`. */
+const ofOtherCluster = "the watch has reached another cluster: check the endpoints, and list the keys again"
+
+/** Answers `GET /watch`. The id of an event is its revision, and the history of its cluster: `42@1907.5531`. */
 export const watch = (source: Source, request: Request, options: WatchOptions) => {
   const last = request.headers["last-event-id"] || undefined
-  const from = last === undefined ? options.from : Number(last) + 1
-  if (last !== undefined && !(/^\d+$/.test(last) && Number.isSafeInteger(from))) {
-    return refuse("Last-Event-ID is the id of an event: a whole number")
+  const [, reached, theirs] = /^(\d+)(?:@([\d.]+))?$/.exec(last ?? "") ?? []
+  const from = last === undefined ? options.from : Number(reached) + 1
+  if (last !== undefined && !Number.isSafeInteger(from)) {
+    return refuse("Last-Event-ID is the id of an event, or a revision")
   }
   if (options.key?.startsWith(options.prefix ?? "") === false) return refuse("a watch has a key or a prefix, not both")
   return Effect.matchEffect(source.freshness.confirm, {
-    onSuccess: (revision) =>
-      Effect.succeed(respond(source, request, changes(source, { ...options, from: from ?? revision + 1 }, revision))),
+    onSuccess: (revision) => {
+      const wanted = from ?? revision + 1
+      const events = areApart(theirs?.split(".").map(Number) ?? [], source.replica.unsafeHistory?.() ?? [])
+        ? Stream.make(event("compacted", { _tag: "Compacted", wanted, floor: revision, message: ofOtherCluster }))
+        : changes(source, { ...options, from: wanted }, revision)
+      return Effect.succeed(respond(source, request, events))
+    },
     // the `EventSource` of a browser connects again after the end of a stream, and gives up after a status 503
     onFailure: (refusal) =>
       last === undefined
@@ -87,12 +96,16 @@ class Position {
   private close = Infinity
 
   /** `latest` is the highest revision that is known to exist. A watch may begin after it. */
-  constructor(public reached: number, private latest: number) {}
+  constructor(public reached: number, private latest: number, private readonly history: string) {}
+
+  private get id(): string {
+    return this.history === "" ? String(this.reached) : `${this.reached}@${this.history}`
+  }
 
   progress(): string {
     // with an id, a browser would continue before the first revision of the watch
     if (this.latest < this.reached) return event("progress", { revision: this.latest })
-    return event("progress", { revision: this.reached }, this.reached)
+    return event("progress", { revision: this.reached }, this.id)
   }
 
   textOf(signal: Signal): string {
@@ -103,7 +116,7 @@ class Position {
       case "Change": {
         const { change } = signal
         this.reached = change.revision
-        return (change.events.length === 0 ? "" : event("change", change, change.revision)) + this.due()
+        return (change.events.length === 0 ? "" : event("change", change, this.id)) + this.due()
       }
       case "Report":
         this.report = Math.min(this.report, signal.revision)
@@ -142,7 +155,7 @@ const changes = (
   latest: number
 ): Stream.Stream<string> => {
   const { freshness, gate, replica } = source
-  const position = new Position(options.from - 1, latest)
+  const position = new Position(options.from - 1, latest, replica.unsafeHistory?.().join(".") ?? "")
   const applied = progressing(replica, options).pipe(
     Stream.map((change): Signal => ({ _tag: "Change", change })),
     Stream.concat(Stream.succeed<Signal>({ _tag: "Close", revision: -1 })), // the member has stopped

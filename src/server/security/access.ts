@@ -22,18 +22,14 @@ export type Need = readonly [role: Role, key: string]
 /** Whether the client of a request has a role for a key, or for any key. */
 export type May = (headers: Headers, role: Role, key?: string) => boolean
 
-/** Whether a key is a claim whose lease a token may not use. To delete the key would release the lock. */
-export type IsForeignClaim = (token: Token, key: string) => boolean
-
 /** Without tokens everybody may do everything. The token of a request is looked up once, for all keys of a batch. */
-export const mayOf = (tokens: Tokens | undefined, isForeignClaim: IsForeignClaim): May => {
+export const mayOf = (tokens: Tokens | undefined): May => {
   if (tokens === undefined) return () => true
   const known = new WeakMap<object, Token | undefined>()
   return (headers, role, key) => {
     const token = known.get(headers) ?? tokens.find(headers["authorization"])
     known.set(headers, token)
-    if (token === undefined || !permits(token.grants, role, key)) return false
-    return role !== "write" || key === undefined || !isForeignClaim(token, key)
+    return token !== undefined && permits(token.grants, role, key)
   }
 }
 
@@ -61,27 +57,17 @@ const needsOf = (method: string, url: string): ReadonlyArray<Need> => {
   return (names.length === 0 ? [""] : names).map((name) => [role, name])
 }
 
-/** Returns the key that a request deletes, as far as its target says. */
-const deletedBy = (method: string, url: string): string | undefined => {
-  const target = method === "DELETE" ? resolve(method, url) : undefined
-  return typeof target === "string" && target.startsWith("/kv/") ? needsOf(method, url)[0]?.[1] : undefined
-}
-
 /** Answers a request that is not permitted. Returns whether it did. */
 export type Refuse = (request: Http.IncomingMessage, answer: Answer) => boolean
 
-export const refuseBy =
-  (tokens: Tokens, gate: RequestGate, may: May): Refuse => ({ headers, method = "", url = "" }, answer) => {
-    const { authorization } = headers
-    const deleted = deletedBy(method, url)
-    const refusal = refusalOf(tokens, method, url, authorization) ??
-      (deleted === undefined || may({ authorization }, "write", deleted) ? undefined : withoutRole)
-    if (refusal === undefined) return false
-    gate.enter(method, answer)
-    answer.writeHead(refusal.status, refusal.headers)
-    answer.end(JSON.stringify(refusal.body))
-    return true
-  }
+export const refuseBy = (tokens: Tokens, gate: RequestGate): Refuse => ({ headers, method = "", url = "" }, answer) => {
+  const refusal = refusalOf(tokens, method, url, headers.authorization)
+  if (refusal === undefined) return false
+  gate.enter(method, answer)
+  answer.writeHead(refusal.status, refusal.headers)
+  answer.end(JSON.stringify(refusal.body))
+  return true
+}
 
 /**
  * Ends a stream, or the wait for a lock, as soon as its token no longer permits it. Other requests have

@@ -5,19 +5,17 @@
  * with an owner must have some. The owner is the name of a token, so a lease outlives the replacement of the secret.
  */
 import * as Effect from "effect/Effect"
-import * as Exit from "effect/Exit"
 import * as Api from "../../cluster/contract/api.js"
 import type { Token, Tokens } from "../../cluster/http/tokens.js"
 import { permits } from "../../cluster/http/tokens.js"
-import { entryOf, EntryStore } from "../../protocols/key-value/Entries.js"
+import { EntryStore } from "../../protocols/key-value/Entries.js"
 import type { Store } from "../../protocols/key-value/KeyValue.js"
 import type { ProposeOptions } from "../../services/consensus/ReplicatedStateMachine.js"
-import { isClaim } from "../../services/key-value/internal/claimMarks.js"
 import { grantTo } from "../../services/key-value/internal/leases.js"
 import type { KeyValueService, Leased } from "../../services/key-value/KeyValue.js"
 import { LeaseNotFound } from "../../services/key-value/KeyValue.js"
 import { failure, notExecuted } from "../http/refusals.js"
-import type { IsForeignClaim, May } from "./access.js"
+import type { May } from "./access.js"
 
 type Headers = Parameters<May>[0]
 
@@ -67,19 +65,6 @@ export const leaseAccessOf = (store: KeyValueService, tokens: Tokens | undefined
       })
     }
   }
-}
-
-/** Checks the copy of this member, so that writes wait for nothing and keep their order. */
-export const foreignClaims = ({ replica }: KeyValueService): IsForeignClaim => (token, key) => {
-  const lease = Number(/\/([1-9]\d{0,15})$/.exec(key)?.[1])
-  if (Number.isNaN(lease) || permits(token.grants, "admin", "")) return false
-  let isForeign = false
-  replica.unsafeRead(
-    (data) => isClaim(entryOf(data, key), lease) && refusalOf(token, lease, data, Infinity) !== undefined,
-    (found) => isForeign = Exit.isSuccess(found) && found.value,
-    "stale"
-  )
-  return isForeign
 }
 
 const refusalOf = ({ grants, name }: Token, lease: number, store: Store, revision: number): Refusal | undefined => {

@@ -297,6 +297,13 @@ export interface Replica<S, C, R> {
     onEnd: (compacted: Compacted | undefined) => void
   ) => () => void
   /**
+   * Random numbers from the beginning of the cluster. Any two of its replicas share one, and those of other clusters
+   * share none. It is empty for PBFT, for a shared log, and for data that do not record it.
+   *
+   * @since 0.9.0
+   */
+  readonly unsafeHistory?: () => ReadonlyArray<number>
+  /**
    * Applies all changes of the membership together, and returns when they are in force. A new member must be running.
    * Add it as a learner with `promote` to keep the cluster available while it catches up. A change with an `id` is made
    * only once, also if it is requested again.

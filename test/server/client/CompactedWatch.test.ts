@@ -25,21 +25,26 @@ it.scoped("a watch reports compacted revisions after one round, also if most mem
     500
   ))
 
-type Greeting = readonly [revision: number, cluster?: string]
+type Greeting = readonly [revision: number, cluster?: string, history?: string]
 
 it.scoped.each<{ from?: number; members: Array<Greeting>; outcome: string }>([
   { members: [[5], [0]], outcome: "from revision 5 to 0" },
   { from: 6, members: [[5, "x"], [4, "x"]], outcome: "from revision 5 to 4" },
   { members: [[5, "x"], [5], [5, "y"]], outcome: "has reached cluster y" },
   { members: [[5], [5, "x"], [5], [6, "x"]], outcome: "continues" },
+  { members: [[5, "x", "1.2"], [5, "x", "2.3"]], outcome: "continues" },
+  { members: [[5, "x", "1.2"], [7, "x", "3.4"]], outcome: "another cluster of the same name" },
   { from: 9, members: [[2, "x"], [3, "x"]], outcome: "continues" }
 ])("a watch stays in one history: $outcome", ({ from, members, outcome }) =>
   going(
     Effect.gen(function*() {
-      const answers = members.map(([revision, cluster]) =>
-        new Response(`event: progress\ndata: {"revision":${revision}}\n\n`, {
-          headers: cluster === undefined ? {} : { "synod-cluster": cluster }
-        })
+      const answers = members.map(([revision, cluster, history]) =>
+        new Response(
+          `event: progress\nid: ${revision}${history ? `@${history}` : ""}\ndata: {"revision":${revision}}\n\n`,
+          {
+            headers: cluster === undefined ? {} : { "synod-cluster": cluster }
+          }
+        )
       )
       const last = new Response(`event: change\ndata: {"revision":9,"events":[]}\n\n`)
       const http = HttpClient.make((request) =>

@@ -21,6 +21,7 @@ const silenceMillis = 25_000
 export interface ServerEvent {
   readonly name: string
   readonly data: string
+  readonly id?: string | undefined
   /** The cluster of the member, from a header of its response. A proxy may have removed that. */
   readonly cluster?: string | undefined
 }
@@ -32,11 +33,15 @@ const Refused = Schema.Union(BadRequest, Forbidden, Unauthorized)
 /** Reads lines into events. An event ends with an empty line. */
 const parse = <E>(lines: Stream.Stream<string, E>): Stream.Stream<ServerEvent, E> =>
   lines.pipe(
-    Stream.mapAccum({ name: "", data: "" }, (event, line): readonly [ServerEvent, ServerEvent | undefined] => {
-      if (line === "") return [{ name: "", data: "" }, event]
-      if (line.startsWith("event: ")) return [{ ...event, name: line.slice(7) }, undefined]
-      return [line.startsWith("data: ") ? { ...event, data: line.slice(6) } : event, undefined]
-    }),
+    Stream.mapAccum(
+      { name: "", data: "" },
+      (event: ServerEvent, line): readonly [ServerEvent, ServerEvent | undefined] => {
+        if (line === "") return [{ name: "", data: "" }, event]
+        if (line.startsWith("id: ")) return [{ ...event, id: line.slice(4) }, undefined]
+        if (line.startsWith("event: ")) return [{ ...event, name: line.slice(7) }, undefined]
+        return [line.startsWith("data: ") ? { ...event, data: line.slice(6) } : event, undefined]
+      }
+    ),
     Stream.filter((event) => event !== undefined)
   )
 

@@ -46,6 +46,7 @@ export const watch = (
     let without = 0
     /** The cluster of the watch, and a revision that it is known to have. */
     let cluster: string | undefined
+    let history: ReadonlyArray<string> | undefined
     let known = 0
     const replaced = (why: string, floor: number) =>
       Effect.fail(
@@ -73,6 +74,12 @@ export const watch = (
             cluster ??= event.cluster
             if (event.cluster !== undefined && event.cluster !== cluster) {
               return replaced(`the watch of cluster ${cluster} has reached cluster ${event.cluster}`, revision)
+            }
+            // clusters of one name differ in their history, of which all members share a part
+            const theirs = event.id?.split("@")[1]?.split(".")
+            history ??= theirs
+            if (theirs?.some((part) => history?.includes(part)) === false) {
+              return replaced("the watch has reached another cluster of the same name", revision)
             }
             known = revision
             advance(revision)

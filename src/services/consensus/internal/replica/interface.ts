@@ -138,6 +138,7 @@ export const replicaOf = <S, C, R, P extends Replicating<S, C, R>>(
     ) => client.reads.read(f, onDone, level, timeoutMillis),
     watch: (options) => feed.watch(options?.from, () => client.reads.shown()?.machine.revision ?? 0),
     unsafeWatch: (from, onApplied, onEnd) => feed.listen(from, onApplied, onEnd),
+    unsafeHistory: () => separation?.own ?? [],
     changeMembership: (changes, options) =>
       Effect.gen(function*() {
         const foreign = separation?.foreignIn(changes) ?? []
