@@ -163,7 +163,7 @@ const shared = {
     "durable/"
   ],
   "network/internal/(channels/|config|tls|version)": ["actor/", "node/", "services/", "durable/", "lab/testing/"],
-  "network/internal/tcp/Admission": ["cluster/", "durable/"],
+  "network/internal/tcp/(Admission|encryption)": ["cluster/", "durable/"],
   "network/internal/(faults/links|memory/|tcp/(outbound|sockets|tcp))": ["lab/testing/"],
   "protocols/two-phase-commit/internal/(epochs|following|recovery)": [
     "services/commit/internal/",
@@ -173,7 +173,7 @@ const shared = {
     "services/(consensus/internal/replica|commit/internal)/",
     "services/consensus/ReplicatedStateMachine",
     "cluster/internal/(pastData|replicaHealth|rivalry|rivals)",
-    "server/identity",
+    "server/(identity|routes/streams)",
     "lab/testing/internal/nodes/"
   ],
   "node/internal/HaltListener": ["cluster/"],

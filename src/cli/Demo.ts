@@ -11,6 +11,7 @@ import type * as Scope from "effect/Scope"
 import { join } from "node:path"
 import { defaultMaxValueBytes } from "../cluster/contract/terms.js"
 import { shellWord } from "../cluster/input/shellWord.js"
+import { generateSecret } from "../cluster/input/userFiles.js"
 import * as NodeId from "../core/NodeId.js"
 import * as Durations from "../edition/time/Durations.js"
 import { checkFile } from "../lab/consistency/CheckFile.js"
@@ -120,6 +121,7 @@ const cluster = (
   Effect.gen(function*() {
     const ports = yield* freePorts(ids.length)
     const peers = Object.fromEntries(ids.map((id, i) => [id, { host: "127.0.0.1", port: ports[i]! }]))
+    const secret = generateSecret()
     const members = yield* Effect.forEach(ids, (id) =>
       Effect.map(
         makeFaulty({
@@ -130,7 +132,7 @@ const cluster = (
           data: join(folder, id),
           join: false,
           algorithm: "raft",
-          secret: "demo",
+          secret,
           electionTimeoutMillis: 300,
           heartbeatMillis: 60,
           timeoutMillis: 5_000,

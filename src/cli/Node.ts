@@ -27,6 +27,9 @@ const options = {
       "join a running cluster, whose members are in --peers; with multi-paxos, also run synod admin add; the member votes when it has caught up; no effect after the first start"
     )
   ),
+  insecurePlainHttp: Options.boolean("insecure-plain-http").pipe(
+    Options.withDescription("accept tokens without TLS beyond loopback, behind a proxy or in a mesh that encrypts")
+  ),
   algorithm: text("algorithm", `${algorithms.join(", ")}; defaults to ${algorithms[0]}`),
   store: text(
     "store",
@@ -68,7 +71,8 @@ export const node = Command.make(
           algorithm: Option.getOrUndefined(given.algorithm),
           store: Option.getOrUndefined(given.store),
           cluster: Option.getOrUndefined(given.cluster),
-          join: given.join
+          join: given.join,
+          insecurePlainHttp: given.insecurePlainHttp
         },
         content,
         process.env

@@ -10,8 +10,9 @@ import { defaultMaxValueBytes } from "../cluster/contract/api.js"
 import { repeatsField } from "../cluster/http/json.js"
 import { formatAddress, isLoopback, parseAddress } from "../cluster/input/address.js"
 import { BadInput } from "../cluster/input/BadInput.js"
-import { isBlank, loopbackSecret, parsePeers, type PemFiles, pemFilesOf } from "../cluster/input/peers.js"
+import { parsePeers, type PemFiles, pemFilesOf } from "../cluster/input/peers.js"
 import { problemOfKeys } from "../cluster/input/signingKeys.js"
+import { weaknessOf } from "../core/internal/exposure.js"
 import type { NodeId } from "../core/NodeId.js"
 import { isNodeId } from "../core/NodeId.js"
 import * as Sides from "../edition/Sides.js"
@@ -39,7 +40,8 @@ export interface NodeConfig extends PemFiles {
   readonly store?: typeof stores[number] | undefined
   /** For pbft only: Ed25519 keys as PEM texts, the private one of this member and the public ones of all members. */
   readonly keys?: { readonly privateKey: string; readonly publicKeys: { readonly [node: string]: string } } | undefined
-  readonly secret: string
+  /** Absent on loopback, where the members of a user share a generated one. */
+  readonly secret: string | undefined
   /** The file with the tokens of the clients, or its content. */
   readonly tokensFile?: string | undefined
   readonly tokens?: string | undefined
@@ -81,6 +83,7 @@ const File = Schema.Struct({
   tlsKeyFile: Schema.optional(Schema.NonEmptyString),
   tlsClientCaFile: Schema.optional(Schema.NonEmptyString),
   openHttp: Schema.optional(Schema.Boolean),
+  insecurePlainHttp: Schema.optional(Schema.Boolean),
   memberCertFile: Schema.optional(Schema.NonEmptyString),
   memberKeyFile: Schema.optional(Schema.NonEmptyString),
   memberCaFile: Schema.optional(Schema.NonEmptyString),
@@ -112,6 +115,7 @@ export interface Given {
   readonly store?: string | undefined
   readonly cluster?: string | undefined
   readonly join?: boolean | undefined
+  readonly insecurePlainHttp?: boolean | undefined
 }
 
 /** Reads the text of a configuration file. */
@@ -155,7 +159,9 @@ export const complete = (
   Effect.gen(function*() {
     const content = file?.content ?? {}
     const origin = (field: keyof Given) => given[field] === undefined ? `${file?.name}: ${field}` : `--${field}`
-    const text = (field: Exclude<keyof Given, "join" | "peers">): Effect.Effect<string, BadInput> => {
+    const text = (
+      field: Exclude<keyof Given, "insecurePlainHttp" | "join" | "peers">
+    ): Effect.Effect<string, BadInput> => {
       const found = given[field] ?? content[field]
       return found === undefined || found === "" ? refuse(`--${field} is missing`) : Effect.succeed(found)
     }
@@ -211,15 +217,10 @@ export const complete = (
     const secret = yield* secretOf(file, environment, [listen, ...Object.values(peers)])
     const files = pemFilesOf(content)
     if (typeof files === "string") return yield* refuse(`${file?.name}: ${files}`)
-    const { openHttp = false, tlsClientCaFile, tokensFile } = content
+    const { openHttp = false, tokensFile } = content
     const tokens = environment["SYNOD_TOKENS"]
-    const isChecked = tokens !== undefined || tokensFile !== undefined || tlsClientCaFile !== undefined
-    if (files.tls !== undefined && !isChecked && !openHttp && !isLoopback(http)) {
-      yield* refuse(
-        `${file?.name}: tokensFile (or SYNOD_TOKENS) is missing: anybody who can reach ${formatAddress(http)} could ` +
-          `write; set it, or tlsClientCaFile, or "openHttp": true`
-      )
-    }
+    const insecurePlainHttp = given.insecurePlainHttp === true || content.insecurePlainHttp
+    if (!isLoopback(http)) yield* checkAccess(http, { ...content, insecurePlainHttp }, tokens)
     return {
       cluster,
       id,
@@ -235,7 +236,7 @@ export const complete = (
       tokensFile,
       tokens,
       ...files,
-      openHttp: openHttp || isChecked || isLoopback(http),
+      openHttp,
       ...yield* timesOf(file?.name, content),
       timeoutMillis: content.timeoutMillis ?? 5_000,
       maxValueBytes: content.maxValueBytes ?? defaultMaxValueBytes,
@@ -247,6 +248,22 @@ export const complete = (
       pagedImageBytes: content.pagedImageBytes
     }
   })
+
+/** Refuses an HTTP address beyond loopback that lacks credentials, or TLS for them. */
+const checkAccess = (http: Address, content: ConfigFile, tokens: string | undefined): Effect.Effect<void, BadInput> => {
+  const hasTokens = (tokens ?? content.tokensFile) !== undefined
+  if (!hasTokens && content.tlsClientCaFile === undefined && content.openHttp !== true) {
+    return refuse(
+      `SYNOD_TOKENS is missing: anybody who can reach ${formatAddress(http)} could read and write. Set it, or ` +
+        `give --config a file with tokensFile, tlsClientCaFile or "openHttp": true`
+    )
+  }
+  if (!hasTokens || content.tlsCertFile !== undefined || content.insecurePlainHttp === true) return Effect.void
+  return refuse(
+    `${formatAddress(http)} is not on loopback, so its tokens need TLS: give --config a file with tlsCertFile and ` +
+      "tlsKeyFile. Behind a proxy or in a mesh that encrypts, use --insecure-plain-http or SYNOD_INSECURE_PLAIN_HTTP=true"
+  )
+}
 
 /** Refuses a name that no cluster can have. */
 export const checkCluster = (name: string): Effect.Effect<void, BadInput> =>
@@ -272,22 +289,20 @@ const secretOf = (
   file: { readonly name: string; readonly content: ConfigFile } | undefined,
   environment: { readonly [name: string]: string | undefined },
   addresses: ReadonlyArray<Address>
-): Effect.Effect<string, BadInput> =>
+): Effect.Effect<string | undefined, BadInput> =>
   Effect.gen(function*() {
     const fromEnvironment = environment["SYNOD_SECRET"]
     const secret = fromEnvironment ?? file?.content.secret
-    if (secret !== undefined && isBlank(secret)) {
-      const source = fromEnvironment === undefined ? `${file?.name}: secret` : "SYNOD_SECRET"
-      yield* refuse(
-        `${source} is empty: set the secret that all members share, or remove it if all are on loopback`
-      )
+    const weakness = secret === undefined ? undefined : weaknessOf(secret)
+    if (weakness !== undefined) {
+      yield* refuse(`${fromEnvironment === undefined ? `${file?.name}: secret` : "SYNOD_SECRET"} ${weakness}`)
     }
     if (secret === undefined && !addresses.every(isLoopback)) {
       yield* refuse(
         "SYNOD_SECRET (or \"secret\" in --config) is missing: it is required unless all members are on loopback"
       )
     }
-    return secret ?? loopbackSecret
+    return secret
   })
 
 /** Returns the keys of a member that does not trust the others. */

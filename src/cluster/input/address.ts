@@ -1,4 +1,5 @@
 /** Addresses as people write them: `host:port`, `[::1]:port`, `[fe80::1%eth0]:port`. */
+import { isLoopbackHost } from "../../core/internal/exposure.js"
 import type { Address } from "../../network/Network.js"
 
 /** Returns the address, or undefined for an invalid text. Port 0 is valid, and means any free port. */
@@ -14,8 +15,7 @@ export const formatAddress = ({ host, port }: Address): string =>
   host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`
 
 /** Whether only this machine can reach the address. */
-export const isLoopback = ({ host }: Address): boolean =>
-  host === "localhost" || host === "::1" || /^127\.\d{1,3}\.\d{1,3}\.\d{1,3}$/.test(host)
+export const isLoopback = ({ host }: Address): boolean => isLoopbackHost(host)
 
 /** Returns why it is impossible to listen at an address, for an error code of the system. */
 export const cannotListen = (option: string, address: Address, code: string): string =>

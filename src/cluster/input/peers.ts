@@ -7,9 +7,6 @@ export interface Peers {
   readonly [node: string]: Address
 }
 
-/** Nodes on loopback need no secret, and then use this one. */
-export const loopbackSecret = "loopback"
-
 export const isBlank = (text: string): boolean => /^[\s\0]*$/.test(text)
 
 const maxMembers = 31

@@ -22,7 +22,7 @@ const multiPaxos: Algorithm = (options, { lostAfter = usualLostAfter, timeouts }
     patience: timeouts && Math.floor(timeouts.election / timeouts.heartbeat) - 1
   })
 
-const pbft: Algorithm = (options, { keys: given, lostAfter = usualLostAfter, timeouts }) =>
+const pbft: Algorithm = (options, { cluster, keys: given, lostAfter = usualLostAfter, timeouts }) =>
   Layer.unwrapEffect(Effect.gen(function*() {
     // only a simulated node has no keys
     const keys = given === undefined
@@ -31,7 +31,7 @@ const pbft: Algorithm = (options, { keys: given, lostAfter = usualLostAfter, tim
       ? given
       : yield* readKeys(given, options)
     const patience = timeouts === undefined ? Math.ceil(0.4 * lostAfter) : 2 * timeouts.election
-    return Pbft.layer({ ...options, patience, authentication: { _tag: "Ed25519", ...keys } })
+    return Pbft.layer({ ...options, cluster, patience, authentication: { _tag: "Ed25519", ...keys } })
   }))
 
 export const algorithmOf = ({ algorithm = "raft" }: Pick<Plan, "algorithm">): Algorithm =>

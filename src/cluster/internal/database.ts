@@ -49,13 +49,21 @@ export const connect = (
  */
 const networkIn = (
   client: Connections["client"],
-  { cluster, id }: Plan,
+  { cluster, id, insecurePlainMessages }: Plan,
   { schema = defaultSchema }: Database,
   secret: string
 ): Connections["network"] =>
 (limits) => {
   const hidden = createHmac("sha256", secret).update(JSON.stringify([cluster, schema])).digest("hex")
-  const layer = PostgresNetwork.layer({ cluster: hidden, secret, node: id, peers: [], meetsStrangers: true, limits })
+  const layer = PostgresNetwork.layer({
+    cluster: hidden,
+    secret,
+    insecurePlainMessages,
+    node: id,
+    peers: [],
+    meetsStrangers: true,
+    limits
+  })
   return Effect.mapError(
     built(Network, Layer.provide(layer, client)),
     ({ detail }) => refusal(`SYNOD_NETWORK is postgres, but this node cannot talk through the database: ${detail}`)

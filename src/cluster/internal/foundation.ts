@@ -8,11 +8,14 @@ import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { join } from "node:path"
 import * as Durations from "../../edition/time/Durations.js"
+import { lacksSharedKeys } from "../../network/internal/tcp/encryption.js"
 import * as Network from "../../network/Network.js"
 import type { ConsensusService } from "../../services/consensus/ReplicatedStateMachine.js"
 import { usualLostAfter } from "../../services/internal/lostAfter.js"
 import type * as Storage from "../../storage/Storage.js"
 import { StorageFailed } from "../../storage/StorageError.js"
+import { isLoopback } from "../input/address.js"
+import { loopbackSecret } from "../input/userFiles.js"
 import type { Operated } from "./admin/handlers.js"
 import { tolerateFullLog } from "./fullLog.js"
 import { harnessedNode } from "./harnessed.js"
@@ -60,6 +63,15 @@ export const refusal = (problem: string): InvalidSettings => new InvalidSettings
 export const built = <I, S, E, R>(tag: Context.Tag<I, S>, layer: Layer.Layer<I, E, R>) =>
   Effect.map(Layer.build(layer), (context) => Context.get(context, tag))
 
+const generatedSecret = Effect.try({
+  try: loopbackSecret,
+  catch: (error) =>
+    refusal(
+      `nodes on loopback share a generated secret, but its file cannot be used (${String(error)}). Instead, you can ` +
+        "give all nodes SYNOD_SECRET: `openssl rand -hex 32` makes one"
+    )
+})
+
 /** The network that a plan describes: that of the test, TCP, PostgreSQL, or one in memory for a node without peers. */
 export const networkOf = (
   plan: Plan,
@@ -74,7 +86,8 @@ export const networkOf = (
       : undefined
     if (connections?.network !== undefined) return yield* connections.network(limits)
     if (tcp === undefined) return yield* built(Network.Network, Network.layerMemory())
-    const { listen, memberTls, peers, secret } = tcp
+    const { listen, memberTls, peers } = tcp
+    const secret = tcp.secret ?? (yield* generatedSecret)
     const Secrets = yield* Effect.promise(() => import("../http/secrets.js"))
     const secrets = yield* Effect.mapError(Secrets.read({ memberTls }), ({ message }) => refusal(message))
     const renewed = yield* Queue.sliding<Network.TlsOptions>(1)
@@ -87,6 +100,9 @@ export const networkOf = (
       Network.layerTcp({
         cluster,
         secret,
+        // on loopback, only the administrator of the machine can read the traffic
+        insecurePlainMessages: plan.insecurePlainMessages === true ||
+          (lacksSharedKeys() && [listen, ...Object.values(peers)].every(isLoopback)),
         node: id,
         listen,
         peers,

@@ -38,12 +38,18 @@ export interface Options {
  * @category models
  */
 export interface ServerOptions extends Options {
-  /** `host:port`. On loopback and without tokens, the server draws a token and logs it. */
+  /** `host:port`. On loopback and without tokens, the server draws a token, and logs the name of its file. */
   readonly http: string
   /** The PEM files for HTTPS. With `clientCaFile`, clients need a certificate besides their token. */
   readonly tls?:
     | { readonly certFile: string; readonly keyFile: string; readonly clientCaFile?: string | undefined }
     | undefined
+  /**
+   * Allows an address beyond loopback without `tls`, behind a proxy or in a mesh that encrypts.
+   *
+   * @since 0.9.0
+   */
+  readonly insecurePlainHttp?: boolean | undefined
 }
 
 /**
@@ -77,14 +83,15 @@ export const serve = (
   ActorAdminError,
   DurableActors | Scope
 > => {
-  const { http, tls } = options
+  const { http, insecurePlainHttp, tls } = options
   const address = parseAddress(http)
   return address === undefined
     ? Effect.fail(refusal({ message: `http takes host:port, got ${JSON.stringify(http)}` }))
     : Effect.mapError(
       Effect.flatMap(
         loaded,
-        ({ operated, serve }) => Effect.flatMap(operated, (node) => serve(node, { address, tls, ...tokensOf(options) }))
+        ({ operated, serve }) =>
+          Effect.flatMap(operated, (node) => serve(node, { address, insecurePlainHttp, tls, ...tokensOf(options) }))
       ),
       refusal
     )

@@ -23,7 +23,7 @@
  *
  * const peers = { a: { host: "10.0.0.1", port: 7000 }, b: { host: "10.0.0.2", port: 7000 } }
  * const store = PostgresActorStore.layerConnect({ url: Redacted.make("postgres://app@db/shop") }, { node: "a" }).pipe(
- *   Layer.provide(Network.layerTcp({ cluster: "shop", secret: "change me", node: "a", listen: peers.a, peers }))
+ *   Layer.provide(Network.layerTcp({ cluster: "shop", secret: process.env["SYNOD_SECRET"]!, node: "a", listen: peers.a, peers }))
  * )
  * ```
  *

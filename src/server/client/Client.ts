@@ -144,6 +144,12 @@ export interface Options {
   readonly endpoints: ReadonlyArray<string>
   /** The token of this client, if the members need one. */
   readonly token?: string | Redacted.Redacted | undefined
+  /**
+   * Allows a token with `http://` beyond loopback, through a proxy or in a mesh that encrypts.
+   *
+   * @since 0.9.0
+   */
+  readonly insecurePlainHttp?: boolean | undefined
   /** The maximum time for an operation, including its repetitions at other members. Defaults to 15 seconds. */
   readonly timeout?: Duration.DurationInput | undefined
 }
@@ -186,11 +192,12 @@ export class Client extends Context.Tag("synod/Client")<Client, ClientService>()
  * @category constructors
  */
 export const make = (
-  { endpoints, timeout = "15 seconds", token }: Options
+  { endpoints, insecurePlainHttp, timeout = "15 seconds", token }: Options
 ): Effect.Effect<ClientService, InvalidEndpoint, HttpClient.HttpClient | Scope.Scope> =>
   Effect.gen(function*() {
     const known = yield* members.make({
       endpoints,
+      insecurePlainHttp,
       timeoutMillis: Duration.toMillis(timeout),
       token: typeof token === "string" ? Redacted.make(token) : token
     })
@@ -231,7 +238,7 @@ export const layer = (options: Options): Layer.Layer<Client, InvalidEndpoint, Ht
  * import { Client } from "synod/client"
  *
  * const client = Client.layerConfig({
- *   endpoints: Config.Array(Schema.String, "SYNOD_ENDPOINTS"), // http://a:8101,http://b:8101
+ *   endpoints: Config.Array(Schema.String, "SYNOD_ENDPOINTS"), // https://a:8101,https://b:8101
  *   token: Config.Redacted("SYNOD_TOKEN")
  * })
  * ```

@@ -122,8 +122,16 @@ export class LockLost extends Data.TaggedError("LockLost")<{ readonly key: strin
  * @since 0.2.0
  * @category errors
  */
-export class InvalidEndpoint extends Data.TaggedError("InvalidEndpoint")<{ readonly endpoint: string }> {
+export class InvalidEndpoint extends Data.TaggedError("InvalidEndpoint")<{
+  readonly endpoint: string
+  /** Whether the token would travel there as plain text. */
+  readonly exposesToken?: boolean
+}> {
   override get message(): string {
+    if (this.exposesToken === true) {
+      return `the token would travel to ${this.endpoint} as plain text: use https://. Through a proxy or in a mesh ` +
+        "that encrypts, set the option insecurePlainHttp"
+    }
     return `${JSON.stringify(this.endpoint)} is not the HTTP address of a member, such as http://127.0.0.1:8101`
   }
 }

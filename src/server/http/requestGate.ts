@@ -10,6 +10,7 @@ import type * as Http from "node:http"
 import { NotExecuted } from "../../cluster/contract/api.js"
 import type { Answer } from "../../cluster/http/answer.js"
 import type { Family } from "../../cluster/http/prometheus.js"
+import { isLoopbackHost } from "../../core/internal/exposure.js"
 import type { Request, Response } from "./routing.js"
 
 /** How long streams may take for their last events. */
@@ -46,7 +47,8 @@ export class RequestGate {
   constructor(
     private readonly server: Http.Server,
     private readonly maxInFlight: number,
-    private readonly removal: () => string | undefined = () => undefined
+    private readonly removal: () => string | undefined = () => undefined,
+    private readonly isLocalOnly = false
   ) {}
 
   /** Returns the refusal of a member that knows that it was removed. */
@@ -61,7 +63,7 @@ export class RequestGate {
   admit({ answer, headers, method, url }: Request): Response | undefined {
     const isFull = this.inFlight >= this.maxInFlight
     this.enter(method, answer)
-    if (isForeign(headers)) return foreign
+    if (isForeign(headers, this.isLocalOnly)) return foreign
     if (isProbe(url)) return undefined
     if (this.isDraining) return refusal("Stopped")
     const removed = this.removed()
@@ -74,7 +76,8 @@ export class RequestGate {
 
   /** Whether `admit` would accept a request to the store. */
   isOpenTo({ headers }: Http.IncomingMessage): boolean {
-    return !this.isDraining && this.inFlight < this.maxInFlight && !isForeign(headers) && this.removal() === undefined
+    return !this.isDraining && this.inFlight < this.maxInFlight && !isForeign(headers, this.isLocalOnly) &&
+      this.removal() === undefined
   }
 
   /** A request is in flight until its response has ended. */
@@ -172,14 +175,19 @@ const isProbe = (url: string): boolean => /^\/(status|metrics|health)\b/i.test(u
 /** The requests that need no cluster: pages and stale reads. A watch refuses by itself. */
 const isLocal = (url: string): boolean => /^\/(docs|openapi\.json|watch)?(\?|$)|[?&]level=stale(&|$)/.test(url)
 
-/** Whether a page of another site makes the request, through the browser of a person who can reach the node. */
-const isForeign = ({ host, origin }: Http.IncomingHttpHeaders): boolean =>
-  origin !== undefined && origin !== `http://${host}` && origin !== `https://${host}`
+/**
+ * Whether a page of another site makes the request, through the browser of a person who can reach the node. Such a site
+ * can make its own name point to loopback.
+ */
+const isForeign = ({ host = "localhost", origin }: Http.IncomingHttpHeaders, isLocalOnly: boolean): boolean =>
+  (origin !== undefined && origin !== `http://${host}` && origin !== `https://${host}`) ||
+  (isLocalOnly && !isLoopbackHost(host.replace(/:\d+$/, "")))
 
 const foreign = HttpServerResponse.unsafeJson({
   _tag: "Forbidden",
   executed: false,
-  message: "requests from web pages of other sites are refused; nothing was executed"
+  message: "requests from web pages of other sites are refused, and without tokens also those for a host other than " +
+    "loopback; nothing was executed"
 }, { status: 403 })
 
 const bodyOf = (reason: "Stopped" | "Overloaded"): typeof NotExecuted.Encoded => {

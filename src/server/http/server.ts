@@ -28,7 +28,7 @@ import { lockRoutes } from "../routes/locks.js"
 import { backupRoutes, memberRoutes } from "../routes/operations.js"
 import { guardResults } from "../routes/resultGuard.js"
 import { mayOf, refuseBy, whilePermitted } from "../security/access.js"
-import { foreignClaims, leaseAccessOf } from "../security/leaseAccess.js"
+import { leaseAccessOf } from "../security/leaseAccess.js"
 import { comparisonOf, failure, maxComparisonBytes, notExecuted } from "./refusals.js"
 import { RequestGate, type Serve } from "./requestGate.js"
 import { exactly, pages } from "./requestTarget.js"
@@ -46,6 +46,8 @@ export interface Options {
   readonly maxValueBytes: number
   /** Without tokens everybody may do everything. */
   readonly tokens?: Tokens | undefined
+  /** Whether only requests for a loopback name are served, as a server without credentials needs it. */
+  readonly isLocalOnly?: boolean | undefined
   /** Says whether this member was removed. */
   readonly removal?: Removal | undefined
   /** For HTTPS. */
@@ -89,7 +91,7 @@ export const makeUnbound = (options: Omit<Options, "listen">): Effect.Effect<Unb
     const share = Math.floor(maxDescriptors() / 4)
     const maxInFlight = Math.min(options.maxInFlight, share)
     const server = createServer(maxInFlight + Math.min(idleConnections, share), options.certificates)
-    const gate = new RequestGate(server, maxInFlight, options.removal)
+    const gate = new RequestGate(server, maxInFlight, options.removal, options.isLocalOnly)
     const log = new EventLog()
     yield* Effect.forkScoped(
       Stream.runForEach(
@@ -97,7 +99,7 @@ export const makeUnbound = (options: Omit<Options, "listen">): Effect.Effect<Unb
         (status) => Effect.map(Clock.currentTimeMillis, (millis) => log.see(status, millis))
       )
     )
-    const may = mayOf(options.tokens, foreignClaims(options.store))
+    const may = mayOf(options.tokens)
     const store = guardResults(guardClaims(options.store))
     const leases = leaseAccessOf(store, options.tokens)
     const freshness = yield* Freshness.make(store.replica, gate.removed)
@@ -118,7 +120,7 @@ export const makeUnbound = (options: Omit<Options, "listen">): Effect.Effect<Unb
       return refusal === undefined ? app(request) : Effect.succeed(refusal)
     })
     const direct = Direct.make(store, options.maxValueBytes, gate, executeBatch)
-    const isRefused = options.tokens && refuseBy(options.tokens, gate, may)
+    const isRefused = options.tokens && refuseBy(options.tokens, gate)
     const serve: Serve = (request, answer) => {
       if (isRefused?.(request, answer) === true) return
       if (!direct(request, answer)) inFiber(answer)

@@ -34,12 +34,14 @@ import * as Quorum from "../../core/Quorum.js"
 import { publish } from "../../edition/Topics.js"
 import { configured } from "../../network/internal/config.js"
 import { Network } from "../../network/Network.js"
+import { RecoveryFailed } from "../../node/NodeError.js"
 import type * as Types from "../../protocols/pbft/Types.js"
-import type { Storage } from "../../storage/Storage.js"
+import { Storage } from "../../storage/Storage.js"
 import type { Settings } from "./internal/replica/algorithm.js"
 import { identify } from "./internal/replica/algorithms/identity.js"
 import type { PbftSettings } from "./internal/replica/algorithms/pbftReplica.js"
 import { pbft, withLongMessages } from "./internal/replica/algorithms/pbftReplica.js"
+import { sizeProblem } from "./internal/replica/algorithms/pbftSize.js"
 import { withUniqueNames } from "./internal/replica/names.js"
 import { replicate } from "./internal/replica/replica.js"
 import type { ReplicaOptions } from "./ReplicaOptions.js"
@@ -75,11 +77,13 @@ export type Authentication =
  * @category models
  */
 export interface Options extends ReplicaOptions {
-  readonly authentication: Authentication
   /**
-   * The number f of Byzantine nodes to tolerate. Defaults to the largest f with n >= 3f + 1. With three nodes that is
-   * 0, and one may crash.
+   * The name of the cluster. Signatures include it, so no other cluster with the same keys may have it. A store that
+   * began without a name has the name "synod".
    */
+  readonly cluster: string
+  readonly authentication: Authentication
+  /** The number f of Byzantine nodes to tolerate. Defaults to the largest f with n >= 3f + 1. */
   readonly faults?: number | undefined
   /**
    * How long a command may wait before its node asks for another primary. Doubles with each primary that fails, and
@@ -107,7 +111,8 @@ export class Evidence extends Context.Tag("synod/Pbft/Evidence")<Evidence, Strea
 
 /**
  * Provides PBFT. Throws a `RangeError` for invalid options: an invalid node id, a node that is not in `nodes`, fewer
- * than 3f + 1 nodes, or a missing key. Logs a warning if there are fewer than four nodes, which tolerate no liar.
+ * than 3f + 1 nodes, or a missing key. A new cluster of two or three nodes would tolerate no liar, so its machines fail
+ * with `RecoveryFailed`, unless `faults` is 0.
  *
  * @example
  * ```ts
@@ -118,7 +123,7 @@ export class Evidence extends Context.Tag("synod/Pbft/Evidence")<Evidence, Strea
  * const nodes = keys.map(({ node }) => node)
  * const publicKeys = Object.fromEntries(keys.map(({ node, publicKey }) => [node, publicKey]))
  * const replicas = keys.map(({ node, privateKey }) =>
- *   Pbft.layer({ node, nodes, authentication: { _tag: "Ed25519", privateKey, publicKeys } })
+ *   Pbft.layer({ cluster: "shop", node, nodes, authentication: { _tag: "Ed25519", privateKey, publicKeys } })
  * )
  * ```
  *
@@ -129,7 +134,6 @@ export const layer = (options: Options): Layer.Layer<Consensus | Evidence, never
   const settings = settingsOf(options)
   return Layer.effectContext(
     Effect.gen(function*() {
-      if (settings.nodes.length < 4) yield* Effect.logWarning(toleratesNoLiar(settings.nodes.length))
       const context = yield* Effect.context<ActorSystem.ActorSystem | Network | Storage>()
       const found = yield* PubSub.sliding<Types.Evidence>({ capacity: 256, replay: 256 })
       return Context.make(
@@ -138,10 +142,13 @@ export const layer = (options: Options): Layer.Layer<Consensus | Evidence, never
           algorithm: "pbft",
           replicate: (machine) =>
             Effect.mapInputContext(
-              replicate(
-                settings,
-                machine,
-                (capacity) => pbft(settings, machine, (evidence) => publish(found, evidence), capacity)
+              Effect.zipRight(
+                options.faults === 0 ? Effect.void : refuseNewAndSmall(settings),
+                replicate(
+                  settings,
+                  machine,
+                  (capacity) => pbft(settings, machine, (evidence) => publish(found, evidence), capacity)
+                )
               ).pipe(Effect.updateService(Network, (network) => withLongMessages(network, settings))),
               (scope) => Context.merge(context, scope)
             )
@@ -162,6 +169,7 @@ export const layer = (options: Options): Layer.Layer<Consensus | Evidence, never
  * declare const publicKeys: { readonly [node: string]: string }
  *
  * Pbft.layerConfig({
+ *   cluster: Config.succeed("shop"),
  *   node: Config.String("NODE"),
  *   nodes: Config.Array(Schema.String, "NODES"),
  *   authentication: Config.map(
@@ -178,9 +186,15 @@ export const layerConfig = (
   options: Config.Config.Wrap<Options>
 ): Layer.Layer<Consensus | Evidence, ConfigError, Network | Storage> => configured(options, layer)
 
-const toleratesNoLiar = (members: number): string =>
-  `pbft: a cluster of ${members} tolerates no liar, so one faulty member can make the others disagree. ` +
-  "To tolerate f liars it needs 3f+1 members, which is at least 4"
+const refuseNewAndSmall = ({ node, nodes }: Settings) =>
+  Effect.gen(function*() {
+    const detail = sizeProblem(nodes.length)
+    const storage = yield* Storage
+    if (detail === undefined || storage.journals === undefined) return
+    if ((yield* storage.journals(node, [])).length === 0) {
+      return yield* new RecoveryFailed({ node, detail, isHalted: true })
+    }
+  })
 
 const settingsOf = (options: Options): Settings & PbftSettings => {
   const patience = Duration.toMillis(options.patience ?? 1_000)

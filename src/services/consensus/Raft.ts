@@ -82,7 +82,7 @@ export interface Options extends ReplicaOptions {
  * const consensus = (node: keyof typeof peers) =>
  *   Raft.layer({ node, nodes: Object.keys(peers), electionTimeout: "1 second" }).pipe(
  *     Layer.provide([
- *       Network.layerTcp({ cluster: "shop", secret: "change me", node, listen: peers[node], peers }),
+ *       Network.layerTcp({ cluster: "shop", secret: process.env["SYNOD_SECRET"]!, node, listen: peers[node], peers }),
  *       Storage.layerFile({ directory: "data" })
  *     ])
  *   )

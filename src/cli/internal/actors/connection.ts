@@ -16,7 +16,16 @@ import * as Stream from "effect/Stream"
 import { type Input, type Name, type Output, type Route, routes } from "../../../cluster/contract/actors/api.js"
 import { BadInput, CheckFailed, Undecided } from "../../Errors.js"
 import { status } from "../../Output.js"
-import { type Failure, foreignStatusOf, type Given, httpOf, isUnsent, reasonOf, urlsOf } from "../admin/connection.js"
+import {
+  type Failure,
+  foreignStatusOf,
+  type Given,
+  httpOf,
+  isUnsent,
+  reasonOf,
+  urlOf,
+  urlsOf
+} from "../admin/connection.js"
 import { safe } from "./text.js"
 
 /** `Undecided` says that a change may have been made. */
@@ -102,9 +111,9 @@ const isForAnyNode = (route: Route, input: unknown): boolean =>
 const mistakes = ["BadRequest", "Unauthorized", "Forbidden", "NotFound", "TooLarge"]
 const refusals = ["Conflict", "StepFailed", "Unavailable", "Foreign"]
 
-/** It takes a prefix, and the address with a token that a node logs. */
+/** It takes a prefix, and a link to the inspector with its token. */
 const endpointOf = (text: string): Effect.Effect<Endpoint, BadInput> => {
-  const url = URL.parse(text.includes("://") ? text : `http://${text}`)
+  const url = urlOf(text)
   const token = new URLSearchParams(url?.hash.slice(1)).get("token")
   return url === null || !/^https?:$/.test(url.protocol) || url.search + url.username + url.password !== "" ||
       /[^\x21-\x7e]/.test(token ?? "")

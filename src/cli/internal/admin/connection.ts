@@ -3,6 +3,7 @@ import * as HttpClient from "@effect/platform/HttpClient"
 import * as HttpClientRequest from "@effect/platform/HttpClientRequest"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
 import * as Option from "effect/Option"
 import type * as ParseResult from "effect/ParseResult"
 import * as Predicate from "effect/Predicate"
@@ -12,7 +13,9 @@ import process from "node:process"
 import * as Api from "../../../cluster/contract/api.js"
 import { readText } from "../../../cluster/input/files.js"
 import { settingOf } from "../../../cluster/input/settings.js"
+import { readPrivate, tokenFileOf } from "../../../cluster/input/userFiles.js"
 import { mistakeIn } from "../../../core/internal/certificates.js"
+import { isExposed, isLoopbackHost } from "../../../core/internal/exposure.js"
 import { entriesOf, unwrapped, variableIn } from "../../../core/internal/settingText.js"
 import { timeOfDay } from "../../../edition/Clocks.js"
 import { clientOf } from "../../../edition/HttpAgents.js"
@@ -33,7 +36,10 @@ export const connectionOptions = {
         "SYNOD_ENDPOINTS, which separates them by commas"
     )
   ),
-  tokenFile: file("token-file", "file with the token; defaults to the token in SYNOD_TOKEN"),
+  tokenFile: file(
+    "token-file",
+    "file with the token; defaults to the token in SYNOD_TOKEN, or to the one that a node on loopback has generated"
+  ),
   ca: file("ca", "PEM file of the authority that has signed the certificates of the members"),
   cert: file("cert", "PEM file with the certificate of this client, if the members require one"),
   key: file("key", "PEM file with the key of --cert")
@@ -89,6 +95,7 @@ const withoutTokens = (list: string): string => list.replace(/#token=[^\s,]*[^\s
 export const httpOf = (given: Given): Effect.Effect<HttpClient.HttpClient, BadInput, Scope.Scope> =>
   Effect.gen(function*() {
     const token = yield* tokenOf(given.tokenFile)
+    yield* refuseExposed(yield* urlsOf(given), token !== undefined)
     const read = (name: Option.Option<string>) => Effect.transposeOption(Option.map(name, readText))
     const [ca, cert, key] = yield* Effect.all([read(given.ca), read(given.cert), read(given.key)])
     if (Option.isSome(cert) !== Option.isSome(key)) {
@@ -102,15 +109,36 @@ export const httpOf = (given: Given): Effect.Effect<HttpClient.HttpClient, BadIn
     }
     return HttpClient.mapRequest(
       yield* clientOf(texts),
-      (request) =>
-        token === undefined || "authorization" in request.headers
-          ? request
-          : HttpClientRequest.bearerToken(request, token)
+      (request) => {
+        const bearer = "authorization" in request.headers ? undefined : token ?? generatedTokenAt(request.url)
+        return bearer === undefined ? request : HttpClientRequest.bearerToken(request, bearer)
+      }
     )
   })
 
+/** Parses an endpoint, which may lack its scheme. */
+export const urlOf = (text: string): URL | null => URL.parse(text.includes("://") ? text : `http://${text}`)
+
+/** Refuses endpoints to which a token would travel as plain text. An endpoint may have a token of its own. */
+const refuseExposed = (endpoints: ReadonlyArray<string>, hasToken: boolean): Effect.Effect<void, BadInput> => {
+  if (unwrapped(variableIn(process.env, "SYNOD_INSECURE_PLAIN_HTTP") ?? "").toLowerCase() === "true") return Effect.void
+  const exposed = endpoints.map(urlOf).find((url) => url !== null && isExposed(url) && (hasToken || url.hash !== ""))
+  return !exposed ? Effect.void : new BadInput({
+    message: `the token would travel to ${exposed.origin} as plain text: use https://. Through a proxy or in a mesh ` +
+      "that encrypts, set SYNOD_INSECURE_PLAIN_HTTP=true"
+  })
+}
+
+/** Returns the token that a node of this user has generated for the address of a request, if there is one. */
+const generatedTokenAt = (text: string): string | undefined => {
+  const url = URL.parse(text)
+  if (url === null || !isLoopbackHost(url.hostname)) return undefined
+  const port = Number(url.port || (url.protocol === "https:" ? 443 : 80))
+  return Either.getOrUndefined(Either.try(() => readPrivate(tokenFileOf({ host: url.hostname, port }))))
+}
+
 const originOf = (text: string): Effect.Effect<string, BadInput> => {
-  const url = URL.parse(text.includes("://") ? text : `http://${text}`)
+  const url = urlOf(text)
   return url === null || !/^https?:$/.test(url.protocol) || url.pathname !== "/" || url.search !== ""
     ? Effect.fail(
       new BadInput({ message: `--endpoint takes http://host:port or https://..., got ${JSON.stringify(text)}` })

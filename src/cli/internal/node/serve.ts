@@ -68,17 +68,11 @@ const run = (
       maxInFlight: config.maxInFlight,
       removal: member.removal,
       tokens: secrets.tokens,
+      isLocalOnly: secrets.tokens === undefined && certificates === undefined && !config.openHttp,
       certificates
     })
     renew = server.renew
     if (certificates !== undefined) renew(certificates) // they may have changed again
-    if (!config.openHttp) {
-      yield* Effect.logWarning(
-        `${config.id}: anybody who reaches ${
-          formatAddress(server.address)
-        } can read and write: set tokensFile, or "openHttp": true`
-      )
-    }
     yield* Deferred.succeed(hasStarted, undefined)
     const peers = Object.keys(config.peers).length
     printNote(

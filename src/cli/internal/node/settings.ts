@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import { problemsOfEnvFiles } from "../../../cluster/input/envFiles.js"
 import { isBlank } from "../../../cluster/input/peers.js"
 import { readSetting } from "../../../cluster/input/settings.js"
+import { problemsOfNewPbft } from "../../../cluster/internal/settings/newCluster.js"
 import { variableOf, type Variables } from "../../../cluster/internal/settings/settings.js"
 import { StoreChoice } from "../../../cluster/internal/settings/StoreChoice.js"
 import { asVariables, read, writtenAs, writtenIn } from "../../../cluster/internal/settings/written.js"
@@ -14,10 +15,10 @@ import { BadInput } from "../../Errors.js"
 const refuse = (problems: ReadonlyArray<string>) =>
   problems.length === 0 ? Effect.void : Effect.fail(new BadInput({ message: problems.join("; ") }))
 
-const ofEnvironment = ["secret", "tokens", "create"] as const
+const ofEnvironment = ["secret", "tokens", "create", "insecurePlainHttp"] as const
 
 export const configure = (
-  { join, store, ...flags }: Given,
+  { insecurePlainHttp: hasPlainFlag, join, store, ...flags }: Given,
   file: { readonly name: string; readonly content: ConfigFile } | undefined,
   environment: Variables
 ): Effect.Effect<NodeConfig, BadInput> =>
@@ -29,19 +30,29 @@ export const configure = (
       ...folder === undefined ? [] : [{ name: "data" as const, origin: `${file?.name}: data`, text: folder }],
       ...writtenIn(environment, ofEnvironment)
     ])
-    const { create = "true", ...texts } = reading.texts
+    const { create = "true", insecurePlainHttp: plain, ...texts } = reading.texts
     yield* refuse([...reading.problems, ...problemsOfEnvFiles(ofEnvironment.map(variableOf))])
     if (create !== "true" && create !== "false") {
       yield* refuse([`SYNOD_CREATE takes true or false, got ${JSON.stringify(create)}`])
     }
     const kind = store && readSetting("word", store)
+    const insecurePlainHttp = hasPlainFlag === true || plain === "true"
     const meant = yield* Effect.mapError(
-      complete({ ...texts, join, store: typeof kind === "string" ? kind : store }, file, asVariables(texts)),
+      complete(
+        { ...texts, insecurePlainHttp, join, store: typeof kind === "string" ? kind : store },
+        file,
+        asVariables(texts)
+      ),
       ({ message }) => new BadInput({ message })
     )
     const choice = new StoreChoice(reading)
     const { data } = meant
     checkFolder(choice, meant)
+    if (meant.algorithm === "pbft" && !hasStore(data)) {
+      const isNamed = (flags.cluster ?? file?.content.cluster) !== undefined
+      const problems = problemsOfNewPbft(Object.keys(meant.peers).length, isNamed ? undefined : "--cluster")
+      for (const problem of problems) choice.problems.push(problem)
+    }
     // an empty variable in a script with the line ends of Windows leaves a carriage return
     if (isBlank(data) && !hasStore(data)) choice.problems.push(`${reading.origins.data} is empty: give it a value`)
     if (create === "false") {

@@ -2,6 +2,7 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import { generateSecret } from "../../../cluster/input/userFiles.js"
 import * as NodeId from "../../../core/NodeId.js"
 import * as Network from "../../../network/Network.js"
 import type { Datasets } from "../../../services/algorithms/Datasets.js"
@@ -77,7 +78,8 @@ const serve = <E>(
 const overTcp = (nodes: ReadonlyArray<string>) =>
   Effect.map(freePorts(nodes.length), (ports) => {
     const peers = Object.fromEntries(nodes.map((node, i) => [node, { host: "127.0.0.1", port: ports[i]! }]))
+    const secret = generateSecret()
     return nodes.map((node) =>
-      Network.layerTcp({ cluster: "sort", secret: "loopback", node: NodeId.make(node), listen: peers[node]!, peers })
+      Network.layerTcp({ cluster: "sort", secret, node: NodeId.make(node), listen: peers[node]!, peers })
     )
   })

@@ -1,8 +1,9 @@
 /** Gives the app for operators its secrets and its address. Import it dynamically: it loads all the HTTP code. */
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
-import { randomBytes } from "node:crypto"
+import { rmSync } from "node:fs"
 import * as Https from "node:https"
+import { pathToFileURL } from "node:url"
 import type { App } from "../../../edition/Endpoints.js"
 import type { Address } from "../../../network/Network.js"
 import { serveApp } from "../../http/appServer.js"
@@ -10,10 +11,16 @@ import { createServer, listen, maxDescriptors } from "../../http/connections.js"
 import * as Secrets from "../../http/secrets.js"
 import { formatAddress, isLoopback } from "../../input/address.js"
 import { BadInput } from "../../input/BadInput.js"
+import { generateSecret, tokenFileOf, writePrivate } from "../../input/userFiles.js"
 import { appOf } from "./app.js"
 import { handlersOf, type Operated, subjectOf } from "./handlers.js"
 
 type Started<A> = Effect.Effect<A, BadInput, Scope>
+
+interface Listener extends Omit<Secrets.Settings, "memberTls"> {
+  readonly address: Address
+  readonly insecurePlainHttp?: boolean | undefined
+}
 
 const maxConnections = 512
 
@@ -42,13 +49,18 @@ export const mount = (operated: Operated, settings: Pick<Secrets.Settings, "toke
 /** Listens until the Scope closes. `token` is the one that it has drawn. */
 export const serve = (
   operated: Operated,
-  { address, tls, tokens, tokensFile }: Omit<Secrets.Settings, "memberTls"> & { readonly address: Address }
+  { address, insecurePlainHttp, tls, tokens, tokensFile }: Listener
 ): Started<{ readonly url: string; readonly token: string | undefined }> =>
   Effect.gen(function*() {
-    // not from Random, whose seed a program may fix
-    const token = (tokens ?? tokensFile) === undefined && isLoopback(address)
-      ? randomBytes(24).toString("base64url")
-      : undefined
+    const hasTokens = (tokens ?? tokensFile) !== undefined
+    if (hasTokens && !isLoopback(address) && tls === undefined && insecurePlainHttp !== true) {
+      return yield* new BadInput({
+        message: "http is not on loopback, so its tokens need TLS: set the option tls. Behind a proxy or in a mesh " +
+          "that encrypts, set the option insecurePlainHttp"
+      })
+    }
+
+    const token = !hasTokens && isLoopback(address) ? generateSecret() : undefined
     const drawn = token && JSON.stringify([{ name: "local", token, grants: [{ role: "admin" }] }])
     const settings = { tls, tokens: tokens ?? drawn, tokensFile }
     const secrets = yield* Secrets.read(settings)
@@ -70,6 +82,29 @@ export const serve = (
     )
     const url = `${tls === undefined ? "http" : "https"}://${formatAddress(bound)}`
     const subject = subjectOf(operated.services)
-    yield* Effect.logInfo(`${subject}: the inspector is at ${url}/${token === undefined ? "" : `#token=${token}`}`)
+    const access = token === undefined ? "" : yield* publish(token, bound, url)
+    yield* Effect.logInfo(`${subject}: the inspector is at ${url}/${access}`)
     return { url, token }
   })
+
+/**
+ * Keeps a generated token in a file until the Scope closes, beside a page that opens the inspector with it. Returns
+ * the end of a line for the log. The probes need no token, so a node without a home folder still serves them.
+ */
+const publish = (token: string, address: Address, url: string): Effect.Effect<string, never, Scope> =>
+  Effect.gen(function*() {
+    const file = yield* Effect.try(() => tokenFileOf(address))
+    const page = file.replace(/token$/, "html")
+    yield* Effect.addFinalizer(() =>
+      Effect.forEach([file, page], (path) => Effect.ignore(Effect.try(() => rmSync(path))))
+    )
+    yield* Effect.try(() => {
+      writePrivate(file, token)
+      writePrivate(page, `<!doctype html><meta http-equiv="refresh" content="0; url=${url}/#token=${token}">`)
+    })
+    return ` and its token is in ${file}. To sign in, open ${pathToFileURL(page).href}`
+  }).pipe(
+    Effect.catchAll(({ cause }) =>
+      Effect.succeed(` but its token cannot be saved (${String(cause)}): set SYNOD_TOKENS`)
+    )
+  )

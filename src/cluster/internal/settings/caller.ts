@@ -19,7 +19,8 @@ const ofHosts = [
   "tokensFile",
   "tlsCertFile",
   "tlsKeyFile",
-  "tlsClientCaFile"
+  "tlsClientCaFile",
+  "insecurePlainHttp"
 ] as const satisfies ReadonlyArray<Name>
 
 export type CallerSettings = Omit<Settings, (typeof ofHosts)[number]>

@@ -5,6 +5,7 @@ import { hostname } from "node:os"
 import { resolve } from "node:path"
 import process from "node:process"
 import { checkUntestedEffect } from "../../../actor/internal/untestedEffect.js"
+import * as NodeId from "../../../core/NodeId.js"
 import { problemsOfEnvFiles } from "../../input/envFiles.js"
 import { harnessedNode, outsideOfBenchmark } from "../harnessed.js"
 import { simulatedNode } from "../simulated.js"
@@ -18,6 +19,7 @@ import {
 } from "../storeFolder.js"
 import { unfinishedRestoreIn } from "../unfinishedRestore.js"
 import { isReadByCaller, noHosts, noStoreIn, problemsOfOptions, withFreePort } from "./caller.js"
+import { problemsOfNewPbft } from "./newCluster.js"
 import { type Database, databaseOf, type Plan, planOf, sentenceOf } from "./plan.js"
 import {
   defaults,
@@ -54,6 +56,13 @@ export const choosePlan = <E>(
       ? yield* realPlan(placed, chooseSchema, { hasOwnNetwork, hasOwnStorage, isCaller: false })
       : planOf(options, {}, { simulated: simulated.name, peers: simulated.peers, joins: simulated.joins })
     if (plan instanceof InvalidSettings) return yield* plan
+    if (simulated !== undefined && plan.algorithm === "pbft" && plan.store._tag === "Raft") {
+      // a test has keys of its own, so its cluster needs no name
+      const journals = simulated.storage.journals?.(NodeId.make(plan.id), []) ?? Effect.succeed([])
+      if ((yield* Effect.orElseSucceed(journals, () => undefined))?.length === 0) {
+        yield* refuse(problemsOfNewPbft(plan.store.nodes.length, undefined))
+      }
+    }
     const place = simulated !== undefined ? "the test's memory" : hasOwnStorage ? "the option storage" : undefined
     yield* Effect.logInfo(`synod: ${sentenceOf(plan, (folder) => place ?? resolve(folder))}`)
     return place === undefined ? plan : { ...plan, hasNoFolder: true }
@@ -106,6 +115,11 @@ const realPlan = <E>(
       : store._tag === "Postgres"
       ? yield* chooseSchema(choice, meant, store)
       : inFolder(choice, meant, store)
+    if (plan.algorithm === "pbft" && store._tag === "Raft" && !hasOwnStorage && !hasStore(store.data)) {
+      const isNamed = (options.cluster ?? reading.texts.cluster) !== undefined
+      const problems = problemsOfNewPbft(store.nodes.length, isNamed ? undefined : "SYNOD_CLUSTER")
+      for (const problem of problems) choice.problems.push(problem)
+    }
     const forbiddenBy = plan.create === false ? reading.origins.create ?? "the option create" : undefined
     if (hasOwnStorage && forbiddenBy !== undefined) {
       return yield* refusal([`${forbiddenBy} has no effect on the option storage`])

@@ -2,12 +2,13 @@
 import * as Duration from "effect/Duration"
 import * as Redacted from "effect/Redacted"
 import { millisIn } from "../../../core/internal/durationText.js"
+import { weaknessOf } from "../../../core/internal/exposure.js"
 import { shown } from "../../../core/internal/settingText.js"
 import { isNodeId } from "../../../core/NodeId.js"
 import type { Address } from "../../../network/Network.js"
 import type { Authentication } from "../../../services/consensus/Pbft.js"
 import { formatAddress, isLoopback, parseAddress } from "../../input/address.js"
-import { isBlank, loopbackSecret, parsePeers, type Peers, type PemFiles, pemFilesOf } from "../../input/peers.js"
+import { isBlank, parsePeers, type Peers, type PemFiles, pemFilesOf } from "../../input/peers.js"
 import {
   defaults,
   InvalidSettings,
@@ -70,8 +71,14 @@ export interface Plan {
     }
   /** Without it the node opens no port for other nodes. */
   readonly tcp?:
-    | Pick<PemFiles, "memberTls"> & { readonly listen: Address; readonly peers: Peers; readonly secret: string }
+    | Pick<PemFiles, "memberTls"> & {
+      readonly listen: Address
+      readonly peers: Peers
+      /** Absent on loopback, where the nodes of a user share a generated one. */
+      readonly secret: string | undefined
+    }
     | undefined
+  readonly insecurePlainMessages?: boolean | undefined
   /** Present in place of `tcp` if the nodes talk through their database. */
   readonly postgresNetwork?: { readonly secret: string }
   readonly http?:
@@ -79,6 +86,7 @@ export interface Plan {
       readonly address: Address
       readonly tokens: string | undefined
       readonly tokensFile: string | undefined
+      readonly insecurePlainHttp: boolean
     }
     | undefined
 }
@@ -97,6 +105,9 @@ interface InTest {
   readonly joins?: boolean | undefined
 }
 
+/** The settings for which false is the same as no value. */
+const switches: ReadonlyArray<Name> = ["join", "insecurePlainMessages", "insecurePlainHttp"]
+
 /** The settings as texts, and what is wrong with them. */
 class Given {
   readonly problems: Array<string> = []
@@ -108,7 +119,7 @@ class Given {
       if (value === undefined) continue
       const text = String(Redacted.isRedacted(value) ? Redacted.value(value) : value)
       if (isBlank(text)) this.refuse(`${this.name(name)} is empty: give it a value, or remove it`)
-      if (name !== "join" || text !== "false") this.texts[name] = text
+      if (!switches.includes(name) || text !== "false") this.texts[name] = text
     }
     const known = names.map(variableOf)
     const unknown = Object.keys(variables).filter((variable) => !known.includes(variable))
@@ -174,14 +185,18 @@ export const planOf = (
     handoverTimeout,
     release: texts.release,
     tcp: role.tcp && { ...role.tcp, memberTls },
+    insecurePlainMessages: texts.insecurePlainMessages === undefined ? undefined : true,
     http
   }
 }
 
-const conflicts = [["postgresUrl", "peers"], ["postgresUrl", "data"], ["postgresUrl", "algorithm"], [
-  "tokens",
-  "tokensFile"
-]] as const
+const conflicts = [
+  ["postgresUrl", "peers"],
+  ["postgresUrl", "data"],
+  ["postgresUrl", "algorithm"],
+  ["tokens", "tokensFile"],
+  ["insecurePlainMessages", "memberCertFile"]
+] as const
 
 const checkEach = (given: Given): void => {
   const has = (name: Name): boolean => given.texts[name] !== undefined
@@ -196,7 +211,7 @@ const checkEach = (given: Given): void => {
   }
   given.expect("id", "1 to 255 printable characters", isNodeId)
   given.expect("cluster", "1 to 255 characters", (text) => text.length <= 255)
-  given.expect("join", "true or false", (text) => text === "true")
+  for (const name of switches) given.expect(name, "true or false", (text) => text === "true")
   given.expect("create", "true or false", (text) => text === "true" || text === "false")
   given.expect("algorithm", "raft, multi-paxos or pbft", (text) => Object.hasOwn(algorithms, text))
   given.expect("partitions", `an integer from 1 to ${maxPartitions}`, (text) => {
@@ -297,7 +312,7 @@ const refuseUnused = (given: Given, unused: ReadonlyArray<Name>, reason: string)
 
 const onOwnNetwork = (given: Given, freshName: string): Role | undefined => {
   const { id, peers, postgresUrl } = given.texts
-  refuseUnused(given, ["network", "secret", ...ofTcp], "the option network replaces TCP")
+  refuseUnused(given, ["network", "secret", "insecurePlainMessages", ...ofTcp], "the option network replaces TCP")
   if (postgresUrl !== undefined) return { id: id ?? freshName, store: databaseIn(given, postgresUrl) }
   if (peers === undefined) return single(given, id ?? defaults.id)
   const own = idAmongPeers(given)
@@ -357,7 +372,7 @@ const onPostgres = (given: Given, url: string, id: string): Role => {
   const store = databaseIn(given, url)
   if (given.texts.network === "postgres") {
     refuseUnused(given, ofTcp, `${given.name("network")} is postgres`)
-    const { secret = "" } = given.texts
+    const secret = secretOf(given, []) ?? ""
     if (secret === "") {
       given.refuse("SYNOD_SECRET is missing: all nodes share one, which keeps other users of the database out")
     }
@@ -381,21 +396,33 @@ const onPostgres = (given: Given, url: string, id: string): Role => {
 const listenerFor = (own: Address): Address =>
   isLoopback(own) ? own : { host: own.host.includes(":") ? "::" : "0.0.0.0", port: own.port }
 
-const secretOf = (given: Given, addresses: ReadonlyArray<Address>): string => {
+const secretOf = (given: Given, addresses: ReadonlyArray<Address>): string | undefined => {
   const { secret } = given.texts
   if (secret === undefined && !addresses.every(isLoopback)) {
-    given.refuse("SYNOD_SECRET is missing: all nodes share one, unless they listen on loopback")
+    given.refuse(
+      "SYNOD_SECRET is missing: all nodes share one, unless they listen on loopback. `openssl rand -hex 32` makes one"
+    )
   }
-  return secret ?? loopbackSecret
+  const weakness = secret && weaknessOf(secret)
+  if (weakness) given.refuse(`${given.name("secret")} ${weakness}`)
+  return secret
 }
 
 const httpOf = (given: Given, tls: PemFiles["tls"]): Plan["http"] => {
   const address = given.address("http")
   const { tokens, tokensFile } = given.texts
-  if (address !== undefined && !isLoopback(address) && (tokens ?? tokensFile) === undefined) {
-    given.refuse(`SYNOD_TOKENS or SYNOD_TOKENS_FILE is missing: ${given.name("http")} is not on loopback`)
+  const insecurePlainHttp = given.texts.insecurePlainHttp !== undefined
+  if (address !== undefined && !isLoopback(address)) {
+    const cause = `${given.name("http")} is not on loopback`
+    if ((tokens ?? tokensFile) === undefined) given.refuse(`SYNOD_TOKENS or SYNOD_TOKENS_FILE is missing: ${cause}`)
+    if (tls === undefined && !insecurePlainHttp) {
+      given.refuse(
+        `${cause}, so its tokens need TLS: set SYNOD_TLS_CERT_FILE and SYNOD_TLS_KEY_FILE. Behind a proxy or in a ` +
+          "mesh that encrypts, set SYNOD_INSECURE_PLAIN_HTTP=true"
+      )
+    }
   }
-  return address && { address, tls, tokens, tokensFile }
+  return address && { address, tls, tokens, tokensFile, insecurePlainHttp }
 }
 
 /** Says what a node has chosen. `whole` completes the name of its folder. */

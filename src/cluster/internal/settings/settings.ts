@@ -68,8 +68,17 @@ export interface Settings {
    * @since 0.7.0
    */
   readonly network?: "tcp" | "postgres" | undefined
-  /** The secret that all nodes share. Only nodes on loopback need none. */
+  /**
+   * The secret that all nodes share, of at least 16 characters. It also encrypts their messages. Nodes on loopback need
+   * none: they share one that is generated for their user.
+   */
   readonly secret?: Secret | undefined
+  /**
+   * Sends messages between nodes as plain text: for Bun and Deno, or in a mesh that encrypts. All nodes need the same value.
+   *
+   * @since 0.9.0
+   */
+  readonly insecurePlainMessages?: boolean | undefined
   /** The `host:port` to listen on for other nodes. Defaults to the port of `peers` or `advertise`, or to a free one. */
   readonly listen?: string | undefined
   /** On PostgreSQL, the `host:port` at which other nodes reach this one. Defaults to an address of the machine. */
@@ -109,6 +118,12 @@ export interface Settings {
   readonly tlsCertFile?: string | undefined
   readonly tlsKeyFile?: string | undefined
   readonly tlsClientCaFile?: string | undefined
+  /**
+   * Allows `http` beyond loopback without those files, behind a proxy or in a mesh that encrypts.
+   *
+   * @since 0.9.0
+   */
+  readonly insecurePlainHttp?: boolean | undefined
 }
 
 export type Name = keyof Settings
@@ -128,6 +143,7 @@ export const prerequisites: { readonly [name in Name]-?: ReadonlyArray<Name> } =
   postgresConnections: ["postgresUrl"],
   network: ["postgresUrl"],
   secret: ["peers", "postgresUrl"],
+  insecurePlainMessages: ["peers", "postgresUrl"],
   listen: ["peers", "postgresUrl"],
   advertise: ["postgresUrl"],
   cluster: [],
@@ -143,7 +159,8 @@ export const prerequisites: { readonly [name in Name]-?: ReadonlyArray<Name> } =
   tokens: ["http"],
   tlsCertFile: ["http"],
   tlsKeyFile: ["http"],
-  tlsClientCaFile: ["http"]
+  tlsClientCaFile: ["http"],
+  insecurePlainHttp: [] // the commands read it too
 }
 
 export const names = Object.keys(prerequisites) as ReadonlyArray<Name>

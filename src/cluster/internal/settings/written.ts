@@ -19,6 +19,7 @@ const kinds: { readonly [name in Name]-?: Kind } = {
   postgresConnections: "text",
   network: "word",
   secret: "secret",
+  insecurePlainMessages: "word",
   listen: "text",
   advertise: "text",
   cluster: "text",
@@ -34,7 +35,8 @@ const kinds: { readonly [name in Name]-?: Kind } = {
   tokens: "tokens",
   tlsCertFile: "file",
   tlsKeyFile: "file",
-  tlsClientCaFile: "file"
+  tlsClientCaFile: "file",
+  insecurePlainHttp: "word"
 }
 
 export interface Written {

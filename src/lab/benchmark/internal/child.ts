@@ -63,7 +63,7 @@ const harnessOf = (variant: Variant, placement: Placement, parts: Parts): typeof
   return {
     place: (options) => ({
       ...options,
-      ...options.algorithm === "pbft" && keys,
+      ...options.algorithm === "pbft" && { ...keys, cluster: "benchmark" },
       id: node,
       peers: Object.fromEntries(Object.entries(ports).map(([name, port]) => [name, `127.0.0.1:${port}`])),
       data: dataOf(placement),

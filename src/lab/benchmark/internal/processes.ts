@@ -2,11 +2,11 @@
 import * as Deferred from "effect/Deferred"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as Random from "effect/Random"
 import { generateKeyPairSync } from "node:crypto"
 import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
+import { generateSecret } from "../../../cluster/input/userFiles.js"
 import type { Fault, Variant } from "./definition.js"
 import { NodeProcess } from "./NodeProcess.js"
 import type { Links, Placement } from "./orders.js"
@@ -35,7 +35,7 @@ export const open: Open = (variant, { file }) =>
     const common = {
       variant: variant.name,
       ports: Object.fromEntries(variant.nodes.map((node, index) => [node, ports[index]!])),
-      secret: (yield* Effect.all([Random.next, Random.next])).join(),
+      secret: generateSecret(),
       folder: reaper.folder
     }
     const nodes = new Nodes(variant, common, reaper, (error) => Effect.runSync(Deferred.fail(crash, error)))

@@ -8,6 +8,7 @@ import * as HttpClientRequest from "@effect/platform/HttpClientRequest"
 import * as Effect from "effect/Effect"
 import * as Redacted from "effect/Redacted"
 import * as Schedule from "effect/Schedule"
+import { isExposed } from "../../../core/internal/exposure.js"
 import * as HttpErrors from "../../../edition/HttpErrors.js"
 import * as Durations from "../../../edition/time/Durations.js"
 import { InvalidEndpoint, OutcomeUnknown, Unauthorized, Unavailable } from "../ClientError.js"
@@ -133,6 +134,7 @@ export class Members {
 export interface MembersOptions {
   readonly endpoints: ReadonlyArray<string>
   readonly token?: Redacted.Redacted | undefined
+  readonly insecurePlainHttp?: boolean | undefined
   readonly timeoutMillis: number
 }
 
@@ -175,7 +177,7 @@ const afterGreeting = (http: HttpClient.HttpClient, url: string): HttpClient.Htt
 }
 
 export const make = (
-  { endpoints, timeoutMillis, token }: MembersOptions
+  { endpoints, insecurePlainHttp, timeoutMillis, token }: MembersOptions
 ): Effect.Effect<Members, InvalidEndpoint, HttpClient.HttpClient> =>
   Effect.gen(function*() {
     const given = yield* HttpClient.HttpClient
@@ -185,6 +187,9 @@ export const make = (
         const parsed = URL.canParse(endpoint) ? new URL(endpoint) : undefined
         if (parsed === undefined || !/^https?:$/.test(parsed.protocol)) {
           return yield* new InvalidEndpoint({ endpoint })
+        }
+        if (token !== undefined && isExposed(parsed) && insecurePlainHttp !== true) {
+          return yield* new InvalidEndpoint({ endpoint, exposesToken: true })
         }
         const url = endpoint.replace(/\/+$/, "")
         const checked = parsed.protocol === "https:" ? afterGreeting(http, url) : http
