@@ -62,7 +62,13 @@ const sizeOf = (store) =>
   })
 
 const host = async ({ directory, node, peers }) => {
-  const network = Network.layerTcp({ cluster: "soak", secret: "soak", node, listen: peers[node], peers })
+  const network = Network.layerTcp({
+    cluster: "soak",
+    secret: "soak-0123456789abcdef",
+    node,
+    listen: peers[node],
+    peers
+  })
   const runtime = ManagedRuntime.make(
     DurableActors.layer([Account], { keyLifetime: "1 minute" }).pipe(
       Layer.provideMerge(await storeOf(node, directory)),

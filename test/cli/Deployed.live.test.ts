@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { join } from "node:path"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
-import { complete } from "synod/server/config"
+import { complete, type ConfigFile } from "synod/server/config"
 import * as yaml from "yaml"
 import { freePort } from "../../benchmarks/harness/Ports.js"
 import { eventually, temporaryFolder } from "./cluster.js"
@@ -27,6 +27,9 @@ const { spec } = manifests.find(({ kind }) => kind === "StatefulSet")! as never 
 }
 const args = spec.template.spec.containers[0]!.args
 
+const settings: Record<string, string> = manifests.find(({ metadata }) => metadata["name"] === "synod-config")!["data"]!
+const content: ConfigFile = JSON.parse(settings["node.json"]!)
+
 const can = (program: string, ...words: ReadonlyArray<string>) => spawnSync(program, words).status === 0
 const hasNamespaces = can("unshare", "-p", "-f", "-m", "--mount-proc", "true")
 const hasSystemd = can("systemd-analyze", "--version")
@@ -36,7 +39,9 @@ it("the members of the StatefulSet have the names of the pods", async () => {
   for (let i = 0; i < spec.replicas; i++) {
     const id = option("id").replace("$(POD)", `synod-${i}`)
     const given = { id, listen: option("listen"), peers: option("peers"), http: option("http"), data: option("data") }
-    const config = await Effect.runPromise(complete(given, undefined, { SYNOD_SECRET: "s", SYNOD_TOKENS: "[]" }))
+    const config = await Effect.runPromise(
+      complete(given, { name: option("config"), content }, { SYNOD_SECRET: "s-0123456789abcdef", SYNOD_TOKENS: "[]" })
+    )
     assert.strictEqual(Object.keys(config.peers).length, spec.replicas)
     assert.strictEqual(config.peers[id]!.host, `${id}.${spec.serviceName}`)
   }
@@ -63,7 +68,7 @@ describe.skipIf(!hasNamespaces)(`a container${hasNamespaces ? "" : " (skipped: n
         const data = join(yield* temporaryFolder, "data")
         mkdirSync(data)
         const [members, http] = yield* Effect.promise(() => Promise.all([freePort(), freePort()]))
-        const words = args.map((word) =>
+        const words = args.filter((word) => !word.startsWith("--config=")).map((word) =>
           word.replace("$(POD)", "synod-0").replace(/^--peers=.*/, `--peers=synod-0=127.0.0.1:${members}`)
             .replace("0.0.0.0:7101", `127.0.0.1:${members}`).replace("0.0.0.0:8101", `127.0.0.1:${http}`)
             .replace("/data/", `${data}/`)
@@ -86,7 +91,7 @@ describe.skipIf(!hasNamespaces)(`a container${hasNamespaces ? "" : " (skipped: n
             built,
             ...words
           ],
-          { stdio: ["ignore", "ignore", "pipe"] }
+          { env: { ...process.env, SYNOD_SECRET: "the secret of the manifest" }, stdio: ["ignore", "ignore", "pipe"] }
         )
         yield* Effect.addFinalizer(() => Effect.sync(() => child.kill("SIGKILL")))
         let shown = ""

@@ -21,9 +21,9 @@ describe("synod node", () => {
   it("reads each flag and each variable in other forms", async () => {
     const clean = { ...flags, data: folder(), cluster: "shop", algorithm: "multi-paxos", store: "disk" }
     const odd = Object.fromEntries(Object.entries(clean).map(([name, text]) => [name, `"${text}," `]))
-    const expected = await node(clean, { SYNOD_SECRET: "s", SYNOD_TOKENS: "[]" })
-    expect(expected.result).toMatchObject({ secret: "s", tokens: "[]", store: "disk" })
-    expect(await node(odd, { "\ufeffSYNOD_SECRET": "s", SYNOD_TOKENS: "'[]'\n" })).toEqual(expected)
+    const expected = await node(clean, { SYNOD_SECRET: "s-0123456789abcdef", SYNOD_TOKENS: "[]" })
+    expect(expected.result).toMatchObject({ secret: "s-0123456789abcdef", tokens: "[]", store: "disk" })
+    expect(await node(odd, { "\ufeffSYNOD_SECRET": "s-0123456789abcdef", SYNOD_TOKENS: "'[]'\n" })).toEqual(expected)
     expect((await node({ data: "$(VOLUME)/a" })).result).toMatch(/^--data is .* nothing has expanded/)
     expect((await node({ data: "\r" })).result).toMatch(/^--data is empty/)
   })

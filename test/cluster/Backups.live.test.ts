@@ -23,7 +23,7 @@ const startNode = async (program, settings) => {
   const [PORT, SYNOD_HTTP] = [await port(), `127.0.0.1:${await port()}`]
   const SYNOD_TOKENS = JSON.stringify([{ name: "operator", token, grants: [{ role: "admin" }] }])
   const env = { PORT, SYNOD_HTTP, SYNOD_TOKENS, SYNOD_LOST_AFTER: "10 seconds", ...settings }
-  const child = spawn(process.execPath, [program], { env })
+  const child = spawn(process.execPath, [program], { env: { ...env, XDG_STATE_HOME: process.env["XDG_STATE_HOME"] } })
   let log = ""
   for (const stream of [child.stdout, child.stderr]) stream.on("data", (data) => log += data)
   const ended = once(child, "close").then(() => log)

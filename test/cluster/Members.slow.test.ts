@@ -299,12 +299,12 @@ describe("the first machine of a cluster", () => {
       `lets a rolling deploy go on, on ${algorithm}`,
       sim(),
       Effect.gen(function*() {
-        const options = { algorithm, peers: abc }
-        const nodes = yield* startAll(yield* Nodes.make(), abc, on(greeter, options))
+        const options = { algorithm, peers: algorithm === "pbft" ? [...abc, "d"] : abc }
+        const nodes = yield* startAll(yield* Nodes.make(), options.peers, on(greeter, options))
         for (const node of nodes) {
           const next = yield* node.restart({ layer: on(Layer.merge(greeter, Total.layer), options) })
           yield* soon(next.run(Effect.map(ClusterNode.health, ({ isReady }) => isReady)))
-          if (node === nodes[2]) expect(yield* soon(next.run(total))).toBe(0)
+          if (node === nodes.at(-1)) expect(yield* soon(next.run(total))).toBe(0)
         }
       })
     )

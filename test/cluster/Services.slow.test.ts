@@ -21,14 +21,14 @@ describe("all services on one node", () => {
       sim,
       Effect.gen(function*() {
         const main = () => on(everything(commit), { algorithm })
-        const { nodes: { a, b, c } } = yield* TestCluster.make(main, { nodes: ["a", "b", "c"] })
+        const { nodes: { a, b, c, d } } = yield* TestCluster.make(main, { nodes: ["a", "b", "c", "d"] })
         yield* soon(a.run(isReady))
-        yield* a.run(useEverything(1, "a,b,c"))
+        yield* a.run(useEverything(1, "a,b,c,d"))
         yield* a.kill
         yield* soon(b.run(Effect.map(FailureDetector.suspected, (suspected) => suspected.has(a.name))))
         yield* a.restart()
-        for (const node of [a, b, c]) yield* soon(node.run(isReady))
-        yield* a.run(useEverything(2, "a,b,c"))
+        for (const node of [a, b, c, d]) yield* soon(node.run(isReady))
+        yield* a.run(useEverything(2, "a,b,c,d"))
       })
     )
   }

@@ -12,7 +12,7 @@ const problemsOf = (variables: Record<string, string>, hasOwnNetwork = false) =>
   return "problems" in plan ? plan.problems.join("\n") : ""
 }
 
-const onPostgres = { SYNOD_POSTGRES_URL: "postgres://db/x", SYNOD_SECRET: "s" }
+const onPostgres = { SYNOD_POSTGRES_URL: "postgres://db/x", SYNOD_SECRET: "s-0123456789abcdef" }
 
 describe("the options of a node", () => {
   it.sim(
@@ -81,7 +81,10 @@ describe("the options of a node", () => {
     [{ SYNOD_ALGORITHM: "pbft" }, "set SYNOD_PBFT_KEY_FILE and SYNOD_PBFT_PUBLIC_KEYS"],
     [{ SYNOD_PBFT_KEY_FILE: "a.key", SYNOD_PBFT_PUBLIC_KEYS: "keys" }, "SYNOD_ALGORITHM is not pbft"],
     [{ SYNOD_ALGORITHM: "pbft", SYNOD_JOIN: "true", SYNOD_ID: "a", SYNOD_PEERS: "a=127.0.0.1:1" }, "never change"],
-    [{ SYNOD_ALGORITHM: "raft", SYNOD_POSTGRES_URL: "postgres://db/x", SYNOD_SECRET: "s" }, "exclude each other"],
+    [
+      { SYNOD_ALGORITHM: "raft", SYNOD_POSTGRES_URL: "postgres://db/x", SYNOD_SECRET: "s-0123456789abcdef" },
+      "exclude each other"
+    ],
     [{ SYNOD_NETWORK: "postgres" }, "SYNOD_POSTGRES_URL is missing"],
     [{ ...onPostgres, SYNOD_NETWORK: "nats" }, "takes tcp or postgres"],
     [{ ...onPostgres, SYNOD_NETWORK: "postgres", SYNOD_LISTEN: "0.0.0.0:7000" }, "SYNOD_LISTEN has no effect"],
@@ -92,7 +95,7 @@ describe("the options of a node", () => {
   it("take names as peers on another network, and no setting of TCP", () => {
     expect(problemsOf({ SYNOD_ID: "a", SYNOD_PEERS: "a, b" }, true)).toBe("")
     expect(problemsOf({ SYNOD_ID: "a", SYNOD_PEERS: "a,a" }, true)).toContain("takes different names")
-    expect(problemsOf({ SYNOD_ID: "a", SYNOD_PEERS: "a,b", SYNOD_SECRET: "s" }, true)).toContain(
+    expect(problemsOf({ SYNOD_ID: "a", SYNOD_PEERS: "a,b", SYNOD_SECRET: "s-0123456789abcdef" }, true)).toContain(
       "SYNOD_SECRET has no effect"
     )
   })

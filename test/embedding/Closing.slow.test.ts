@@ -98,7 +98,12 @@ const raft = ({ node }: Place) => Raft.layer({ node, nodes })
 const keys = new Map(nodes.map((node) => [node, Pbft.generateKeys()]))
 const publicKeys = Object.fromEntries([...keys].map(([node, { publicKey }]) => [node, publicKey]))
 const pbft = (node: string) =>
-  Pbft.layer({ node, nodes, authentication: { _tag: "Ed25519", privateKey: keys.get(node)!.privateKey, publicKeys } })
+  Pbft.layer({
+    faults: 0,
+    node,
+    nodes,
+    authentication: { _tag: "Ed25519", privateKey: keys.get(node)!.privateKey, publicKeys }
+  })
 const locks = (place: Place) => Layer.provide(DistributedLock.layer(), raft(place))
 
 const participant: Participant<boolean> = {

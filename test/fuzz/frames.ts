@@ -15,7 +15,7 @@ import { bent, split } from "./inputs.js"
 
 const [a, b] = [NodeId.make("a"), NodeId.make("b")]
 const nonce = new Uint8Array(32).fill(7)
-const identity = { cluster: "test", secret: "secret", node: a }
+const identity = { cluster: "test", secret: "secret-0123456789abcdef", node: a }
 const accept = () => Handshake.accept({ ...identity, node: b }, (node) => node === a, nonce)
 
 const dialler = Handshake.dial(identity, b, nonce)

@@ -229,6 +229,7 @@ describe.each([["Raft", Raft.layer], ...inSoak(["Multi-Paxos", MultiPaxos.layer]
 const keys = Pbft.generateKeys()
 const pbft = storeOn((options) =>
   Pbft.layer({
+    faults: options.nodes.length < 4 ? 0 : undefined,
     ...options,
     snapshotEvery: 4,
     authentication: {

@@ -9,10 +9,14 @@ import { database, eventually, networks } from "./guest.js"
 
 describe.skipIf(binaries() === undefined)("a host that cannot reach the others", () => {
   it.each([
-    [networks.tcp, { ...networks.tcp, secret: "another" }, "give all of them SYNOD_NETWORK=postgres"],
+    [networks.tcp, { ...networks.tcp, secret: "another-0123456789abcdef" }, "give all of them SYNOD_NETWORK=postgres"],
     [networks.tcp, networks.postgres, "Only some of the nodes have SYNOD_NETWORK=postgres"],
     [networks.postgres, networks.tcp, "Only some of the nodes have SYNOD_NETWORK=postgres"],
-    [networks.postgres, { ...networks.postgres, secret: "another" }, "to a. Check that all nodes have the same cluster"]
+    [
+      networks.postgres,
+      { ...networks.postgres, secret: "another-0123456789abcdef" },
+      "to a. Check that all nodes have the same cluster"
+    ]
   ])("names the remedy: %j and %j", async (first, second, remedy) => {
     const { urlOf } = await database()
     const nodeOf = (id: string, network: ActorNode.Settings) =>

@@ -14,7 +14,7 @@ const variablesOf = (pod: typeof backupPod, name: string): Record<string, string
   const sources: Record<string, string> = {
     "metadata.name": name,
     "status.podIP": "192.0.2.7",
-    "secret": "a secret",
+    "secret": "a secret-0123456789abcdef",
     "backup-token": "a token",
     "postgres-url": "postgres://app@db/bank"
   }
@@ -69,15 +69,15 @@ describe("on Kubernetes", () => {
     expect([host, enableServiceLinks]).toEqual(["0.0.0.0", false])
     expect(tokensFile).toBe(`${container.volumeMounts[0].mountPath}/${volumes[0].secret.items[0].path}`)
     expect(container).toMatchObject({
-      startupProbe: { httpGet: { path: "/healthz", port } },
-      livenessProbe: { httpGet: { path: "/healthz", port } },
-      readinessProbe: { httpGet: { path: "/readyz", port } }
+      startupProbe: { httpGet: { path: "/healthz", port, scheme: "HTTPS" } },
+      livenessProbe: { httpGet: { path: "/healthz", port, scheme: "HTTPS" } },
+      readinessProbe: { httpGet: { path: "/readyz", port, scheme: "HTTPS" } }
     })
     expect(manifest("common", "PodDisruptionBudget").spec.selector.matchLabels).toEqual(labels)
     expect(service.spec).toEqual({ selector: labels, ports: expect.arrayContaining([{ name: "admin", port }]) })
     expect(backupPod.metadata.labels).not.toMatchObject(labels)
     expect(variablesOf(backupPod, "backup")).toEqual({
-      SYNOD_ENDPOINTS: `http://${service.metadata.name}:${port}`,
+      SYNOD_ENDPOINTS: `https://${service.metadata.name}:${port}`,
       SYNOD_TOKEN: "a token"
     })
   })

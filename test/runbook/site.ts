@@ -82,7 +82,8 @@ export const makeSite = async (programs: string, database: Server | undefined, l
   /** The ports of the database servers, by their names on the page. */
   const servers = new Map(database === undefined ? [] : [["db", database.port]])
   const local = (text: string) =>
-    text.replaceAll(/bank-(\w+):(\d+)/g, (_, machine, port) => `127.0.0.1:${portOf(machine, Number(port))}`)
+    text.replaceAll("https://bank-", "http://bank-") // on loopback the nodes need no certificates
+      .replaceAll(/bank-(\w+):(\d+)/g, (_, machine, port) => `127.0.0.1:${portOf(machine, Number(port))}`)
       .replaceAll(/postgres:\/\/\w+@(\w+)\//g, (_, name) => `postgres://synod@127.0.0.1:${servers.get(name)}/`)
 
   const log: Array<string> = []

@@ -11,16 +11,16 @@ import * as Server from "../../src/server/http/server.js"
 import { make } from "../../src/server/member.js"
 import { sized } from "../scale.js"
 
-const ids = ["a", "b", "c"] as const
 const maxValueBytes = 1_048_576
 
-/** Starts three members with their HTTP servers, and returns a function that sends a request to one of them. */
+/** Starts the fewest members that tolerate a fault with their HTTP servers, and returns a function that sends a request to one of them. */
 const cluster = (algorithm: typeof algorithms[number]) =>
   Effect.gen(function*() {
     const folder = yield* Effect.acquireRelease(
       Effect.sync(() => mkdtempSync(join(tmpdir(), "synod-limits-"))),
       (path) => Effect.sync(() => rmSync(path, { recursive: true, force: true }))
     )
+    const ids = algorithm === "pbft" ? ["a", "b", "c", "d"] : ["a", "b", "c"]
     const peers: Record<string, string> = {}
     for (const id of ids) peers[id] = `127.0.0.1:${yield* Effect.promise(freePort)}`
     const keys = ids.map((id) => [id, generateKeys()] as const)

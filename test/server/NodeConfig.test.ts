@@ -80,7 +80,7 @@ describe("the configuration of a node", () => {
         id: "b",
         cluster: "orders",
         peers: { a: "127.0.0.1:1", b: "127.0.0.1:2" },
-        secret: "from the file",
+        secret: "from the file-0123456789abcdef",
         electionTimeoutMillis: 500
       })
       const content = yield* parseFile("node.json", text)
@@ -96,7 +96,10 @@ describe("the configuration of a node", () => {
         heartbeatMillis: 100
       })
       assert.deepStrictEqual(config.peers, { a: { host: "127.0.0.1", port: 1 }, b: { host: "127.0.0.1", port: 2 } })
-      assert.strictEqual((yield* complete(rest, { name: "node.json", content }, {})).secret, "from the file")
+      assert.strictEqual(
+        (yield* complete(rest, { name: "node.json", content }, {})).secret,
+        "from the file-0123456789abcdef"
+      )
     }))
 
   it.effect("is refused in one line that names the option", () =>
@@ -126,7 +129,7 @@ describe("the configuration of a node", () => {
         assert.match(yield* refusal({}, undefined, { SYNOD_SECRET: blank }), /^SYNOD_SECRET is empty: /)
         assert.match(yield* refusal({}, JSON.stringify({ secret: blank })), /^node\.json: secret is empty: /)
       }
-      const secret = { SYNOD_SECRET: "s" }
+      const secret = { SYNOD_SECRET: "s-0123456789abcdef" }
       assert.strictEqual(yield* refusal({ listen: "0.0.0.0:7101" }, undefined, secret), "accepted")
     }))
 
@@ -157,13 +160,17 @@ describe("the access of clients", () => {
   const elsewhere: Given = { http: "10.0.0.1:8101" }
   const tls = { tlsCertFile: "cert.pem", tlsKeyFile: "key.pem" }
 
-  it.effect("is open to everyone only with the options of Synod 0.1.0, or with an explicit option", () =>
+  it.effect("needs credentials and TLS beyond loopback, or an explicit option", () =>
     Effect.gen(function*() {
-      assert.strictEqual(yield* refusal(elsewhere), "accepted")
-      assert.include(
-        yield* refusal(elsewhere, JSON.stringify(tls)),
-        "node.json: tokensFile (or SYNOD_TOKENS) is missing"
-      )
+      for (const content of [{}, tls, { insecurePlainHttp: true }]) {
+        assert.match(yield* refusal(elsewhere, JSON.stringify(content)), /^SYNOD_TOKENS is missing.*openHttp/)
+      }
+      for (const content of [{ tokensFile: "tokens.json" }, { tokensFile: "tokens.json", openHttp: true }]) {
+        assert.match(yield* refusal(elsewhere, JSON.stringify(content)), /tokens need TLS.*--insecure-plain-http/)
+      }
+      for (const content of [{ openHttp: true }, { tokensFile: "tokens.json", insecurePlainHttp: true }]) {
+        assert.strictEqual(yield* refusal(elsewhere, JSON.stringify(content)), "accepted")
+      }
       for (const more of [{ openHttp: true }, { tokensFile: "tokens.json" }, { tlsClientCaFile: "ca.pem" }]) {
         assert.strictEqual(yield* refusal(elsewhere, JSON.stringify({ ...tls, ...more })), "accepted")
       }

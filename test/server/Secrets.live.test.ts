@@ -80,10 +80,14 @@ describe("an unusable PEM text", () => {
         const { path, write } = yield* files
         const listen = { host: "127.0.0.1", port: 0 }
         const tcp = (tls: Network.TlsOptions) =>
-          Layer.build(Network.layerTcp({ cluster: "c", secret: "s", node: "a", listen, peers: {}, tls }))
+          Layer.build(
+            Network.layerTcp({ cluster: "c", secret: "s-0123456789abcdef", node: "a", listen, peers: {}, tls })
+          )
         let port = 0
         const onListen = (address: Network.Address) => void (port = address.port)
-        yield* Layer.build(Network.layerTcp({ cluster: "c", secret: "s", node: "a", listen, peers: {}, onListen }))
+        yield* Layer.build(
+          Network.layerTcp({ cluster: "c", secret: "s-0123456789abcdef", node: "a", listen, peers: {}, onListen })
+        )
         const endpoints = [`https://127.0.0.1:${port}`]
         for (const { part, text } of yield* damaged(seed)) {
           const tls = { ...good, [part]: text }

@@ -49,18 +49,21 @@ it.sim(
     const address = { host: "127.0.0.1", port: 0 }
     const peers = Object.fromEntries(["b", "c", "d"].map((peer) => [peer, address]))
     yield* Effect.scoped(
-      makeLinked({ node: NodeId.make("a"), cluster: "test", secret: "secret", listen: address, peers }, {
-        listen: () => Effect.succeed((done) => done()),
-        connect: () => {
-          const link = new PassThrough()
-          links.push(link)
-          return Object.assign(link, {
-            remoteAddress: undefined,
-            remotePort: undefined,
-            destroy: () => void (link.destroyed ||= link.emit("close"))
-          })
+      makeLinked(
+        { node: NodeId.make("a"), cluster: "test", secret: "secret-0123456789abcdef", listen: address, peers },
+        {
+          listen: () => Effect.succeed((done) => done()),
+          connect: () => {
+            const link = new PassThrough()
+            links.push(link)
+            return Object.assign(link, {
+              remoteAddress: undefined,
+              remotePort: undefined,
+              destroy: () => void (link.destroyed ||= link.emit("close"))
+            })
+          }
         }
-      })
+      )
     )
     expect(links.filter(({ destroyed }) => !destroyed).length).toBe(0)
   }))

@@ -27,7 +27,7 @@ export const start = async (inFlight: number): Promise<Started> => {
       Layer.provide(Raft.layer({ node, nodes: names, electionTimeout: "1 second" })),
       Layer.provide([
         Storage.layerFile({ directory: join(folder, name) }),
-        Network.layerTcp({ cluster: "bench", secret: "bench", node, listen: peers[name], peers })
+        Network.layerTcp({ cluster: "bench", secret: "bench-0123456789abcdef", node, listen: peers[name], peers })
       ])
     )
   }

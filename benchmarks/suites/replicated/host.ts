@@ -70,7 +70,13 @@ export const host = <I, E>(
   const live = service.pipe(
     Layer.provide(observed),
     Layer.provideMerge(
-      Network.layerTcp({ cluster: "bench", secret: "bench", node: NodeId.make(node), listen: peers[node]!, peers })
+      Network.layerTcp({
+        cluster: "bench",
+        secret: "bench-0123456789abcdef",
+        node: NodeId.make(node),
+        listen: peers[node]!,
+        peers
+      })
     ),
     Layer.provide(Storage.layerFile({ directory }))
   )

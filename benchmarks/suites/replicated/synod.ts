@@ -43,7 +43,7 @@ export const start = async (
   const peers = Object.fromEntries([...nodes, node].map((id, i) => [id, { host: "127.0.0.1", port: ports[i]! }]))
   const waiting = new Map<number, (reply: Reply) => void>()
   const endpoint = await Layer.buildWithScope(
-    Network.layerTcp({ cluster: "bench", secret: "bench", node, listen: peers["client"]!, peers }),
+    Network.layerTcp({ cluster: "bench", secret: "bench-0123456789abcdef", node, listen: peers["client"]!, peers }),
     scope
   ).pipe(
     Effect.flatMap((context) =>

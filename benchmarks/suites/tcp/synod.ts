@@ -22,7 +22,7 @@ const join = async (
   const host = "127.0.0.1"
   const peers = { client: { host, port: ports.client }, server: { host, port: ports.server } }
   const listen = node === client ? peers.client : peers.server
-  const layer = Network.layerTcp({ cluster: "bench", secret: "bench", node, listen, peers })
+  const layer = Network.layerTcp({ cluster: "bench", secret: "bench-0123456789abcdef", node, listen, peers })
   const scope = Effect.runSync(Scope.make())
   const opened = { yet: node !== client }
   const endpoint = await Layer.buildWithScope(layer, scope).pipe(

@@ -43,7 +43,13 @@ const runtime = ManagedRuntime.make(
   Layer.mergeAll(Ledger.layer, DistributedLock.layer({ lease: "3 seconds" }), accounts).pipe(
     Layer.provide(Raft.layer({ node, nodes: Object.keys(peers), snapshotEvery: 8 })),
     Layer.provide([
-      Network.layerTcp({ cluster: "mixed", secret: "both editions", node, listen: peers[node], peers }),
+      Network.layerTcp({
+        cluster: "mixed",
+        secret: "both editions-0123456789abcdef",
+        node,
+        listen: peers[node],
+        peers
+      }),
       Storage.layerFile({ directory: `data-${node}` })
     ])
   )

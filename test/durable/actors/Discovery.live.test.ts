@@ -26,7 +26,15 @@ const fleet = async () => {
           Layer.effect(ActorStore.ActorStore, Effect.map(Network.Network, (network) => ({ ...store, node, network })))
         ),
         Layer.provideMerge(
-          Network.layerTcp({ cluster: "c", secret: "s", node, listen, peers: {}, meetsStrangers: true, ...options })
+          Network.layerTcp({
+            cluster: "c",
+            secret: "s-0123456789abcdef",
+            node,
+            listen,
+            peers: {},
+            meetsStrangers: true,
+            ...options
+          })
         ),
         Layer.provide(Logger.remove(Logger.defaultLogger))
       )
@@ -83,7 +91,7 @@ it("a peer of another channel is not forgotten", async () => {
 })
 
 it.each([
-  [{ secret: "another" }, /no connection to a at 127.0.0.1 port \d+.*secret/],
+  [{ secret: "another-0123456789abcdef" }, /no connection to a at 127.0.0.1 port \d+.*secret/],
   [{ meetsStrangers: false }, /meetsStrangers/]
 ])("a host with %j takes no actors, and says why", async (options, advice) => {
   const { start, view } = await fleet()

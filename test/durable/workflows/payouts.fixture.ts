@@ -113,7 +113,11 @@ const layer = Layer.unwrapScoped(Effect.map(gateway, (app) => listening(server, 
   Layer.provide(First.toLayer(payout(1))),
   Layer.provide(release === 1 ? Layer.empty : Second.toLayer(payout(2))),
   Layer.provideMerge(
-    ActorNode.layer([WalletLive, DeskLive, ActorWorkflows.engine()], { ...settings, secret: "shared", partitions: 8 })
+    ActorNode.layer([WalletLive, DeskLive, ActorWorkflows.engine()], {
+      ...settings,
+      secret: "shared-0123456789abcdef",
+      partitions: 8
+    })
   )
 )
 

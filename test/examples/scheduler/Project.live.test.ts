@@ -2,12 +2,14 @@
 import { once } from "node:events"
 import { readdirSync, rmSync, statSync } from "node:fs"
 import { request } from "node:http"
+import * as Https from "node:https"
 import { join } from "node:path"
 import { expect, it, onTestFinished } from "vitest"
 import { temporaryFolder } from "../../../benchmarks/harness/Machine.js"
 import { ensureBuilt } from "../../../scripts/build.mjs"
 import { edition } from "../../../scripts/effect4/manifest.mjs"
 import { translated, writeTranslation } from "../../../scripts/package/effect3.mjs"
+import { loopback } from "../../network/certificates.js"
 import { buildImage, compose, manifestIn, root } from "./containers.js"
 
 const patiently = { timeout: 120_000, interval: 1_000 }
@@ -49,7 +51,9 @@ it("its three containers serve from small folders, and lose no request at SIGTER
   await expect.poll(() => get(`${c.url}/invoices/9`), patiently).toEqual({ error: "not found" })
   const refused = ["{", "{}", task(""), " ".repeat(1_000_000)]
   expect(await Promise.all(refused.map((body) => post(a.url, body)))).toEqual([400, 400, 400, 413])
-  expect((await fetch(`${a.admin}/api/members`, { headers: { authorization: `Bearer ${secret}` } })).status).toBe(200)
+  const asOperator = { ca: loopback.cert, headers: { authorization: `Bearer ${secret}` } }
+  const [members] = await once(Https.get(`${a.admin}/api/members`, asOperator), "response")
+  expect(members.resume().statusCode).toBe(200)
   for (const { volume } of nodes) expect(bytesIn(volume)).toSatisfy((bytes: number) => bytes > 0 && bytes < 10_000_000)
 
   const open = request(`${a.url}/tasks`, { method: "POST", headers: { expect: "100-continue" } })

@@ -1,7 +1,7 @@
 /** Runs the Dockerfile and the compose file of examples/scheduler as processes, with a folder for each file system. */
 import { exec, spawn } from "node:child_process"
 import { once } from "node:events"
-import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync } from "node:fs"
+import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
@@ -9,6 +9,7 @@ import { expect, onTestFinished } from "vitest"
 import * as yaml from "yaml"
 import { freePorts } from "../../../benchmarks/harness/Ports.js"
 import { translated } from "../../../scripts/package/effect3.mjs"
+import { loopback } from "../../network/certificates.js"
 
 export const root = fileURLToPath(new URL("../../../", import.meta.url))
 export const manifestIn = (folder: string) => JSON.parse(readFileSync(join(folder, "package.json"), "utf8"))
@@ -64,7 +65,9 @@ export const buildImage = async (home: string) => {
 /** Each port of each container becomes a free port on loopback. */
 export const compose = async (home: string, image: Awaited<ReturnType<typeof buildImage>>, secret: string) => {
   const text = readFileSync(join(image.context, "compose.yaml"), "utf8").replaceAll(/\$\{\w+:\?[^}]*\}/g, secret)
-  const { services } = yaml.parse(text, { merge: true })
+  const { services } = yaml.parse(text.replaceAll("/run/secrets", home), { merge: true })
+  writeFileSync(join(home, "cert"), loopback.cert)
+  writeFileSync(join(home, "key"), loopback.key)
   const [free, taken] = [[...await freePorts(9)], {} as Record<string, number>]
   const portOf = (service: string, port: string) => taken[`${service}:${port}`] ??= free.pop()!
   return Object.keys(services).map((name) => {
@@ -96,6 +99,6 @@ export const compose = async (home: string, image: Awaited<ReturnType<typeof bui
     }
     const [url, admin] = ports.map((one: string) => `http://127.0.0.1:${portOf(name, one.split(":").at(-1)!)}`)
     const health = () => run(healthcheck.test.slice(1).map(local)).status
-    return { admin, health, start: () => run(image.command), url, volume }
+    return { admin: admin.replace("http", "https"), health, start: () => run(image.command), url, volume }
   })
 }

@@ -75,7 +75,7 @@ describe("a failure of TLS", () => {
 /** Members that give each request this answer, or fail it with this cause. */
 const simulated = (answer: () => Response | object, token?: string) =>
   connect(
-    { endpoints: ["http://a:1", "http://b:1"], timeout: "1 second", token },
+    { endpoints: ["http://a:1", "http://b:1"], timeout: "1 second", token, insecurePlainHttp: true },
     Layer.succeed(
       HttpClient.HttpClient,
       HttpClient.make((request) => {

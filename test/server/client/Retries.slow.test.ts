@@ -75,7 +75,8 @@ describe("the options of a client", () => {
       })
       const layer = Client.layerConfig({
         endpoints: Config.array(Config.string(), "SYNOD_ENDPOINTS"),
-        token: Config.redacted("SYNOD_TOKEN")
+        token: Config.redacted("SYNOD_TOKEN"),
+        insecurePlainHttp: Config.succeed(true)
       })
       const get = (endpoints: string) =>
         Client.get("k").pipe(

@@ -29,7 +29,7 @@ export const member = ({ directory, layer, ports }: Cluster, node: Name, wrap = 
     const ground = Layer.merge(
       Network.layerTcp({
         cluster: "killed",
-        secret: "killed",
+        secret: "killed-0123456789abcdef",
         node: NodeId.make(node),
         listen: addresses[node]!,
         peers: addresses

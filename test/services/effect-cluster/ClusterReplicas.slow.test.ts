@@ -29,7 +29,12 @@ const keys = Object.fromEntries(names.map((name) => [name, Pbft.generateKeys()])
 const publicKeys = Object.fromEntries(names.map((name) => [name, keys[name]!.publicKey]))
 const pbft: Algorithm = (options) => {
   const { privateKey } = keys[options.node]!
-  return Pbft.layer({ ...options, patience: 400, authentication: { _tag: "Ed25519", privateKey, publicKeys } })
+  return Pbft.layer({
+    faults: 0,
+    ...options,
+    patience: 400,
+    authentication: { _tag: "Ed25519", privateKey, publicKeys }
+  })
 }
 
 const algorithms: ReadonlyArray<readonly [string, Algorithm]> = [

@@ -175,7 +175,10 @@ describe.skipIf(process.platform === "win32")("the store of an earlier release",
     await countWith({})
     expect((await countWith({ "\ufeffSYNOD_DATA": "volume" })).result).toContain(`${resolve("data")} has a store`)
     expect(readdirSync(".")).toEqual(["data"])
-    const onPostgres = { "\ufeffSYNOD_POSTGRES_URL": "postgres://127.0.0.1/bank", SYNOD_SECRET: "shared" }
+    const onPostgres = {
+      "\ufeffSYNOD_POSTGRES_URL": "postgres://127.0.0.1/bank",
+      SYNOD_SECRET: "shared-0123456789abcdef"
+    }
     expect((await planWith(onPostgres)).result).toContain(`${resolve("data")} has a store`)
   })
 

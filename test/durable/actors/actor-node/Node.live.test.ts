@@ -23,7 +23,8 @@ describe("a node", () => {
     for (const [name, text] of Object.entries(pems)) writeFileSync(join(root, name), text)
     const tls = Object.fromEntries(Object.keys(pems).map((name) => [name, join(root, name)]))
     const peers = await addresses("a", "b", "c")
-    const nodeOf = (id: string) => start({ id, data: join(root, id), peers, join: true, secret: "shared", ...tls })
+    const nodeOf = (id: string) =>
+      start({ id, data: join(root, id), peers, join: true, secret: "shared-0123456789abcdef", ...tls })
     const [a, b, c] = [nodeOf("a"), nodeOf("b"), nodeOf("c")]
     await Promise.all([a, b, c].map((node) => node.runPromise(DurableActors.ready)))
     await expect.poll(() => b.runPromise(roster), { timeout: 60_000 }).toBe("a b c")
@@ -36,7 +37,8 @@ describe("a node", () => {
     const { port, stop, username } = await startPostgres()
     onTestFinished(() => void stop())
     const postgresUrl = `postgres://${username}@127.0.0.1:${port}/postgres`
-    const host = (cluster?: string) => start({ cluster, postgresUrl, secret: "shared", listen: "127.0.0.1:0" })
+    const host = (cluster?: string) =>
+      start({ cluster, postgresUrl, secret: "shared-0123456789abcdef", listen: "127.0.0.1:0" })
     const all = Effect.forEach([..."abcdefgh"], (id) => add(id), { concurrency: "unbounded" })
     const [first, second] = [host(), host()]
     for (const [i, node] of [first, second, first].entries()) {

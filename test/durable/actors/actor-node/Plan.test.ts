@@ -9,8 +9,8 @@ import { afterEach, vi } from "vitest"
 const plan = (given: Variables, options: ActorNode.Settings = {}) => planOf(options, given, { freshName: "pod-1" })
 const problems = (result: Plan | ActorNode.InvalidSettings) => "problems" in result ? result.problems : []
 
-const raft = { SYNOD_ID: "b", SYNOD_PEERS: "a=a.example:7000,\n b=b.example:7001", SYNOD_SECRET: "s" }
-const postgres = { SYNOD_POSTGRES_URL: "postgres://app@db.example/bank", SYNOD_SECRET: "s" }
+const raft = { SYNOD_ID: "b", SYNOD_PEERS: "a=a.example:7000,\n b=b.example:7001", SYNOD_SECRET: "s-0123456789abcdef" }
+const postgres = { SYNOD_POSTGRES_URL: "postgres://app@db.example/bank", SYNOD_SECRET: "s-0123456789abcdef" }
 
 describe("the plan of a node", () => {
   afterEach(() => void vi.unstubAllEnvs())
@@ -19,7 +19,7 @@ describe("the plan of a node", () => {
     expect(plan({})).toEqual({ id: "a", cluster: "synod", store: { _tag: "Single", data: "data" } })
     expect(plan({ ...raft, SYNOD_JOIN: "false" })).toMatchObject({
       store: { _tag: "Raft", nodes: ["a", "b"], joins: false },
-      tcp: { listen: { host: "0.0.0.0", port: 7001 }, secret: "s" }
+      tcp: { listen: { host: "0.0.0.0", port: 7001 }, secret: "s-0123456789abcdef" }
     })
     expect(plan(postgres)).toMatchObject({ id: "pod-1", tcp: { listen: { host: "0.0.0.0", port: 0 } } })
     expect(plan({ ...postgres, SYNOD_ADVERTISE: "[fd00::1]:7000" })).toMatchObject({
@@ -28,8 +28,8 @@ describe("the plan of a node", () => {
   })
 
   it("prefers an option to its variable", () => {
-    expect(plan(raft, { id: "a", secret: Redacted.make("t"), peers: { a: "127.0.0.1:1" } }))
-      .toMatchObject({ id: "a", tcp: { secret: "t", listen: { host: "127.0.0.1", port: 1 } } })
+    expect(plan(raft, { id: "a", secret: Redacted.make("t-0123456789abcdef"), peers: { a: "127.0.0.1:1" } }))
+      .toMatchObject({ id: "a", tcp: { secret: "t-0123456789abcdef", listen: { host: "127.0.0.1", port: 1 } } })
   })
 
   it("is refused for each part of the settings of a cluster, and for each empty setting", () => {
@@ -58,13 +58,14 @@ describe("the plan of a node", () => {
     [{ SYNOD_JOIN: "true" }, "SYNOD_PEERS is missing"],
     [{ SYNOD_PARTITIONS: "2000" }, "from 1 to 1024"],
     [{ SYNOD_HTTP: "8080" }, "takes host:port"],
-    [{ SYNOD_HTTP: "0.0.0.0:8080" }, "SYNOD_TOKENS or SYNOD_TOKENS_FILE is missing"]
+    [{ SYNOD_HTTP: "0.0.0.0:8080", SYNOD_INSECURE_PLAIN_HTTP: "true" }, "SYNOD_TOKENS or SYNOD_TOKENS_FILE is missing"],
+    [{ ...raft, SYNOD_SECRET: "short" }, "openssl rand -hex 32"]
   ])("is refused for %j", (given, text) => {
     expect(problems(plan(given))).toEqual([expect.stringContaining(text)])
   })
 
   it("lists all that is missing at once", () => {
-    expect(problems(plan({ SYNOD_PEERS: raft.SYNOD_PEERS, SYNOD_HTTP: "0.0.0.0:80" }))).toHaveLength(3)
+    expect(problems(plan({ SYNOD_PEERS: raft.SYNOD_PEERS, SYNOD_HTTP: "0.0.0.0:80" }))).toHaveLength(4)
   })
 
   it("finds an empty or a misspelt variable in the environment, and accepts those of Kubernetes", async () => {

@@ -130,7 +130,14 @@ describe("a setting", () => {
 
 describe("a secret", () => {
   it("keeps its bytes, and a warning that does not quote it names what surrounds it", async () => {
-    for (const secret of ["hunter\n", "\"hunter\"", " hunter", "${HUNTER}"]) {
+    for (
+      const secret of [
+        "hunter-and-gatherer\n",
+        "\"hunter-and-gatherer\"",
+        " hunter-and-gatherer",
+        "${HUNTER_AND_GATHERER}"
+      ]
+    ) {
       const { result, warnings } = await vary("SYNOD_SECRET", () => secret)
       expect(result).toMatchObject({ tcp: { secret } })
       expect(warnings).toEqual([
@@ -140,7 +147,7 @@ describe("a secret", () => {
   })
 
   it("may have any character", async () => {
-    const secret = "'a$b #c,"
+    const secret = "'a$b #c,0123456789"
     expect(await vary("SYNOD_SECRET", () => secret)).toMatchObject({ result: { tcp: { secret } }, warnings: [] })
     const tokens = `[{"name":"operator #1","token":"$TOKEN"}]`
     expect((await vary("SYNOD_TOKENS", () => tokens)).result).toMatchObject({ http: { tokens } })

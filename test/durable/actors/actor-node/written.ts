@@ -15,7 +15,7 @@ const path = (name: string) => `${homedir()}/no such folder of synod/${name}`
 const common = {
   SYNOD_ID: "Node-a",
   SYNOD_CLUSTER: "Bank",
-  SYNOD_SECRET: "shared",
+  SYNOD_SECRET: "shared-0123456789abcdef",
   SYNOD_LISTEN: "127.0.0.1:7001",
   SYNOD_PARTITIONS: "12",
   SYNOD_HTTP: "127.0.0.1:8080"
@@ -39,7 +39,15 @@ export const nodes: ReadonlyArray<Environment> = [
         .map((name) => [`SYNOD_${name}_FILE`, path(name)])
     )
   },
-  { ...member, SYNOD_ALGORITHM: "pbft", SYNOD_PBFT_KEY_FILE: path("a.key"), SYNOD_PBFT_PUBLIC_KEYS: path("keys") },
+  {
+    ...member,
+    SYNOD_PEERS: `${member.SYNOD_PEERS},c=127.0.0.1:7003,d=127.0.0.1:7004`,
+    SYNOD_ALGORITHM: "pbft",
+    SYNOD_PBFT_KEY_FILE: path("a.key"),
+    SYNOD_PBFT_PUBLIC_KEYS: path("keys"),
+    SYNOD_INSECURE_PLAIN_MESSAGES: "true",
+    SYNOD_INSECURE_PLAIN_HTTP: "true"
+  },
   {
     ...common,
     SYNOD_POSTGRES_URL: "postgres://app:pa$word@127.0.0.1/bank",
@@ -49,7 +57,7 @@ export const nodes: ReadonlyArray<Environment> = [
   },
   {
     SYNOD_ID: "Node-a",
-    SYNOD_SECRET: "shared",
+    SYNOD_SECRET: "shared-0123456789abcdef",
     SYNOD_POSTGRES_URL: "postgres://app@127.0.0.1/bank",
     SYNOD_POSTGRES_CONNECTIONS: "12",
     SYNOD_NETWORK: "postgres"

@@ -56,7 +56,8 @@ describe("access to the API for operators", () => {
 
   it("has a drawn token only on loopback and without any setting of tokens", async () => {
     const { log, run, send, token, url } = await served({})
-    expect(log).toContain(`durable actors: the inspector is at ${url}/#token=${token}`)
+    expect(String(log)).toContain(`durable actors: the inspector is at ${url}/ and its token is in `)
+    expect(String(log)).not.toContain(token)
     expect((await send("/api/session")).status).toBe(401)
     expect((await send("/api/session", undefined, { headers: { authorization: `Bearer ${token}` } })).body.canChange)
       .toBe(true)
@@ -64,6 +65,7 @@ describe("access to the API for operators", () => {
     expect(await refusal(ActorAdmin.make({}))).toMatch(/tokensFile is missing/)
     // this spelling counts as a foreign address, and keeps the test on loopback
     expect(await refusal(ActorAdmin.serve({ http: "127.1:0" }))).toMatch(/tokensFile is missing/)
+    expect(await refusal(ActorAdmin.serve({ http: "127.1:0", tokens }))).toMatch(/need TLS.*insecurePlainHttp/)
     expect(await refusal(ActorAdmin.serve({ http: new URL(url).host }))).toMatch(/^http: .* the port is in use/)
     expect(await refusal(ActorAdmin.serve({ http: "127.0.0.1:0", tokens: "" }))).toMatch(/is not a JSON array/)
     expect(await refusal(ActorAdmin.make({ tokens: `[{"name":"a","token":"short","grants":[]}]` }))).toMatch(

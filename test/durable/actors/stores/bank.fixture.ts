@@ -86,7 +86,9 @@ const store = postgres === undefined
 
 const layer = DurableActors.layer([account], { lostAfter: "1 second", timeout: "2 minutes" }).pipe(
   Layer.provide(store as Layer.Layer<ActorStore.ActorStore, unknown, Network.Network>),
-  Layer.provide(Network.layerTcp({ cluster: "bank", secret: "secret", node, listen: peers[node]!, peers }))
+  Layer.provide(
+    Network.layerTcp({ cluster: "bank", secret: "secret-0123456789abcdef", node, listen: peers[node]!, peers })
+  )
 )
 
 await Effect.runPromise(program.pipe(Effect.provide(layer), Logger.withMinimumLogLevel(LogLevel.Error)))

@@ -142,7 +142,13 @@ describe.skipIf(binaries() === undefined)("the exact views", { concurrent: false
       await reader.query("DROP SCHEMA IF EXISTS synod_actors CASCADE")
       const postgresUrl = `postgres://${server.username}@127.0.0.1:${server.port}/postgres`
       // the hosts have random names, so with few partitions one of them could get none
-      const options = { postgresUrl, secret: "shared", listen: "127.0.0.1:0", partitions: 32, ...patient }
+      const options = {
+        postgresUrl,
+        secret: "shared-0123456789abcdef",
+        listen: "127.0.0.1:0",
+        partitions: 32,
+        ...patient
+      }
       const hosts = range(2).map(() => ManagedRuntime.make(ActorNode.layer([Wallet, Shelf], options)))
       /** Each transfer is also entered on two shelves, as 1 and as -1. */
       const books = (id: string, key: number, coins: number) =>

@@ -133,7 +133,7 @@ const refused: ReadonlyArray<
     Layer.discard(Layer.provide(
       PostgresNetwork.layerConfig({
         cluster: Config.succeed("shop"),
-        secret: Config.succeed("secret"),
+        secret: Config.succeed("secret-0123456789abcdef"),
         node: Config.succeed(""),
         peers: options.nodes
       }),

@@ -29,6 +29,7 @@ const publicKeys = Object.fromEntries(names.map((name) => [name, keys[name]!.pub
 /** With three nodes no node may be Byzantine, and one may be lost. */
 const pbft: Algorithm = (options) =>
   Pbft.layer({
+    faults: 0,
     ...options,
     patience: 400,
     authentication: { _tag: "Ed25519", privateKey: keys[options.node]!.privateKey, publicKeys }

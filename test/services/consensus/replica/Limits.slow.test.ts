@@ -37,7 +37,7 @@ const algorithms: ReadonlyArray<readonly [string, Algorithm]> = [
   ["Multi-Paxos", MultiPaxos.layer],
   ["PBFT", (options) => {
     const { privateKey } = keys[options.node]!
-    return Pbft.layer({ ...options, authentication: { _tag: "Ed25519", privateKey, publicKeys } })
+    return Pbft.layer({ faults: 0, ...options, authentication: { _tag: "Ed25519", privateKey, publicKeys } })
   }]
 ]
 

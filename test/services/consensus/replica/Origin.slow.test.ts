@@ -37,6 +37,7 @@ const raft = (told: Told) => Raft.layer({ ...told, seed: told.node.charCodeAt(0)
 const multiPaxos = (told: Told) => MultiPaxos.layer({ ...told, seed: told.node.charCodeAt(0) })
 const pbft = ({ node, nodes }: Told) =>
   Pbft.layer({
+    faults: nodes.length < 4 ? 0 : undefined,
     node,
     nodes,
     seed: node.charCodeAt(0),

@@ -46,7 +46,7 @@ const layerOf = (algorithm: Algorithm, options: ReplicaOptions, engine: MemoryLo
   }
   const publicKeys = Object.fromEntries(options.nodes.map((name) => [name, keys[name]!.publicKey]))
   const { privateKey } = keys[options.node]!
-  return Pbft.layer({ ...options, authentication: { _tag: "Ed25519", privateKey, publicKeys } })
+  return Pbft.layer({ faults: 0, ...options, authentication: { _tag: "Ed25519", privateKey, publicKeys } })
 }
 
 /** Nodes that start again from their data. */

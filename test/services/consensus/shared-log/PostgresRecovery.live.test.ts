@@ -70,7 +70,7 @@ describe.skipIf(binaries() === undefined)("PostgreSQL", { concurrent: false }, (
           sql
         )
         const network = (node: string, client: PgClient) =>
-          PostgresNetwork.layer({ cluster: name, secret: "secret", node, peers: [a, b] }).pipe(
+          PostgresNetwork.layer({ cluster: name, secret: "secret-0123456789abcdef", node, peers: [a, b] }).pipe(
             Layer.provide(Layer.succeed(PgClient, client)),
             serviceOf
           )

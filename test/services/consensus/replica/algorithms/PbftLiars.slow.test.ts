@@ -23,9 +23,4 @@ describe("PBFT beside liars", { timeout: scaled(900_000) }, () => {
     const seeds = seedsTo(20)
     expect(await countForks(["a", "b", "c", "d"], seeds)).toBeGreaterThan(seeds.length / 5)
   })
-
-  it("one twin forks three nodes", async () => {
-    const seeds = seedsTo(20)
-    expect(await countForks(["a", "b", "c"], seeds)).toBe(seeds.length)
-  })
 })
