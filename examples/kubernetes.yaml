@@ -1,6 +1,7 @@
 # Three members of the key-value server `synod node`. For your own application, see kubernetes-actors.
 # The image has Node.js 20 and the command synod. First create the secrets:
-#   kubectl create secret generic synod --from-literal=secret="$(openssl rand -hex 20)" --from-file=tokens.json
+#   kubectl create secret generic synod --from-literal=secret="$(openssl rand -hex 32)" --from-file=tokens.json
+#   kubectl create secret tls synod-tls --cert=member.pem --key=member.key   # for the names that the clients use
 # A member that moves gets another address. Its name stays, and the others resolve it again at each connection.
 # The pods refuse empty volumes. For the first start, or to replace a lost volume, allow a new store for a while:
 #   kubectl patch configmap synod -p '{"data":{"SYNOD_CREATE":"true"}}'
@@ -11,6 +12,12 @@ kind: ConfigMap
 metadata: { name: synod }
 data:
   SYNOD_CREATE: "false"
+---
+apiVersion: v1
+kind: ConfigMap
+metadata: { name: synod-config }
+data:
+  node.json: '{ "tlsCertFile": "/tls/tls.crt", "tlsKeyFile": "/tls/tls.key" }'
 ---
 apiVersion: v1
 kind: Service
@@ -56,6 +63,7 @@ spec:
             - --peers=synod-0=synod-0.synod:7101,synod-1=synod-1.synod:7101,synod-2=synod-2.synod:7101
             - --http=0.0.0.0:8101
             - --data=/data/member
+            - --config=/config/node.json
           envFrom: [{ configMapRef: { name: synod } }]
           env:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
@@ -69,12 +77,19 @@ spec:
             httpGet:
               path: /health/ready
               port: 8101
+              scheme: HTTPS
               httpHeaders: [{ name: authorization, value: Bearer TOKEN-WITHOUT-GRANTS }]
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
-          volumeMounts: [{ name: data, mountPath: /data }]
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: config, mountPath: /config, readOnly: true }
+            - { name: tls, mountPath: /tls, readOnly: true }
+      volumes:
+        - { name: config, configMap: { name: synod-config } }
+        - { name: tls, secret: { secretName: synod-tls } }
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:

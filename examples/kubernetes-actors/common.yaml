@@ -1,9 +1,10 @@
 # An application of durable actors: apply this file with postgres.yaml or raft.yaml. See docs/operations/production.md.
 # The image starts the application with `node` itself, so that it gets SIGTERM. Its PATH has the command synod.
 # tokens.json gives the role backup to the token in the file backup-token. Only postgres.yaml needs postgres-url.
-#   kubectl create secret generic bank --from-literal=secret="$(openssl rand -hex 24)" --from-file=tokens.json \
+#   kubectl create secret generic bank --from-literal=secret="$(openssl rand -hex 32)" --from-file=tokens.json \
 #     --from-literal=backup-token="$(cat backup-token)" --from-literal=postgres-url="$(cat postgres-url)"
-# Tokens and states cross the network of the pods as plain text. docs/reference/settings.md has the settings for TLS.
+# The API for operators needs a certificate for the names bank, each POD.bank-members and localhost, and its authority:
+#   kubectl create secret generic bank-tls --from-file=tls.crt=node.pem --from-file=tls.key=node.key --from-file=ca.crt=ca.pem
 apiVersion: v1
 kind: Service
 metadata: { name: bank }
@@ -57,7 +58,10 @@ spec:
                   synod admin backup "bank-$(date -u +%Y%m%dT%H%M%SZ).actors"
                   find . -maxdepth 1 -name 'bank-*.actors' -mmin +1440 -delete
               env:
-                - { name: SYNOD_ENDPOINTS, value: "http://bank:8080" }
+                - { name: SYNOD_ENDPOINTS, value: "https://bank:8080" }
+                - { name: NODE_EXTRA_CA_CERTS, value: /tls/ca.crt }
                 - { name: SYNOD_TOKEN, valueFrom: { secretKeyRef: { name: bank, key: backup-token } } }
-              volumeMounts: [{ name: backups, mountPath: /backups }]
-          volumes: [{ name: backups, persistentVolumeClaim: { claimName: bank-backups } }]
+              volumeMounts: [{ name: backups, mountPath: /backups }, { name: tls, mountPath: /tls, readOnly: true }]
+          volumes:
+            - { name: backups, persistentVolumeClaim: { claimName: bank-backups } }
+            - { name: tls, secret: { secretName: bank-tls, items: [{ key: ca.crt, path: ca.crt }] } }

@@ -60,10 +60,21 @@ spec:
             - { name: SYNOD_HANDOVER_TIMEOUT, value: 45s } # with preStop, this fits the grace period
             - { name: SYNOD_HTTP, value: "0.0.0.0:8080" }
             - { name: SYNOD_TOKENS_FILE, value: /tokens/tokens.json } # a change needs no restart
+            - { name: SYNOD_TLS_CERT_FILE, value: /tls/tls.crt }
+            - { name: SYNOD_TLS_KEY_FILE, value: /tls/tls.key }
           ports: [{ containerPort: 3000 }, { containerPort: 7000 }, { containerPort: 8080 }]
-          startupProbe: { httpGet: { path: /healthz, port: 8080 }, periodSeconds: 2, failureThreshold: 300 }
-          livenessProbe: { httpGet: { path: /healthz, port: 8080 }, periodSeconds: 10, timeoutSeconds: 5 }
-          readinessProbe: { httpGet: { path: /readyz, port: 8080 }, periodSeconds: 2, timeoutSeconds: 2 }
+          startupProbe:
+            httpGet: { path: /healthz, port: 8080, scheme: HTTPS }
+            periodSeconds: 2
+            failureThreshold: 300
+          livenessProbe:
+            httpGet: { path: /healthz, port: 8080, scheme: HTTPS }
+            periodSeconds: 10
+            timeoutSeconds: 5
+          readinessProbe:
+            httpGet: { path: /readyz, port: 8080, scheme: HTTPS }
+            periodSeconds: 2
+            timeoutSeconds: 2
           # the Service needs a moment to take its traffic away
           lifecycle: { preStop: { exec: { command: [sleep, "5"] } } }
           resources: { requests: { cpu: "1", memory: 1Gi } }
@@ -71,9 +82,13 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
-          volumeMounts: [{ name: tokens, mountPath: /tokens, readOnly: true }, { name: data, mountPath: /data }]
+          volumeMounts:
+            - { name: tokens, mountPath: /tokens, readOnly: true }
+            - { name: data, mountPath: /data }
+            - { name: tls, mountPath: /tls, readOnly: true }
       volumes:
         - { name: tokens, secret: { secretName: bank, items: [{ key: tokens.json, path: tokens.json }] } }
+        - { name: tls, secret: { secretName: bank-tls } }
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:

@@ -1,6 +1,6 @@
 # Restores a backup for raft.yaml, into a new folder beside the old one.
 # 1. After a lost majority, first back up a survivor: run the Job of common.yaml with the further options
-#    --stale --endpoint http://POD.bank-members:8080. Replace each lost volume by an empty one.
+#    --stale --endpoint https://POD.bank-members:8080. Replace each lost volume by an empty one.
 # 2. kubectl scale statefulset bank --replicas=0, and wait until the pods have ended.
 # 3. In the ConfigMap, set SYNOD_JOIN to "true", SYNOD_DATA to a new folder such as /data/restored, and
 #    SYNOD_CLUSTER to a new name such as bank-2.
