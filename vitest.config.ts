@@ -1,5 +1,4 @@
 import { availableParallelism } from "node:os"
-import { fileURLToPath } from "node:url"
 import { setFlagsFromString } from "node:v8"
 import { defineConfig } from "vitest/config"
 import { compiledFiles, compiledSource } from "./test/compiled.js"
@@ -23,9 +22,6 @@ for (const flag of flags) setFlagsFromString(flag)
 
 // Node.js would read these certificates at the start of each process, and the tests reach only the loopback interface
 delete process.env["NODE_EXTRA_CA_CERTS"]
-
-// nodes keep their generated secrets there, and otherwise in the home folder
-process.env["XDG_STATE_HOME"] = fileURLToPath(new URL("build/state", import.meta.url))
 
 /** Tests on virtual time only compute. */
 const virtual = { pool: "threads", sequence: { groupOrder: 0, concurrent: true } } as const

@@ -1,7 +1,11 @@
 /** Runs before each test file. */
 import { addEqualityTesters, afterEach } from "@effect/vitest"
 import * as FastCheck from "effect/FastCheck"
+import { fileURLToPath } from "node:url"
 import { scaled } from "./scale.js"
+
+// nodes keep their generated secrets there, and otherwise in the home folder
+process.env["XDG_STATE_HOME"] = fileURLToPath(new URL("../build/state", import.meta.url))
 
 // assertions compare values of Effect by content
 addEqualityTesters()
