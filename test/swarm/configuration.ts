@@ -11,6 +11,9 @@ const tempos = [100, 100, 100, 200, 200, 300, 300, 300, 1_000, 2_000]
 
 const sizes = [1, 2, 3, 3, 3, 3, 4, 4, 5]
 
+/** A new cluster of two or three is refused. */
+const sizesOfPbft = sizes.map((size) => size === 2 || size === 3 ? 4 : size)
+
 export const names = "abcdefghijklmnopqrstuvwxyz".split("")
 
 /** The nodes whose addresses the clients know from the start. The operator keeps one of them as a member. */
@@ -21,7 +24,7 @@ export const knownNames = ({ allows, configuration: { nodes } }: Run): ReadonlyA
 export const drawShape = (draws: Draws, foundation: Foundation): Configuration => ({
   foundation: foundation.name,
   state: draws.pick(foundation.states),
-  nodes: names.slice(0, draws.pick(sizes)),
+  nodes: names.slice(0, draws.pick(foundation.name === "pbft" ? sizesOfPbft : sizes)),
   tempo: draws.pick(tempos),
   options: {}
 })

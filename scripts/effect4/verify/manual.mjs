@@ -57,6 +57,7 @@ const runBank = async (application, data, ports) => {
     start(process.execPath, [program], data, {
       SYNOD_PEERS,
       SYNOD_ID: name,
+      XDG_STATE_HOME: data,
       SYNOD_DATA: `data-${name}`
     })
   )

@@ -149,6 +149,7 @@ export class Visitors {
       return Client.make({
         endpoints: known.map(this.way.originOf),
         token: this.hasTokens ? secrets[holder] : undefined,
+        insecurePlainHttp: true,
         timeout: draws.size(4, 40) * tempo
       }).pipe(Effect.provideService(HttpClient.HttpClient, http), Effect.orDie)
     })

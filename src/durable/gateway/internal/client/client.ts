@@ -8,6 +8,7 @@ import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { Exposed } from "../../../../actor/declare/internal/exposed.js"
 import type { Tagged } from "../../../../actor/declare/internal/messages.js"
+import { isExposed } from "../../../../core/internal/exposure.js"
 import * as Callers from "../../../../edition/Callers.js"
 import * as Requests from "../../../../edition/Requests.js"
 import { sliding } from "../../../../edition/Streams.js"
@@ -62,6 +63,7 @@ const makeDialers = (options: Options, world: World, status: Cell<Status>) =>
     }
     const Class: Options["WebSocket"] = options.WebSocket ?? Reflect.get(globalThis, "WebSocket")
     const isReal = (world.socket ?? world.http) === undefined
+    if (isReal && options.token !== undefined && options.insecurePlainHttp !== true) urls.forEach(refuseExposed)
     const socket = isReal ? Class && ((url: string) => webSocket(Class, url)) : world.socket
     const [scope, now] = [yield* Effect.scope, yield* Durations.makeStopwatch]
     let isClosed = false
@@ -103,7 +105,7 @@ const makeDialers = (options: Options, world: World, status: Cell<Status>) =>
 
 export const makeClient = (options: Options, world: World = {}): Effect.Effect<Client, never, Scope> =>
   Effect.gen(function*() {
-    checkOptions("a client", options, ["url", "token", "timeout", "WebSocket", "fetch"])
+    checkOptions("a client", options, ["url", "token", "timeout", "WebSocket", "fetch", "insecurePlainHttp"])
     const { newKey = randomKey, newName = randomKey } = world
     const [status, newReaders, lanes] = [new Cell<Status>("Idle"), new NewReaders(), new Lanes(newName)]
     const dialers = yield* makeDialers(options, world, status)
@@ -185,6 +187,15 @@ const tokenOf = ({ token }: Options): Gateways["token"] => (refresh) =>
         ? Effect.succeed(text || undefined)
         : Effect.die(new TypeError(`a token must be a string, got ${typeof text}`))
   }))
+
+/** A relative url is that of the page, which has chosen its own protection. */
+const refuseExposed = (url: string): void => {
+  if (!/^(http|ws):\/\/[^/]/i.test(url) || !isExposed(new URL(url))) return
+  throw new TypeError(
+    "the token of a client would travel as plain text: use https://. Through a proxy or in a mesh that encrypts, " +
+      "set the option insecurePlainHttp"
+  )
+}
 
 /** It runs on first use, so that a server can load the modules of a page. */
 const absolute = (url: string): string => {

@@ -29,6 +29,8 @@ export interface Options {
   readonly token?:
     | Token
     | ((options: { readonly refresh: boolean }) => Token | PromiseLike<Token> | Effect.Effect<Token, unknown>)
+  /** Allows a token with `http://` beyond loopback, through a proxy or in a mesh that encrypts. */
+  readonly insecurePlainHttp?: boolean | undefined
   /** The time for a call with all its attempts. Defaults to 30 seconds. */
   readonly timeout?: Duration.DurationInput | undefined
   /** Defaults to the global class. Without one, or if a socket does not open, the client uses plain HTTP. */
