@@ -5,6 +5,7 @@ import { hostname } from "node:os"
 import { resolve } from "node:path"
 import process from "node:process"
 import { checkUntestedEffect } from "../../../actor/internal/untestedEffect.js"
+import * as NodeId from "../../../core/NodeId.js"
 import { problemsOfEnvFiles } from "../../input/envFiles.js"
 import { harnessedNode, outsideOfBenchmark } from "../harnessed.js"
 import { simulatedNode } from "../simulated.js"
@@ -19,6 +20,7 @@ import {
 import { unfinishedRestoreIn } from "../unfinishedRestore.js"
 import { banOf, banOfDefaultFolder, type Situation } from "./ban.js"
 import { isReadByCaller, noHosts, noStoreIn, problemsOfOptions, withFreePort } from "./caller.js"
+import { problemsOfNewPbft } from "./newCluster.js"
 import { type Database, databaseOf, type Plan, planOf, sentenceOf } from "./plan.js"
 import { defaultFolder } from "./project.js"
 import { InvalidSettings, type Name, names, type Settings, variableOf, type Variables, variables } from "./settings.js"
@@ -47,6 +49,13 @@ export const choosePlan = <E>(
       ? yield* realPlan(placed, chooseSchema, { hasOwnNetwork, hasOwnStorage, isCaller: false })
       : planOf(options, {}, { simulated: simulated.name, peers: simulated.peers, joins: simulated.joins })
     if (plan instanceof InvalidSettings) return yield* plan
+    if (simulated !== undefined && plan.algorithm === "pbft" && plan.store._tag === "Raft") {
+      // a test has keys of its own, so its cluster needs no name
+      const journals = simulated.storage.journals?.(NodeId.make(plan.id), []) ?? Effect.succeed([])
+      if ((yield* Effect.orElseSucceed(journals, () => undefined))?.length === 0) {
+        yield* refuse(problemsOfNewPbft(plan.store.nodes.length, undefined))
+      }
+    }
     const place = simulated !== undefined ? "the test's memory" : hasOwnStorage ? "the option storage" : undefined
     const isNew = plan.isNew === true ? "; it finds no store there" : ""
     yield* Effect.logInfo(`synod: ${sentenceOf(plan, (folder) => place ?? resolve(folder))}${isNew}`)
@@ -105,6 +114,11 @@ const realPlan = <E>(
       : store._tag === "Postgres"
       ? yield* chooseSchema(choice, guarded, store)
       : inFolder(choice, guarded, store, (options.data ?? reading.texts.data) === undefined)
+    if (plan.algorithm === "pbft" && store._tag === "Raft" && plan.isNew === true) {
+      const isNamed = (options.cluster ?? reading.texts.cluster) !== undefined
+      const problems = problemsOfNewPbft(store.nodes.length, isNamed ? undefined : "SYNOD_CLUSTER")
+      for (const problem of problems) choice.problems.push(problem)
+    }
     yield* refuse(choice.problems)
     if (isCaller && plan.store._tag === "Postgres" && !plan.foundActors) return yield* refusal([noStoreIn(plan.store)])
     for (const warning of reading.warnings) yield* Effect.logWarning(`synod: ${warning}`)
