@@ -11,10 +11,11 @@ FROM node:22-slim
 WORKDIR /app
 COPY --from=build /build/node_modules node_modules
 COPY --from=build /build/dist dist
-# The node keeps its data in /app/data. A new volume there gets the owner of this folder.
+# A new volume at /app/data gets the owner of this folder.
 RUN mkdir data
 RUN chown node data
 USER node
 ENV HOST=0.0.0.0
+ENV SYNOD_DATA=/app/data
 # Without npm or a shell in between, the server itself receives SIGTERM.
 CMD ["node", "dist/server.mjs"]
