@@ -65,7 +65,10 @@ export const buildImage = async (home: string) => {
 /** Each port of each container becomes a free port on loopback. */
 export const compose = async (home: string, image: Awaited<ReturnType<typeof buildImage>>, secret: string) => {
   const text = readFileSync(join(image.context, "compose.yaml"), "utf8").replaceAll(/\$\{\w+:\?[^}]*\}/g, secret)
-  const { services } = yaml.parse(text.replaceAll("/run/secrets", home), { merge: true })
+  const { services } = yaml.parse(
+    text.replaceAll("/run/secrets", home).replace("${SYNOD_CREATE:-false}", "'true'"),
+    { merge: true }
+  )
   writeFileSync(join(home, "cert"), loopback.cert)
   writeFileSync(join(home, "key"), loopback.key)
   const [free, taken] = [[...await freePorts(9)], {} as Record<string, number>]
@@ -82,6 +85,7 @@ export const compose = async (home: string, image: Awaited<ReturnType<typeof bui
     const env = {
       ...Object.fromEntries(Object.entries(given).map(([key, value]) => [key, local(value)])),
       HOST: "127.0.0.1",
+      SYNOD_DATA: join(home, name, given["SYNOD_DATA"]!),
       PORT: String(portOf(name, given["PORT"]!)),
       PATH: process.env["PATH"]
     }
