@@ -26,7 +26,8 @@ export const refusals = [
   "KeyReused",
   "Unsupported",
   "Deadlock",
-  "Paused"
+  "Paused",
+  "AnswerExpired"
 ] as const
 
 /**
@@ -42,6 +43,7 @@ export const refusals = [
  *   also: later messages of its sender have passed the dead letter.
  * - `Deadlock`: the actor waits, directly or through others, for the step that has made this call.
  * - `Paused`: an operator has paused the actor.
+ * - `AnswerExpired`: an earlier call with this key was executed, and its answer is no longer stored.
  *
  * @since 0.3.0
  * @category errors
@@ -57,7 +59,7 @@ export class Refused extends Data.TaggedError("Refused")<{
   })
 
   override get message(): string {
-    return `${this.detail}; the message was not executed`
+    return `${this.detail}; the message was not executed${this.reason === "AnswerExpired" ? " again" : ""}`
   }
 }
 

@@ -1,6 +1,7 @@
 /** The actions of `synod actors` that change actors. */
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
+import { generatedKey } from "../../../actor/declare/internal/generatedKeys.js"
 import type { Input } from "../../../cluster/contract/actors/api.js"
 import { readText } from "../../../cluster/input/files.js"
 import { shellWord } from "../../../cluster/input/shellWord.js"
@@ -30,7 +31,7 @@ export const ask = remote("send a message, and print the answer; JSON has its fi
   key: maybe("idempotency-key", "a message with the same key is executed only once; defaults to a new key")
 }, (api, { fields, id, json, key: given, tag, type }) =>
   Effect.gen(function*() {
-    const key = given ?? `operator-${(yield* Random.next).toString(36).slice(2)}`
+    const key = given ?? generatedKey((yield* Random.next).toString(36).slice(2))
     const answer = yield* Effect.catchTag(
       api.call("ask", { type, id, tag, json: yield* jsonOf(fields), key }),
       "Undecided",

@@ -30,7 +30,8 @@ export const EditState = ({ actor: { id, revision, state, type } }: { actor: Des
   )
 }
 
-const newKey = () => `inspector-${crypto.getRandomValues(new BigUint64Array(2)).join("-")}`
+/** A key with this beginning counts as generated, and expires wholly: see `generatedKeys.ts`. */
+const newKey = () => `synod-auto-${crypto.getRandomValues(new BigUint64Array(2)).join("-")}`
 
 /** A message keeps its key until it has an answer, so a second attempt after an error takes effect at most once. */
 export const SendMessage = (

@@ -9,6 +9,7 @@
  */
 import * as Effect from "effect/Effect"
 import type { AnyRequest, Tagged } from "../../../actor/Actor.js"
+import { keyOfEntityRequest } from "../../../actor/declare/internal/generatedKeys.js"
 import { isRequest } from "../../../actor/internal/DeclaredFailures.js"
 import { safe } from "../../../core/internal/safeText.js"
 import * as Durations from "../../../edition/time/Durations.js"
@@ -18,7 +19,7 @@ const pauseMillis = 500
 
 const isPassing = (error: unknown): error is Error =>
   error instanceof DurableActor.OutcomeUnknown ||
-  (error instanceof DurableActor.Refused && error.reason !== "TooLarge" && error.reason !== "KeyReused")
+  (error instanceof DurableActor.Refused && !["TooLarge", "KeyReused", "AnswerExpired"].includes(error.reason))
 
 /** These do not belong to the declared errors of a request. */
 const isUndeclared = (error: unknown): boolean =>
@@ -30,7 +31,7 @@ export const execute = (
   requestId: bigint
 ): Effect.Effect<unknown, unknown> =>
   Effect.gen(function*() {
-    const options = { key: `entity request ${requestId}` }
+    const options = { key: keyOfEntityRequest(requestId) }
     const call: Effect.Effect<unknown, unknown> = isRequest(message)
       ? DurableActor.ask(ref, message as Tagged & AnyRequest, options)
       : DurableActor.tell(ref, message, options)

@@ -1,5 +1,6 @@
 /** The errors of calls to durable actors. `DurableActor` exports them. */
 import * as Data from "effect/Data"
+import { Refused } from "../../../actor/declare/internal/errors.js"
 
 export { EventsLost, refusals, Refused, StepFailed } from "../../../actor/declare/internal/errors.js"
 
@@ -62,6 +63,17 @@ export class OperationRefused extends Data.TaggedError("OperationRefused")<{
 /** The detail of `KeyReused` for a key whose message has become a dead letter. */
 export const deadLetterOf = (tag: string): string =>
   `the key belongs to an earlier ${tag}, a dead letter that \`resend\` may have executed`
+
+/** The refusal of a repetition that needs an answer which has expired. */
+export const answerExpired = (what: string, hasFailed: boolean): Refused =>
+  new Refused({
+    reason: "AnswerExpired",
+    detail: hasFailed
+      ? `the first ${what} with this key has ended with a declared failure, which is no longer stored. ` +
+        "To try it again, give it a new key"
+      : `the first ${what} with this key has taken effect, and its answer is no longer stored. ` +
+        "Treat it as done, and read the actor if you need the result"
+  })
 
 export { briefOf, textOf } from "./errorTexts.js"
 

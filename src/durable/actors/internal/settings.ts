@@ -12,7 +12,10 @@ import type { ActorStoreService } from "./stores/types.js"
 export interface Options {
   /** The deadline of a call. Defaults to 15 seconds. */
   readonly timeout?: Duration.DurationInput | undefined
-  /** Minimum time for which the answer to a message with a `key` is kept. Defaults to 24 hours. */
+  /**
+   * The time after which a `key` is forgotten, so that a repetition is executed again. By default only its answer expires, after 24
+   * hours, and the key stays until its actor is purged.
+   */
   readonly keyLifetime?: Duration.DurationInput | undefined
   /** A host that is silent for this time loses its partitions. Defaults to 2.5 seconds. */
   readonly lostAfter?: Duration.DurationInput | undefined
@@ -124,6 +127,8 @@ const clusterStopTimeout = 20_000
 export type Settings = Readonly<typeof durations & typeof counts> & {
   /** Replaces `handoverTimeout` at a node that stops beside other hosts. */
   readonly clusterStopTimeout: number
+  /** True if a key of the application leaves a mark when its answer expires. */
+  readonly remembersKeys: boolean
   readonly tracing: boolean
   readonly release?: string | undefined
 }
@@ -150,7 +155,11 @@ export const settingsOf = (options: Options): Settings => {
     throw new RangeError("durable actors: transactionTimeout must be finite, because it ends deadlocks")
   }
   const isDefault = options.handoverTimeout === undefined
-  return { ...settings, clusterStopTimeout: isDefault ? clusterStopTimeout : settings.handoverTimeout }
+  return {
+    ...settings,
+    clusterStopTimeout: isDefault ? clusterStopTimeout : settings.handoverTimeout,
+    remembersKeys: options.keyLifetime === undefined
+  }
 }
 
 const equalLimits = [

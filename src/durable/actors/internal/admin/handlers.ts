@@ -40,6 +40,7 @@ const byReason: Partial<Record<Extract<Problem, { reason: string }>["reason"], F
   InUse: "Conflict",
   Unused: "Conflict",
   KeyReused: "Conflict",
+  AnswerExpired: "Conflict",
   Paused: "Conflict",
   Unreadable: "Conflict",
   Unsupported: "Conflict"

@@ -4,13 +4,14 @@ import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import { isGeneratedKey } from "../../../../actor/declare/internal/generatedKeys.js"
 import { withFiber } from "../../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import * as Spans from "../../../../edition/Spans.js"
 import * as Durations from "../../../../edition/time/Durations.js"
 import { OutcomeUnknown, ResultUnreadable } from "../../../../services/consensus/ReplicatedStateMachine.js"
-import { deadLetterOf, Refused, StepFailed, textOf } from "../errors.js"
+import { answerExpired, deadLetterOf, Refused, StepFailed, textOf } from "../errors.js"
 import type { Node } from "../node.js"
 import { assertListed } from "../partition/Environment.js"
 import * as records from "../rows/records.js"
@@ -39,7 +40,7 @@ export interface Target {
 export interface CallOptions {
   /**
    * Makes the call safe to repeat, from any node. The actor executes one message with this key, and answers the others
-   * like that one, for `keyLifetime`.
+   * like that one. After a day, a repetition that needs the answer is refused with `AnswerExpired`.
    */
   readonly key?: string | undefined
   /** The user for whom `ask` or `execute` calls. The handler reads it as `self.caller`. Each user has keys of their own. */
@@ -165,6 +166,9 @@ const resultOf = (
   if (outcome._tag === "Success") return mode === "ask" ? answerOf(target, "success", outcome.value) : Effect.void
   if (outcome._tag === "Failure") return Effect.flatMap(answerOf(target, "failure", outcome.value), Effect.fail)
   if (outcome._tag === "Crashed") return Effect.fail(new StepFailed({ detail: outcome.detail }))
+  if (outcome._tag === "Expired") {
+    return mode === "execute" && !outcome.hasFailed ? Effect.void : Effect.fail(answerExpired(tag, outcome.hasFailed))
+  }
   if (!target.type.has("success", tag)) return Effect.void
   return Effect.fail(new Refused({ reason: "KeyReused", detail: deadLetterOf(tag) }))
 }
@@ -225,7 +229,8 @@ export const call = (
         isDerived: given === undefined,
         layout: type.layoutOf(tag),
         stable: given === undefined ? derived?.stable : undefined,
-        minLifetime: isOwn ? undefined : origin?.minKeyLifetime
+        minLifetime: isOwn ? undefined : origin?.minKeyLifetime,
+        isGenerated: (given !== undefined && isGeneratedKey(given)) || undefined
       }
     const span = settings.tracing ? Spans.realSpan(Fibers.spanOf(fiber)) : undefined
     const trace = span && Spans.toTrace(span)

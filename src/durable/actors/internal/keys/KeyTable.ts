@@ -2,7 +2,7 @@
  * The keys of messages in one partition. A message whose key has a row gets the answer in that row.
  *
  * A key has a row of `keys` under its hash, and a row of `expiry` that begins with the age of the partition when the key
- * was made. So it expires by elapsed time, and by the present `keyLifetime`.
+ * was made. So it expires by elapsed time, and by the present `keyLifetime`. A key of the application then leaves a mark.
  *
  * A store may still have keys of Synod 0.3.0: a row of `keys` under the name, and a row of `expiry` that begins with a time of day.
  * They cannot be converted, so they run out. They count as made at the age 0, which is when a later host first served the partition.
@@ -27,6 +27,7 @@ import { noteRepeatedKey } from "../step/journal.js"
 import type { Identity } from "../step/Origin.js"
 import { readable } from "../stores/listings.js"
 import { digestOf, isSameMessage } from "./digest.js"
+import { markFor } from "./marks.js"
 import { expiryValueOf, Retention } from "./Retention.js"
 
 /** The right to execute a message with a key. Others with that key wait until it is released. */
@@ -61,29 +62,30 @@ const nameOf = (actorKey: string, { isDerived, text }: Pick<records.Key, "isDeri
   `${actorKey}/${isDerived ? "d" : "k"}${part(text)}`
 
 /** Leads a purge to the answers of an actor. Its first character begins their keys, and the others are in their rows. */
-const markOf = (actorKey: string): string => hashed(actorKey).slice(0, 9)
+const actorHashOf = (actorKey: string): string => hashed(actorKey).slice(0, 9)
 
-const hashOf = (mark: string, name: string): string => mark[0] + hashed(name).slice(1)
+const hashOf = (actorHash: string, name: string): string => actorHash[0] + hashed(name).slice(1)
 
 export const hashOfDerived = (actorKey: string, text: string): string =>
-  hashOf(markOf(actorKey), nameOf(actorKey, { isDerived: true, text }))
+  hashOf(actorHashOf(actorKey), nameOf(actorKey, { isDerived: true, text }))
 
 export const hashOfGiven = (actorKey: string, text: string): string =>
-  hashOf(markOf(actorKey), nameOf(actorKey, { isDerived: false, text }))
+  hashOf(actorHashOf(actorKey), nameOf(actorKey, { isDerived: false, text }))
 
 /**
  * A job or a send may repeat a key of the application that another caller has made, and that expires while it still needs it.
  * So it gets a copy of its own, which it retains and renews like an automatic key.
  */
-const hashOfCopy = (mark: string, name: string, origin: string | undefined): string | undefined => {
+const hashOfCopy = (actorHash: string, name: string, origin: string | undefined): string | undefined => {
   const { actor, job = actor, partition, send = job } = workIn(origin) ?? {}
-  return send === undefined ? undefined : hashOf(mark, `${name}/${partition}/${send}`)
+  return send === undefined ? undefined : hashOf(actorHash, `${name}/${partition}/${send}`)
 }
 
 const namesOf = ({ actorKey, key, origin }: Keyed) => {
-  const [name, mark] = [nameOf(actorKey, key), markOf(actorKey)]
+  const name = nameOf(actorKey, key)
+  const actorHash = actorHashOf(actorKey)
   const stable = key.stable === undefined ? name : nameOf(actorKey, { isDerived: key.isDerived, text: key.stable })
-  return { name, mark, hash: hashOf(mark, stable), copy: key.isDerived ? undefined : hashOfCopy(mark, name, origin) }
+  return { name, actorHash, hash: hashOf(actorHash, stable), copy: key.isDerived ? undefined : hashOfCopy(actorHash, name, origin) }
 }
 
 const digestOfBytes = ({ bytes }: records.Value): string =>
@@ -118,13 +120,19 @@ const postponementOf = (
   return [expiry, { table: "keys", key: hash, value: records.keyRow.encode({ ...row, second }) }]
 }
 
+/** Returns the write that turns an expired row into a mark, or undefined if it leaves none. */
+const markingOf = (hash: string, value: Uint8Array): ReadonlyArray<Row> | undefined => {
+  const [mark] = readable(() => markFor(records.keyRow.decode(value)))
+  return mark && [{ table: "keys", key: hash, value: records.keyRow.encode(mark) }]
+}
+
 export class KeyTable {
   private readonly retention: Retention
   private readonly byAge: Cursor
   private readonly byTime: Cursor
 
   constructor(private readonly epoch: Epoch, private readonly locks: RowLocks, expiry: DueRows) {
-    const { keyLifetime } = epoch.env.settings
+    const { keyLifetime, remembersKeys } = epoch.env.settings
     /** `prolong` gets the row of the key. It returns the writes that replace its removal, or undefined. */
     const expire = (
       key: string,
@@ -154,7 +162,8 @@ export class KeyTable {
       onDue: ([key, value], onEnd) => {
         const hash = key.slice(secondDigits)
         const [terms] = value.length === 0 ? [] : readable(() => records.expiryTermsRow.decode(value))
-        if (terms === undefined) return expire(key, hash, onEnd)
+        const toMark = remembersKeys ? (row: Uint8Array) => markingOf(hash, row) : undefined
+        if (terms === undefined) return expire(key, hash, onEnd, toMark)
         const until = (second: number, next: records.ExpiryTerms) => (row: Uint8Array) =>
           postponementOf(key, row, second, records.expiryTermsRow.encode({ ...next, keyLifetime }))
         if (terms.keyLifetime > keyLifetime) {
@@ -163,7 +172,7 @@ export class KeyTable {
         }
         retention.review(
           terms,
-          (next) => expire(key, hash, onEnd, next && until(this.secondOf(next.minLifetime), next))
+          (next) => expire(key, hash, onEnd, next === undefined ? toMark : until(this.secondOf(next.minLifetime), next))
         )
       }
     })
@@ -191,14 +200,14 @@ export class KeyTable {
   /** Answers a message whose key is known, and otherwise passes it on. The read of the key ends at the deadline. */
   admit(call: KeyedCall, onNew: (reservation: Reservation) => void, onExpired: () => void): void {
     const { epoch } = this
-    const { copy, hash, mark, name } = namesOf(call)
+    const { actorHash, copy, hash, name } = namesOf(call)
     const rows = () => [hash, this.byTime.isEmpty ? undefined : name, copy]
     this.locks.hold(
       { table: "keys", name: hash, keys: rows, expiry: { at: call.deadline, onExpired } },
       ([original, namedRow, copiedRow], release) => {
         const hashedRow = copiedRow ?? original
         if (hashedRow === undefined && namedRow === undefined) {
-          return onNew(this.reserve(call, { name, mark, hash }, release))
+          return onNew(this.reserve(call, { name, actorHash, hash }, release))
         }
         this.renew(call, { copy, hash }, hashedRow, release)
         const first = Effect.suspend(() =>
@@ -244,14 +253,21 @@ export class KeyTable {
 
   /** Returns the rows in which `lookUp` finds this outcome. */
   rowsOf(call: Keyed, outcome: Uint8Array): ReadonlyArray<Row> {
-    return this.newRows(call, namesOf(call).hash, { digest: nothing, format: undefined, actor: undefined, outcome })
+    return this.newRows(call, namesOf(call).hash, { digest: nothing, format: undefined, outcome })
   }
 
   private newRows({ key, origin }: Keyed, hash: string, row: Omit<records.KeyRow, "second">): ReadonlyArray<Row> {
     const { actor, digest, format, outcome } = row
     this.retention.onNewKey(origin)
     const second = this.secondOf(key.minLifetime)
-    const value = records.keyRow.encode({ digest, format, actor, second: key.isDerived ? second : undefined, outcome })
+    const value = records.keyRow.encode({
+      digest,
+      format,
+      actor,
+      second: key.isDerived ? second : undefined,
+      isTemporary: key.isGenerated,
+      outcome
+    })
     return [
       { table: "keys", key: hash, value },
       { table: "expiry", key: boundOfSecond(second) + hash, value: expiryValueOf(this.epoch, key, origin) }
@@ -291,7 +307,7 @@ export class KeyTable {
   ): ReadonlyArray<Row> {
     const [row] = readable(() => records.keyRow.decode(value))
     const second = this.secondOf(minLifetime)
-    if (row === undefined || second - (row.second ?? -Infinity) < renewalSeconds) return []
+    if (row === undefined || row.isMark === true || second - (row.second ?? -Infinity) < renewalSeconds) return []
     if (row.second === undefined && !this.epoch.env.capacity.take(2 * value.length + ofExpiry.length)) return []
     return [
       ...row.second === undefined ? [] : [removal("expiry", boundOfSecond(row.second) + hash)],
@@ -325,14 +341,14 @@ export class KeyTable {
 
   private reserve(
     call: KeyedCall,
-    { hash, mark, name }: Record<"hash" | "mark" | "name", string>,
+    { actorHash, hash, name }: Record<"actorHash" | "hash" | "name", string>,
     release: () => void
   ): Reservation {
     const { key, message, type } = call
     let digest: Uint8Array = nothing
     const rowsFor = (outcome: Uint8Array, isDeadLetter: boolean): ReadonlyArray<Row> => {
       const format = formatOf(outcome) === undefined ? type.format : undefined
-      const actor = format === undefined ? mark.slice(1) : undefined
+      const actor = format === undefined || !key.isDerived ? actorHash.slice(1) : undefined
       return this.newRows(call, hash, { digest, format, actor, outcome: isDeadLetter ? deadLettered() : outcome })
     }
     return {
@@ -347,17 +363,16 @@ export class KeyTable {
     }
   }
 
-  /** Erases the answer in a row, if it is one of this actor. The key stays, so its message is never executed again. */
+  /** Purges a row, if it is one of this actor. A mark goes. Any other key loses its answer, and goes when it expires. */
   eraseAnswer(actorKey: string, key: string, seen: Uint8Array): Effect.Effect<void> {
     const { epoch } = this
-    const rest = (value: Uint8Array | undefined) => readable(() => value && withoutAnswer(actorKey, key, value))[0]
-    return rest(seen) === undefined ? Effect.void : Effect.async((resume) => {
+    const writesFor = (value: Uint8Array | undefined) => readable(() => value && purgeOf(actorKey, key, value))[0]
+    return writesFor(seen) === undefined ? Effect.void : Effect.async((resume) => {
       const onClose = () => resume(Effect.interrupt)
       if (!epoch.isOpen) return onClose()
       epoch.onClose.add(onClose)
       this.locks.hold({ table: "keys", name: key, keys: () => [key] }, ([present], release) => {
-        const value = rest(present)
-        epoch.step({ writes: value === undefined ? [] : [{ table: "keys", key, value }], onCommitted: release })
+        epoch.step({ writes: writesFor(present) ?? [], onCommitted: release })
         epoch.onClose.delete(onClose)
         resume(Effect.void)
       })
@@ -380,18 +395,20 @@ export class KeyTable {
 }
 
 /** Returns what the rows of an actor's keys begin with. Rows of other actors may begin so too. */
-export const keyPrefixesOf = (actorKey: string): ReadonlyArray<string> => [markOf(actorKey)[0]!, `${actorKey}/`]
+export const keyPrefixesOf = (actorKey: string): ReadonlyArray<string> => [actorHashOf(actorKey)[0]!, `${actorKey}/`]
 
-const withoutAnswer = (actorKey: string, key: string, value: Uint8Array): Uint8Array | undefined => {
+const purgeOf = (actorKey: string, key: string, value: Uint8Array): ReadonlyArray<Row> | undefined => {
+  const write = (rest: Uint8Array | undefined): ReadonlyArray<Row> => [{ table: "keys", key, value: rest }]
   if (value[0] === 1) {
     const row = records.namedKeyRow.decode(value)
     const isOwn = key.startsWith(`${actorKey}/`) && formatOf(row.outcome) !== undefined
-    return isOwn ? records.namedKeyRow.encode({ ...row, outcome: erased() }) : undefined
+    return isOwn ? write(records.namedKeyRow.encode({ ...row, outcome: erased() })) : undefined
   }
   const { actor, ...row } = records.keyRow.decode(value)
-  return actor === markOf(actorKey).slice(1)
-    ? records.keyRow.encode({ ...row, format: formatOf(row.outcome), outcome: erased() })
-    : undefined
+  if (actor !== actorHashOf(actorKey).slice(1)) return undefined
+  if (row.isMark === true) return write(undefined)
+  const format = formatOf(row.outcome)
+  return write(records.keyRow.encode({ ...row, ...format !== undefined && { format, outcome: erased() }, isTemporary: true }))
 }
 
 /** Whether the message itself is what this node cannot read. */

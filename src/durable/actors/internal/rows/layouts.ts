@@ -74,8 +74,15 @@ export const actor = { type: Text, id: Text }
 /** A key that a handler's call got by itself is `isDerived`. `layout` names the Schema of the message. */
 export const key = { text: Text, isDerived: Flag, layout: Text }
 
-/** `stable` replaces a derived `text` that depends on the bytes of an earlier message. The `text` still finds a `namedKeyRow`. */
-export const Key = Struct({ ...key, stable: optional(Text), minLifetime: optional(Num) })
+/** Stored transactions contain it. One byte says which optional fields follow, so it can have eight of those. */
+export const Key = Struct({
+  ...key,
+  /** Replaces a derived `text` that depends on the bytes of an earlier message. The `text` still finds a `namedKeyRow`. */
+  stable: optional(Text),
+  minLifetime: optional(Num),
+  /** True if Synod has made the key up for a caller from outside. */
+  isGenerated: optional(Flag)
+})
 export type Key = typeof Key.Type
 
 export const Trace = Struct({ traceId: Text, spanId: Text })

@@ -128,7 +128,7 @@ export type Body =
   | typeof CoordinatorBody.Type
 export type BodyOf<Tag> = Extract<Body, { readonly _tag: Tag }>
 const isLaterCall = ({ caller, isView, key }: BodyOf<"Message">): boolean =>
-  (caller ?? isView ?? key?.stable ?? key?.minLifetime) !== undefined
+  (caller ?? isView ?? key?.stable ?? key?.minLifetime ?? key?.isGenerated) !== undefined
 const layoutOfBody = (one: Body): number => {
   switch (one._tag) {
     case "Message":
@@ -191,7 +191,9 @@ const LaterOutcome = Union(
     isSettled: Flag
   }),
   /** The digests of the actors that were named up to the serial `last`. They are undefined if the owner has dropped some. */
-  TaggedStruct("Rechecks", { ring: Text, last: Num, actors: UndefinedOr(List(Text)) })
+  TaggedStruct("Rechecks", { ring: Text, last: Num, actors: UndefinedOr(List(Text)) }),
+  /** Stands for the answer of a key that has become a mark. That of a transaction has a hash of its `parts`. */
+  TaggedStruct("Expired", { hasFailed: Flag, parts: UndefinedOr(Text) })
 )
 export type Outcome = (typeof Outcome.Type | typeof LaterOutcome.Type | Transacted) & { readonly isKeyUnused?: boolean }
 export type Refusal = Extract<Outcome, { readonly _tag: "Refused" }>["reason"]
@@ -199,7 +201,7 @@ const isLaterOutcome = (one: Outcome): boolean =>
   one._tag === "Refused"
     ? !refusals.some((reason) => reason === one.reason)
     : one._tag === "Report" || one._tag === "Conflict" || one._tag === "Changes" || one._tag === "View" ||
-      one._tag === "Groups" || one._tag === "Rechecks"
+      one._tag === "Groups" || one._tag === "Rechecks" || one._tag === "Expired"
 const plainOutcome = layoutsOf<Outcome>(
   // as for `body`
   { 1: lazy(Outcome) as never, 2: lazy(LaterOutcome) as never, 4: lazy(Transacted) as never },
@@ -427,21 +429,29 @@ export interface KeyRow {
   readonly digest: Uint8Array
   /** The format of the release that has computed the digest, unless the outcome has a value of that format. */
   readonly format: string | undefined
-  /** Six bytes of the hash of its actor, if the outcome has a value. A purge finds the row by them. */
+  /** Six bytes of the hash of its actor, by which a purge finds the row. A stored row may lack them if its outcome has no value. */
   readonly actor?: string | undefined
   /** The age of the partition when an automatic key was made. It leads to its row of `expiry`. */
   readonly second: number | undefined
+  /** True if it has no row of `expiry`: see `keys/marks.ts`. */
+  readonly isMark?: boolean | undefined
+  /** True if it leaves no mark, because Synod has generated the key, or its actor was purged. */
+  readonly isTemporary?: boolean | undefined
   readonly outcome: Uint8Array
 }
+
+/** The first byte of a row says what it has. The bits of `digest` are its length. */
+const keyBits = { isMark: 1, isTemporary: 4, digest: 10, actor: 32, format: 64, second: 128 }
 
 /** A row leaves out this outcome. It has no value, so its row needs the room for a format. */
 const done = () => outcome.encode({ _tag: "Done" })
 
 const keyCodec: Codec.Codec<KeyRow> = {
-  encode: ({ actor, digest, format, outcome, second }, writer) => {
+  encode: ({ actor, digest, format, isMark, isTemporary, outcome, second }, writer) => {
     writer.u8(
-      digest.length | (actor === undefined ? 0 : 32) | (format === undefined ? 0 : 64) |
-        (second === undefined ? 0 : 128)
+      digest.length | (isMark === true ? keyBits.isMark : 0) | (isTemporary === true ? keyBits.isTemporary : 0) |
+        (actor === undefined ? 0 : keyBits.actor) | (format === undefined ? 0 : keyBits.format) |
+        (second === undefined ? 0 : keyBits.second)
     )
     writer.raw(digest)
     if (actor !== undefined) writer.raw(Buffer.from(actor, "base64url"))
@@ -452,10 +462,12 @@ const keyCodec: Codec.Codec<KeyRow> = {
   decode: (reader) => {
     const head = reader.u8()
     return {
-      digest: reader.raw(head & 31),
-      actor: head & 32 ? Buffer.from(reader.raw(6)).toString("base64url") : undefined,
-      format: head & 64 ? Buffer.from(reader.raw(9)).toString("base64url") : undefined,
-      second: head & 128 ? reader.varint() : undefined,
+      isMark: (head & keyBits.isMark) !== 0,
+      isTemporary: (head & keyBits.isTemporary) !== 0,
+      digest: reader.raw(head & keyBits.digest),
+      actor: head & keyBits.actor ? Buffer.from(reader.raw(6)).toString("base64url") : undefined,
+      format: head & keyBits.format ? Buffer.from(reader.raw(9)).toString("base64url") : undefined,
+      second: head & keyBits.second ? reader.varint() : undefined,
       outcome: reader.remaining === 0 ? done() : reader.raw(reader.remaining)
     }
   }

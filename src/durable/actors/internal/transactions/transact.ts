@@ -21,8 +21,9 @@ import {
   tooLarge
 } from "../calls/calls.js"
 import { warnInTransaction } from "../calls/openTransactions.js"
-import { Refused, StepFailed } from "../errors.js"
+import { answerExpired, Refused, StepFailed } from "../errors.js"
 import { digestOf, isSameMessage } from "../keys/digest.js"
+import { nameOfParts } from "../keys/marks.js"
 import type { Node } from "../node.js"
 import * as records from "../rows/records.js"
 import { actorKey, hashed, partitionOf } from "../rows/rowKeys.js"
@@ -116,6 +117,13 @@ const exchange = (
     })
   )
   return Effect.flatMap(call, (outcome) => {
+    if (outcome._tag === "Expired") {
+      return Effect.fail(
+        outcome.parts === nameOfParts(begin)
+          ? answerExpired("transaction", outcome.hasFailed)
+          : new Refused({ reason: "KeyReused", detail: reusedKey(begin.key) })
+      )
+    }
     if (outcome._tag !== "Transacted") return Effect.fail(new OutcomeUnknown({ reason: "Deadline" }))
     const parts = corrected(begin.parts, outcome.result)
     // an actor may also move to a host of the other opinion meanwhile
@@ -194,11 +202,18 @@ export const transact = (
       text !== undefined
     )
     const isDerived = text === undefined && derived !== undefined
+    const isAnonymous = text === undefined && !isDerived
     const begin = {
       _tag: "Begin",
       actorKey: home,
-      key: { text: text ?? derived?.text ?? "", isDerived, layout: "", minLifetime: origin?.minKeyLifetime },
-      isAnonymous: text === undefined && !isDerived,
+      key: {
+        text: text ?? derived?.text ?? "",
+        isDerived,
+        layout: "",
+        minLifetime: origin?.minKeyLifetime,
+        isGenerated: isAnonymous
+      },
+      isAnonymous,
       origin: origin?.ofCalls,
       fingerprints: parts.map(fingerprintOf),
       parts: parts.map(({ part }) => part)

@@ -1,0 +1,30 @@
+/**
+ * A mark is what stays of a key that the user has chosen after its answer has expired. It keeps the call from running again. It is a
+ * row of `keys` without a row of `expiry`, so nothing reads it until its key is repeated, or its actor is purged.
+ */
+import { Buffer } from "node:buffer"
+import * as records from "../rows/records.js"
+import { hashed } from "../rows/rowKeys.js"
+import type { Fingerprint } from "../rows/transactions.js"
+
+/** Returns the mark that replaces an expired row, or undefined if the row is deleted. A purge has left a `Refused` outcome. */
+export const markFor = (row: records.KeyRow): records.KeyRow | undefined => {
+  if (row.isTemporary === true || row.second !== undefined) return undefined
+  const outcome = records.outcome.decode(row.outcome)
+  const expired = (hasFailed: boolean, parts?: string) => records.outcome.encode({ _tag: "Expired", hasFailed, parts })
+  switch (outcome._tag) {
+    case "Refused":
+      return undefined
+    case "Success":
+    case "Failure":
+      return { ...row, isMark: true, format: outcome.value.format, outcome: expired(outcome._tag === "Failure") }
+    case "Transacted":
+      return { ...row, isMark: true, outcome: expired(outcome.result._tag === "Aborted", nameOfParts(outcome)) }
+    default:
+      return { ...row, isMark: true }
+  }
+}
+
+/** Returns a hash of the actors and the messages of a transaction. */
+export const nameOfParts = ({ fingerprints }: { readonly fingerprints: ReadonlyArray<Fingerprint> }): string =>
+  hashed(fingerprints.map(({ actor, digest }) => actor + Buffer.from(digest).toString("base64url")).join())

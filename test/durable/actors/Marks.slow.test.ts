@@ -1,0 +1,82 @@
+/** A key that the user has chosen outlasts its answer. */
+import { Effect } from "effect"
+import { ActorArchive, ActorStore, DurableActor } from "synod"
+import { generatedKey } from "synod/actor/declare/internal/generatedKeys"
+import { expect } from "vitest"
+import { operatorAt } from "./operations/operator.js"
+import { call, notes, outcomeOf, post, puppet, range, request, story, together } from "./stage.js"
+import { all } from "./worker.js"
+
+const slow = { lostAfter: "4 hours", timeout: "1 hour" }
+const twoDays = Effect.sleep("50 hours")
+const Bank = puppet("Bank", { fail: () => Effect.fail("no") })
+
+const execute = (words, key) =>
+  Effect.flatMap(DurableActor.ref(Bank, "x"), (ref) => DurableActor.execute(ref, request(words), { key }))
+
+const transfer = (words, options?) =>
+  DurableActor.transaction(["x", "y"].map((id) => DurableActor.part(Bank, id, request(words))), options)
+
+story("a repetition never runs after its answer has expired", function*({ host, keys }) {
+  const a = yield* host("a", [Bank], slow)
+  const [asked, told] = [call(Bank, "x", "note asked", { key: "a" }), post(Bank, "x", "note told", { key: "t" })]
+  yield* a.run(Effect.all([asked, told, outcomeOf(call(Bank, "x", "fail", { key: "f" }))]))
+  yield* Effect.all([twoDays, a.stop, a.restart()])
+  expect(yield* keys("expiry")).toEqual([])
+
+  yield* a.run(Effect.all([told, execute("note asked", "a")]))
+  expect(yield* a.run(Effect.forEach([asked, execute("fail", "f"), execute("note other", "a")], Effect.flip)))
+    .toMatchObject([
+      { reason: "AnswerExpired", detail: expect.stringContaining("has taken effect") },
+      { reason: "AnswerExpired", detail: expect.stringContaining("declared failure") },
+      { reason: "KeyReused" }
+    ])
+  expect(yield* a.run(notes(Bank, "x"))).toEqual(["asked", "told"])
+})
+
+story("a transaction is not repeated after its answers have expired", function*({ host }) {
+  const a = yield* host("a", [Bank], slow)
+  yield* Effect.zipRight(a.run(transfer("note paid", { key: "k" })), twoDays)
+  const again = (words) => a.run(outcomeOf(transfer(words, { key: "k" })))
+  expect([yield* again("note paid"), yield* again("note other")]).toEqual(["AnswerExpired", "KeyReused"])
+  expect(yield* a.run(notes(Bank, "x"))).toEqual(["paid"])
+})
+
+story("a key that Synod has generated leaves no mark", function*({ host, keys }) {
+  const a = yield* host("a", [Bank], slow)
+  yield* a.run(Effect.all([call(Bank, "x", "note paid", { key: generatedKey("17") }), transfer("note moved")]))
+  yield* twoDays
+  expect(yield* keys("keys")).toEqual([])
+})
+
+story("no key leaves a mark under a keyLifetime that the user has set", function*({ host, keys }) {
+  const a = yield* host("a", [Bank], { ...slow, keyLifetime: "24 hours" })
+  yield* Effect.zipRight(a.run(call(Bank, "x", "note paid", { key: "k" })), twoDays)
+  expect(yield* keys("keys")).toEqual([])
+})
+
+story("a purge removes the marks of its actor, and its other keys leave none", function*({ host, keys }) {
+  const a = yield* host("a", [Bank], slow)
+  const pay = (id, key) =>
+    a.run(Effect.all([call(Bank, id, "note asked", { key }), post(Bank, id, "note told", { key: `${key}!` })]))
+  yield* Effect.all([pay("x", "old"), pay("y", "old"), twoDays, pay("x", "new")])
+  yield* operatorAt(a).purge({ type: "Bank", id: "x" })
+  expect(yield* keys("keys")).toHaveLength(4)
+  yield* twoDays
+  expect(yield* keys("keys")).toHaveLength(2)
+}, { partitions: 1 })
+
+story("a mark takes at most 100 bytes in a backup", function*({ host, keys, store }) {
+  const Echo = puppet("Echo", { fail: (_, text) => Effect.fail(text) })
+  const a = yield* host("a", [Echo], slow)
+  const size = Effect.map(
+    Effect.provideService(all(ActorArchive.backupStream()), ActorStore.ActorStore, store),
+    (pieces) => pieces.reduce((sum, { length }) => sum + length, 0)
+  )
+  const long = "x".repeat(500)
+  const before = yield* size
+  yield* a.run(together(range(200), (i) => outcomeOf(call(Echo, long, `fail ${long}`, { key: `${long} ${i}` }))))
+  yield* twoDays
+  expect(yield* keys("keys")).toHaveLength(200)
+  expect(((yield* size) - before) / 200).toBeLessThanOrEqual(100)
+})
