@@ -1,8 +1,9 @@
 import { Effect, Schedule, Schema } from "effect"
 import { Actor, DurableActor, DurableActors } from "synod"
+import { isCountsKey } from "synod/durable/actors/internal/rows/rowKeys"
 import { describe, expect } from "vitest"
 import { ask } from "./bank.js"
-import { call, deadLetters, message, notes, outcomeOf, post, puppet, story, work } from "./stage.js"
+import { call, deadLetters, message, notes, outcomeOf, post, puppet, range, story, work } from "./stage.js"
 
 const Bank = puppet("Bank", { slow: (_, text) => Effect.as(Effect.sleep(1_500), text) })
 const starts = { handler: (script) => script, job: (script) => `run ${script}` }
@@ -30,7 +31,7 @@ for (const [place, start] of Object.entries(starts)) {
     const Shop = puppet("Shop", { run, pay: () => call(Bank, "x", "note paid") })
     const a = yield* host("a", [Shop, Bank], { sessionLifetime: 10_000, lostAfter: 20_000 })
     yield* a.run(Effect.all([call(Shop, "x", start("pay")), call(Bank, "x", "note own", { key: "k" })]))
-    expect(yield* Effect.delay(keys("keys"), 60_000)).toHaveLength(2)
+    expect(yield* Effect.delay(keys("keys"), 60_000)).toHaveLength(place === "job" ? 3 : 2) // a job has counts too
     yield* Effect.sleep(60_000)
     expect([(yield* keys("keys")).length, (yield* keys("expiry")).length]).toEqual([1, 1])
     yield* a.run(call(Bank, "x", "note own", { key: "k" }))
@@ -69,8 +70,9 @@ describe("a call has its effect once", () => {
   /** Runs an effect, and then crashes this many times. */
   const crashing = (times, effect) => () => Effect.tap(effect(), () => times-- > 0 ? Effect.die("later") : Effect.void)
 
-  story("if onWake makes it and is tried again", function*({ host }) {
-    const Shop = puppet("Shop", { wake: crashing(5, () => deposit) }, { onWake: () => message("wake") })
+  story("if onWake makes it with a key and is tried again", function*({ host }) {
+    const pay = () => Effect.orDie(call(Bank, "x", "note paid", { key: "k" }))
+    const Shop = puppet("Shop", { wake: crashing(5, pay) }, { onWake: () => message("wake") })
     const a = yield* host("a", [Shop, Bank])
     yield* Effect.zipRight(a.run(notes(Shop, "x")), Effect.sleep(8_000))
     expect(yield* a.run(Effect.all([notes(Shop, "x"), notes(Bank, "x")]))).toEqual([["paid"], ["paid"]])
@@ -163,9 +165,21 @@ describe("the key of a job's call", () => {
       const Shop = shopOf(Schedule.recurs(0), () => Effect.all([many, later, Effect.never]))
       const a = yield* host("a", [Shop, Bank], { ...slow, jobTimeout: "9 days" })
       yield* Effect.zipRight(a.run(call(Shop, "x", "run pay")), Effect.sleep("51 hours"))
-      expect(yield* keys("keys")).toHaveLength(kind === "waits" ? kept : kept + 1)
+      const ofCalls = (yield* keys("keys")).filter((key) => !isCountsKey(key))
+      expect(ofCalls).toHaveLength(kind === "waits" ? kept : kept + 1)
     })
   }
+
+  story("is missed by the next attempt if an endless one has lost it", function*({ host }) {
+    const many = Effect.forEach(range(270), (i) => call(Bank, "x", `note ${i}`), { concurrency: 90 })
+    const later = Effect.all([Effect.delay(call(Bank, "x", "note late"), "40 hours"), Effect.sleep("11 hours")])
+    const afterCall = (attempt) => attempt === 1 ? Effect.all([many, later, Effect.fail("down")]) : many
+    const Shop = shopOf(Schedule.recurs(1), afterCall)
+    const a = yield* host("a", [Shop, Bank], { ...slow, jobTimeout: "9 days" })
+    yield* Effect.zipRight(a.run(call(Shop, "x", "run pay")), Effect.sleep("55 hours"))
+    expect(yield* a.run(notes(Bank, "x"))).toHaveLength(272)
+    expect(yield* a.run(deadLetters)).toMatchObject([{ cause: expect.stringContaining("has not repeated") }])
+  })
 })
 
 for (const [place, start] of Object.entries(starts)) {
@@ -197,12 +211,16 @@ for (const [place, start] of Object.entries(starts)) {
 
 story("a call that one run retries in vain does not shift the keys of later calls", function*({ host }) {
   let runs = 0
-  const Till = puppet("Till", { pay: (_, name) => name === "A" && runs === 0 ? Effect.fail("busy") : `paid ${name}` })
-  const pay = (name) => outcomeOf(Effect.retry(call(Till, "x", `pay ${name}`), { times: 2 }))
+  const Till = puppet("Till", { pay: (_, name) => name === "A" ? Effect.fail("busy") : `paid ${name}` })
+  const pay = (name) => outcomeOf(Effect.retry(call(Till, "x", `pay ${name}`), { times: runs === 0 ? 2 : 0 }))
   const Shop = puppet("Shop", {
-    buy: () => Effect.flatMap(Effect.forEach(["A", "B"], pay), () => runs++ === 0 ? Effect.die("later") : Effect.void)
+    buy: () =>
+      Effect.flatMap(
+        Effect.forEach(["A", "B"], pay),
+        (all) => runs++ === 0 ? Effect.die("later") : Effect.succeed(String(all))
+      )
   })
   const a = yield* host("a", [Till, Shop])
   yield* Effect.zipRight(a.run(post(Shop, "x", "buy")), Effect.sleep(2_000))
-  expect(yield* a.run(notes(Till, "x"))).toEqual(["paid B", "paid A"])
+  expect(yield* a.run(Effect.all([notes(Till, "x"), notes(Shop, "x")]))).toEqual([["paid B"], ["busy,paid B"]])
 }, { crashes: true })

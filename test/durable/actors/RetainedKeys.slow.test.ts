@@ -41,7 +41,8 @@ for (const start of ["send", "reminder", "result"]) {
     world.isDown = false
     yield* Effect.all([operatorAt(a).resume(x), lifetimes])
     expect(yield* a.run(Effect.all([notes(Shop, "bank"), notes(Shop, "x")]))).toEqual([["5"], ["paid"]])
-    expect(yield* keys("keys")).toEqual([])
+    expect(yield* keys("expiry")).toEqual([])
+    expect(yield* keys("keys")).toHaveLength(start === "result" ? 1 : 0) // the default lifetime leaves a mark
   }, { crashes: true, partitions: 1 })
 }
 

@@ -137,7 +137,7 @@ const census = Effect.gen(function*() {
 })
 
 it.effect(
-  "in a year of steady orders, the store grows only by the event numbers of deleted actors",
+  "in a year of steady orders, the store grows only by the event numbers of deleted actors and the marks of keys",
   () =>
     Effect.gen(function*() {
       yield* Effect.forEach(range(6), month)
@@ -145,7 +145,11 @@ it.effect(
       yield* Effect.forEach(range(6), (number) => month(6 + number))
       const whole = yield* census
       expect(ends).toEqual({ completed: 24, compensated: 24 })
-      expect(whole).toEqual({ ...half, "actors %p": half["actors %p"] + 6 * ordersInMonth })
+      expect(whole).toEqual({
+        ...half,
+        "actors %p": half["actors %p"] + 6 * ordersInMonth,
+        "keys ": half["keys "] + 3 * 6 * ordersInMonth
+      })
       expect(yield* mentions(yield* ActorStore.ActorStore, "order-")).toEqual([])
     }).pipe(Effect.provide(ActorStore.layerMemoryWith({ partitions: 2 })), Logger.withMinimumLogLevel(LogLevel.Error)),
   900_000

@@ -2,6 +2,7 @@
 import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import type { Tagged } from "../../../../actor/internal/types.js"
+import { textOf } from "../errors.js"
 import { secondsOf } from "../runtime/Waits.js"
 import type { Attempts } from "../step/Attempts.js"
 import type { Stepper } from "../step/commit.js"
@@ -130,9 +131,19 @@ const reportCrash = ({ epoch, key, memory }: Handling, item: MailboxItem, cause:
   else epoch.step({ onCommitted: report })
 }
 
+/** A call that may only read is refused if its handler has crashed at the same refusal, or if it would become a dead letter. */
+const refusalOfWrite = (item: MailboxItem, result: Result): Result | undefined => {
+  if (result._tag !== "Crashed" && result._tag !== "Unheard") return undefined
+  const detail = item.call?.key?.obstacle?.()
+  if (detail === undefined) return undefined
+  const isRefused = result._tag === "Unheard" || item.source === "tell" || textOf(result.cause).includes(detail)
+  return isRefused ? { _tag: "Refused", reason: "KeyReused", detail } : undefined
+}
+
 /** Lets the item react to the result of its attempt. */
-const settle = (actor: Handling, item: MailboxItem, result: Result): void => {
+const settle = (actor: Handling, item: MailboxItem, given: Result): void => {
   const { tasks } = actor.epoch.env
+  const result = refusalOfWrite(item, given) ?? given
   switch (result._tag) {
     case "Succeeded":
       actor.finish(item)

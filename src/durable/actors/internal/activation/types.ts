@@ -37,6 +37,8 @@ export const refuse = (reason: records.Refusal, detail: string): Admission => ({
 export interface CallKey {
   readonly isDerived: boolean
   readonly identity: Input["identity"]
+  /** Returns why the call may only read. That holds for the calls of its handler too. */
+  readonly obstacle?: (() => string | undefined) | undefined
   /** Makes a step store the key. `decoded` is given before a handler can change the message. */
   readonly begin: (draft: Draft, decoded: Tagged | undefined) => void
   /** Call it if the call ends without a step. */

@@ -5,7 +5,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { isGeneratedKey } from "../../../../actor/declare/internal/generatedKeys.js"
-import { withFiber } from "../../../../actor/internal/fiber.js"
+import { type AnyFiber, withFiber } from "../../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import * as Spans from "../../../../edition/Spans.js"
@@ -18,8 +18,9 @@ import * as records from "../rows/records.js"
 import { actorKey, partitionOf } from "../rows/rowKeys.js"
 import { type ActorType, typeOf } from "../schemas/ActorType.js"
 import type { Kind } from "../schemas/manifests.js"
+import { isTaskType } from "../schemas/taskNames.js"
 import { maxNameLength } from "../settings.js"
-import { CurrentOrigin } from "../step/Origin.js"
+import { CurrentOrigin, type DerivedKey, type Origin } from "../step/Origin.js"
 import type { Type } from "../types.js"
 import type { OutgoingCall } from "./Caller.js"
 import { warnInTransaction } from "./openTransactions.js"
@@ -173,6 +174,13 @@ const resultOf = (
   return Effect.fail(new Refused({ reason: "KeyReused", detail: deadLetterOf(tag) }))
 }
 
+/** The types behind workflows. Their messages have the ids of executions and items, or are meant to count each time. */
+const engineTypes: ReadonlySet<string> = new Set(["WorkflowExecution", "WorkflowQueue", "WorkflowRateLimit"])
+
+/** True if the message says itself which operation it is, as that for a task with a key does. */
+const namesItself = ({ node: { env }, type: { name } }: Target, request: Tagged): boolean =>
+  engineTypes.has(name) || ("key" in request && request.key !== "" && isTaskType(env, name))
+
 /** A message outside of its Schema is a defect of the caller. A gateway gives the `origin` of its client's message. */
 export const call = (
   target: Target,
@@ -183,7 +191,7 @@ export const call = (
   isWrapped = false
 ): Effect.Effect<unknown, unknown> =>
   withFiber((fiber): Effect.Effect<unknown, unknown> => {
-    const { id, node: { env: { releases, settings, tasks } }, partition, type } = target
+    const { id, node: { env: { releases, settings } }, partition, type } = target
     const [tag, given, caller, isAsk] = [request._tag, options?.key, options?.caller, mode !== "tell"]
     checkOptions(options, mode)
     if (mode === "ask" && !type.has("success", tag) && type.has("message", tag)) {
@@ -234,46 +242,66 @@ export const call = (
       }
     const span = settings.tracing ? Spans.realSpan(Fibers.spanOf(fiber)) : undefined
     const trace = span && Spans.toTrace(span)
-    const body = records.body.encode({
-      _tag: "Message",
-      type: type.name,
-      id,
-      message: releases.forAll(type, message),
-      isAsk,
-      key,
-      trace,
-      origin: isOwn ? undefined : outsideOrigin ?? origin?.ofCalls,
-      caller,
-      isView: mode === "view" || undefined
-    })
+    const bodyWith = (key: records.Key | undefined) =>
+      records.body.encode({
+        _tag: "Message",
+        type: type.name,
+        id,
+        message: releases.forAll(type, message),
+        isAsk,
+        key,
+        trace,
+        origin: isOwn ? undefined : outsideOrigin ?? origin?.ofCalls,
+        caller,
+        isView: mode === "view" || undefined
+      })
     const blocked = current?.blockedBy(fiber, isAsk)
     const result = (outcome: records.Outcome) => resultOf(target, tag, mode, outcome)
     if (origin === undefined || derived === undefined) {
+      const body = bodyWith(key)
       return Effect.flatMap(exchange(target, mode, { partition, callee: target.key, body, timeout, blocked }), result)
     }
-    const deadline = tasks.now() + timeout
-    return origin.gate(derived, deadline, blocked).pipe(
-      Effect.flatMap(() =>
-        exchange(target, mode, {
-          partition,
-          callee: target.key,
-          from: origin.actorKey,
-          body,
-          timeout: deadline - tasks.now(),
-          blocked
-        })
-      ),
-      Effect.onExit((exit) =>
-        Effect.sync(() => {
-          if (exit._tag === "Failure" || exit.value._tag === "Crashed") origin.reuse(derived)
-          else origin.settle(derived, exit.value)
-          const error = exit._tag === "Failure" && given === undefined ? Cause.squash(exit.cause) : undefined
-          if (error instanceof Refused && error.reason === "KeyReused") origin.isLastKeyReused = true
-        })
-      ),
-      Effect.flatMap(result)
-    )
+    const keyed = { target, request, mode, key: key!, timeout, blocked, bodyWith }
+    return Effect.flatMap(exchangeFrom(origin, derived, fiber, keyed), result)
   })
+
+/** A call of a step or a job, which always has a key. */
+interface KeyedCall extends Pick<OutgoingCall, "blocked" | "timeout"> {
+  readonly target: Target
+  readonly request: Tagged
+  readonly mode: Mode
+  readonly key: records.Key
+  readonly bodyWith: (key: records.Key) => Uint8Array
+}
+
+/** Makes a call in its turn, and tells its origin what has become of its automatic key. */
+const exchangeFrom = (origin: Origin, derived: DerivedKey, fiber: AnyFiber, keyed: KeyedCall) => {
+  const { blocked, bodyWith, key, mode, request, target, timeout } = keyed
+  const { key: callee, node: { env: { tasks } }, partition } = target
+  const deadline = tasks.now() + timeout
+  let isFirst = true
+  const send = (fields?: Partial<records.Key>) => {
+    // a call that has waited for others is sent anew
+    const left = isFirst ? deadline - tasks.now() : timeout
+    isFirst = false
+    const body = bodyWith({ ...key, ...fields })
+    return exchange(target, mode, { partition, callee, from: origin.actorKey, body, timeout: left, blocked })
+  }
+  const isCompared = key.isDerived && !namesItself(target, request)
+  return origin.gate(derived, deadline, blocked).pipe(
+    Effect.flatMap(() =>
+      isCompared ? origin.send(derived, { fiber, needsAnswer: mode === "ask", timeout }, send) : send()
+    ),
+    Effect.onExit((exit) =>
+      Effect.sync(() => {
+        if (exit._tag === "Failure" || exit.value._tag === "Crashed") origin.reuse(derived)
+        else origin.settle(derived, exit.value)
+        const error = exit._tag === "Failure" && key.isDerived ? Cause.squash(exit.cause) : undefined
+        if (error instanceof Refused && error.reason === "KeyReused") origin.isLastKeyReused = true
+      })
+    )
+  )
+}
 
 /**
  * An event and its number. Each actor numbers its events 1, 2, 3 and so on. After a restore from a backup the numbers

@@ -2,7 +2,7 @@
  * How the calls of a job get their automatic keys: by their content, or by their position as in Synod 0.4.0. A call that got
  * one kind of key in one attempt and the other kind in the next would take effect twice, so a job never mixes them:
  *
- * - The key of a job ends with the name of a tripwire: see `rows/format4Tripwires.ts`. If that is intact, no attempt has called by
+ * - The key of a job contains the name of a tripwire: see `rows/format4Tripwires.ts`. If that is intact, no attempt has called by
  *   position, and the job calls by content. That is so for each new job.
  * - Before its first such call leaves, its notes say so. From then on it calls by content in any case.
  * - Any other job calls by position, to its end.
@@ -19,7 +19,13 @@ import { trustOfNewKey } from "../step/UsedKeys.js"
 import type { Job } from "./Job.js"
 import { storeNotes } from "./notes.js"
 
-export const newJobKey = ({ env }: Epoch): string => `${env.unique()}-${ownTripwire}`
+/** Ends the key of a job, and the incarnation of an execution, whose calls are compared with those of earlier attempts. */
+export const countedSuffix = "-c"
+
+/** True for a job or an execution from before Synod 0.9.0. Its attempts may make any calls. */
+export const isUncounted = (name: string): boolean => !name.endsWith(countedSuffix)
+
+export const newJobKey = ({ env }: Epoch): string => `${env.unique()}-${ownTripwire}${countedSuffix}`
 
 export const callsByContent = ({ epoch, formats, row }: Job): boolean =>
   formats.length > 0 || isIntact(row.key.split("-")[1], epoch.env.membership.notes)

@@ -10,12 +10,13 @@
  * A dead letter relies on the keys of its calls, so a lower `keyLifetime` does not apply to those that handlers and jobs have made.
  */
 import * as Effect from "effect/Effect"
+import { constVoid } from "effect/Function"
 import { Buffer } from "node:buffer"
 import { createHash } from "node:crypto"
 import type { Tagged } from "../../../../actor/internal/types.js"
 import { deadLetterOf, textOf } from "../errors.js"
 import type { Cursor, DueRows, Timeline } from "../partition/DueRows.js"
-import { type Delivery, type Epoch, removal, type Row } from "../partition/Epoch.js"
+import { type Delivery, done, type Epoch, removal, type Row } from "../partition/Epoch.js"
 import type { RowLocks } from "../partition/RowLocks.js"
 import { workIn } from "../rows/origins.js"
 import * as records from "../rows/records.js"
@@ -26,6 +27,17 @@ import { hasUnreadPayload } from "../schemas/taskMessages.js"
 import { noteRepeatedKey } from "../step/journal.js"
 import type { Identity } from "../step/Origin.js"
 import { readable } from "../stores/listings.js"
+import {
+  countOf,
+  countsIn,
+  earlierCalls,
+  noCounts,
+  obstacleToAnswer,
+  obstacleToNew,
+  type OpenCounts,
+  SharedCounts,
+  withCall
+} from "./CallCounts.js"
 import { digestOf, isSameMessage } from "./digest.js"
 import { markFor } from "./marks.js"
 import { expiryValueOf, Retention } from "./Retention.js"
@@ -35,9 +47,15 @@ export interface Reservation {
   /** Returns the name of the message, which is the same for each repetition. */
   readonly identity: () => Identity
   readonly isDerived: boolean
+  /** True if an effect of the call adds to the counts of its caller. */
+  readonly isCounted?: boolean
+  /** Returns why the call may only read. */
+  readonly obstacle?: () => string | undefined
   /** Call it before the handler, which may change the message. */
   readonly identify: (message: Tagged) => void
-  readonly rowsFor: (outcome: Uint8Array, isDeadLetter: boolean) => ReadonlyArray<Row>
+  readonly rowsFor: (outcome: Uint8Array, isDeadLetter: boolean, hasEffect: boolean) => ReadonlyArray<Row>
+  /** Call it when a step with the last of those rows has been submitted. */
+  readonly onSubmitted?: () => void
   /** Call it when the rows are durable, or when the message is not executed. */
   readonly release: () => void
 }
@@ -57,6 +75,23 @@ export interface KeyedCall extends Keyed {
   readonly deadline: number
   readonly isAsk: boolean
 }
+
+/** The key of a transaction that has no row. */
+export interface NewKey {
+  /** The name of the row. */
+  readonly name: string
+  /** The key, as `rowsOf` needs it. */
+  readonly key: records.Key
+  /** Why the transaction must not begin. */
+  readonly obstacle: string | undefined
+}
+
+/** What the row of a key says about its first call. */
+interface FirstCall extends Pick<records.KeyRow, "index" | "outcome"> {
+  readonly isSame: boolean
+}
+
+const transactionTag = "transaction"
 
 const nameOf = (actorKey: string, { isDerived, text }: Pick<records.Key, "isDerived" | "text">): string =>
   `${actorKey}/${isDerived ? "d" : "k"}${part(text)}`
@@ -85,7 +120,12 @@ const namesOf = ({ actorKey, key, origin }: Keyed) => {
   const name = nameOf(actorKey, key)
   const actorHash = actorHashOf(actorKey)
   const stable = key.stable === undefined ? name : nameOf(actorKey, { isDerived: key.isDerived, text: key.stable })
-  return { name, actorHash, hash: hashOf(actorHash, stable), copy: key.isDerived ? undefined : hashOfCopy(actorHash, name, origin) }
+  return {
+    name,
+    actorHash,
+    hash: hashOf(actorHash, stable),
+    copy: key.isDerived ? undefined : hashOfCopy(actorHash, name, origin)
+  }
 }
 
 const digestOfBytes = ({ bytes }: records.Value): string =>
@@ -128,6 +168,7 @@ const markingOf = (hash: string, value: Uint8Array): ReadonlyArray<Row> | undefi
 
 export class KeyTable {
   private readonly retention: Retention
+  private readonly counts: SharedCounts
   private readonly byAge: Cursor
   private readonly byTime: Cursor
 
@@ -150,6 +191,7 @@ export class KeyTable {
         epoch.step({ writes: [removal("expiry", key), ...writes], onCommitted })
       })
     epoch.dueWatchers.expiry = { add: (key) => (key > endOfTimes ? this.byAge : this.byTime).add(key) }
+    this.counts = new SharedCounts(locks)
     const retention = this.retention = new Retention(epoch)
     const common = { table: "expiry", group: "keys" } satisfies Partial<Timeline>
     this.byAge = expiry.open(epoch, {
@@ -171,6 +213,7 @@ export class KeyTable {
           return expire(key, hash, onEnd, until(second, terms))
         }
         retention.review(
+          hash,
           terms,
           (next) => expire(key, hash, onEnd, next === undefined ? toMark : until(this.secondOf(next.minLifetime), next))
         )
@@ -199,65 +242,129 @@ export class KeyTable {
 
   /** Answers a message whose key is known, and otherwise passes it on. The read of the key ends at the deadline. */
   admit(call: KeyedCall, onNew: (reservation: Reservation) => void, onExpired: () => void): void {
-    const { epoch } = this
     const { actorHash, copy, hash, name } = namesOf(call)
     const rows = () => [hash, this.byTime.isEmpty ? undefined : name, copy]
-    this.locks.hold(
-      { table: "keys", name: hash, keys: rows, expiry: { at: call.deadline, onExpired } },
-      ([original, namedRow, copiedRow], release) => {
-        const hashedRow = copiedRow ?? original
+    const share = call.key.progress && this.counts.join(call.key.progress.row)
+    const onLate = (): void => {
+      share?.leave()
+      onExpired()
+    }
+    const request = { table: "keys", name: hash, keys: rows, expiry: { at: call.deadline, onExpired: onLate } } as const
+    this.locks.hold(request, ([original, namedRow, copiedRow], releaseKey) => {
+      const hashedRow = copiedRow ?? original
+      const release = (): void => {
+        share?.leave()
+        releaseKey()
+      }
+      const decide = (): void => {
         if (hashedRow === undefined && namedRow === undefined) {
-          return onNew(this.reserve(call, { name, actorHash, hash }, release))
+          return onNew(this.reserve(call, { name, actorHash, hash }, share?.row, release))
         }
         this.renew(call, { copy, hash }, hashedRow, release)
-        const first = Effect.suspend(() =>
-          hashedRow === undefined ? Effect.succeed(firstByName(call, namedRow!)) : this.firstByHash(call, hashedRow)
-        )
-        epoch.env.reads.insist(
-          epoch,
-          Effect.catchAllDefect(first, (error) => Effect.succeed(textOf(error))),
-          (result) => {
-            if (typeof result === "string") {
-              epoch.decline(
-                call.delivery,
-                isUnknown(epoch, call) ? "Unknown" : "Unsupported",
-                `the message or the answer of this key cannot be read: ${result}`
-              )
-            } else if (!result.isSame) epoch.decline(call.delivery, "KeyReused", reuseOf(call))
-            else this.repeat(call, result.outcome)
-          }
-        )
+        this.answerKnown(call, hashedRow, namedRow, share?.row.counts ?? noCounts)
       }
+      if (share === undefined) decide()
+      else share.whenRead(decide)
+    })
+  }
+
+  private answerKnown(
+    call: KeyedCall,
+    hashedRow: Uint8Array | undefined,
+    namedRow: Uint8Array | undefined,
+    counts: records.CallCounts
+  ): void {
+    const { epoch } = this
+    const first = Effect.suspend((): Effect.Effect<FirstCall, unknown> =>
+      hashedRow === undefined ? Effect.succeed(firstByName(call, namedRow!)) : this.firstByHash(call, hashedRow)
     )
+    epoch.env.reads.insist(epoch, Effect.catchAllDefect(first, (error) => Effect.succeed(textOf(error))), (result) => {
+      if (typeof result === "string") {
+        epoch.decline(
+          call.delivery,
+          isUnknown(epoch, call) ? "Unknown" : "Unsupported",
+          `the message or the answer of this key cannot be read: ${result}`
+        )
+      } else if (!result.isSame) epoch.decline(call.delivery, "KeyReused", reuseOf(call))
+      else this.repeat(call, result, counts)
+    })
   }
 
   /**
    * Reads the outcome of a key whose request is no message for one actor, so that only its caller can compare it with the first one.
-   * `onNew` gets the name of the key's row, and must release the lock of that row. A key that `isNew` is not read.
+   * `onNew` must release the lock of the key's row. A key that `isNew` is not read.
+   *
+   * Transactions that are counted together have the same actors. They take turns, because their commits have no common order here.
    */
   lookUp(
     call: Keyed,
     { expiry, isNew }: { readonly expiry: Expiry; readonly isNew: boolean },
     onKnown: (outcome: Uint8Array) => void,
-    onNew: (name: string, release: () => void) => void
+    onNew: (found: NewKey, release: () => void) => void
   ): void {
+    const { key, key: { progress } } = call
     const { copy, hash } = namesOf(call)
-    const keys = () => isNew ? [] : [hash, copy]
-    this.locks.hold({ table: "keys", name: hash, keys, expiry }, ([original, copied], release) => {
-      const row = copied ?? original
-      if (row === undefined) return onNew(hash, release)
-      onKnown(records.keyRow.decode(row).outcome)
-      this.renew(call, { copy, hash }, row, release)
+    const read = (found: NewKey, isOfEarlierAttempt: boolean, releaseCounts: () => void): void => {
+      const onExpired = (): void => {
+        releaseCounts()
+        expiry.onExpired()
+      }
+      const keys = () => isNew ? [] : [hash, copy]
+      this.locks.hold(
+        { table: "keys", name: hash, keys, expiry: { at: expiry.at, onExpired } },
+        ([original, copied], releaseKey) => {
+          const row = copied ?? original
+          const release = (): void => {
+            releaseKey()
+            releaseCounts()
+          }
+          if (row === undefined) return onNew(found, release)
+          const { outcome } = records.keyRow.decode(row)
+          onKnown(isOfEarlierAttempt ? records.withCallsFromHere(outcome, 1) : outcome)
+          this.renew(call, { copy, hash }, row, release)
+        }
+      )
+    }
+    if (progress === undefined) return read({ name: hash, key, obstacle: undefined }, false, constVoid)
+    this.locks.hold({ table: "keys", name: progress.row, keys: () => [progress.row], expiry }, ([value], release) => {
+      const counts = countsIn(value)
+      const known = Math.max(progress.known, countOf(counts, transactionTag))
+      const obstacle = obstacleToNew(counts, transactionTag, progress)
+      read(
+        { name: hash, key: { ...key, progress: { ...progress, known } }, obstacle },
+        counts.attempt !== progress.attempt,
+        release
+      )
     })
   }
 
   /** Returns the rows in which `lookUp` finds this outcome. */
   rowsOf(call: Keyed, outcome: Uint8Array): ReadonlyArray<Row> {
-    return this.newRows(call, namesOf(call).hash, { digest: nothing, format: undefined, outcome })
+    const { minLifetime, progress } = call.key
+    const rows = this.newRows(call, namesOf(call).hash, { digest: nothing, format: undefined, outcome })
+    if (progress === undefined) return rows
+    const next = { counts: withCall(noCounts, transactionTag, progress), second: this.secondOf(minLifetime) }
+    return [...rows, ...this.rowsOfCounts(call, progress.row, next, true)]
+  }
+
+  private rowsOfCounts(
+    { key, origin }: Keyed,
+    name: string,
+    { counts, second }: OpenCounts,
+    isNew: boolean
+  ): ReadonlyArray<Row> {
+    const outcome = records.callCounts.encode(counts)
+    const row: Row = {
+      table: "keys",
+      key: name,
+      value: records.keyRow.encode({ digest: nothing, format: undefined, second, outcome })
+    }
+    if (!isNew) return [row]
+    return [row, { table: "expiry", key: boundOfSecond(second!) + name, value: expiryValueOf(this.epoch, key, origin) }]
   }
 
   private newRows({ key, origin }: Keyed, hash: string, row: Omit<records.KeyRow, "second">): ReadonlyArray<Row> {
-    const { actor, digest, format, outcome } = row
+    const { actor, digest, format, index, outcome } = row
     this.retention.onNewKey(origin)
     const second = this.secondOf(key.minLifetime)
     const value = records.keyRow.encode({
@@ -265,6 +372,7 @@ export class KeyTable {
       format,
       actor,
       second: key.isDerived ? second : undefined,
+      index,
       isTemporary: key.isGenerated,
       outcome
     })
@@ -316,40 +424,64 @@ export class KeyTable {
     ]
   }
 
-  private repeat({ delivery, isAsk, message: { tag } }: KeyedCall, outcome: Uint8Array): void {
+  private repeat(call: KeyedCall, { index, outcome }: FirstCall, counts: records.CallCounts): void {
+    const { delivery, isAsk, key: { progress }, message: { tag } } = call
+    const isCounted = progress !== undefined && index !== undefined
+    const obstacle = isCounted ? obstacleToAnswer(counts, tag, index, progress) : undefined
+    if (obstacle !== undefined) return this.epoch.decline(delivery, "KeyReused", obstacle)
+
+    const callsFromHere = isCounted ? earlierCalls(counts, progress) - index : 0
+    const answer = (bytes: Uint8Array): void => {
+      this.epoch.step({
+        delivery,
+        outcome: callsFromHere > 0 ? records.withCallsFromHere(bytes, callsFromHere) : bytes
+      })
+    }
     const loss = Buffer.compare(outcome, deadLettered()) === 0
       ? deadLetterOf(tag)
       : Buffer.compare(outcome, erased()) === 0
       ? `the key belongs to an earlier ${tag}, which was executed. A purge has erased its answer`
       : undefined
     if (loss === undefined) noteRepeatedKey(this.epoch.env, delivery.call.body, outcome)
-    if (loss === undefined) this.epoch.step({ delivery, outcome })
+    if (loss === undefined) answer(outcome)
     else if (isAsk) this.epoch.decline(delivery, "KeyReused", loss)
-    else this.epoch.step({ delivery })
+    else answer(done())
   }
 
   private firstByHash({ message, type }: KeyedCall, value: Uint8Array) {
     const { formats } = this.epoch.env
     return Effect.gen(function*() {
-      const { digest, format: name, outcome } = records.keyRow.decode(value)
+      const { digest, format: name, index, outcome } = records.keyRow.decode(value)
       const format = yield* formats.fetch(type, { ...message, format: name ?? formatOf(outcome)! })
-      if (digest.length === 0) return { outcome, isSame: true }
+      if (digest.length === 0) return { index, outcome, isSame: true }
       const decoded = type.read("message", message, yield* formats.fetch(type, message)) as Tagged // it is a message class
-      return { outcome, isSame: isSameMessage(type, decoded, { digest, format }) }
+      return { index, outcome, isSame: isSameMessage(type, decoded, { digest, format }) }
     })
   }
 
   private reserve(
     call: KeyedCall,
     { actorHash, hash, name }: Record<"actorHash" | "hash" | "name", string>,
+    open: OpenCounts | undefined,
     release: () => void
   ): Reservation {
-    const { key, message, type } = call
+    const { key, key: { progress }, message, type } = call
     let digest: Uint8Array = nothing
-    const rowsFor = (outcome: Uint8Array, isDeadLetter: boolean): ReadonlyArray<Row> => {
-      const format = formatOf(outcome) === undefined ? type.format : undefined
+    let next: OpenCounts | undefined
+    const rowsFor: Reservation["rowsFor"] = (answer, isDeadLetter, hasEffect) => {
+      const format = formatOf(answer) === undefined ? type.format : undefined
       const actor = format === undefined || !key.isDerived ? actorHash.slice(1) : undefined
-      return this.newRows(call, hash, { digest, format, actor, outcome: isDeadLetter ? deadLettered() : outcome })
+      const row = { digest, format, actor, outcome: isDeadLetter ? deadLettered() : answer }
+      next = undefined
+      if (open === undefined || progress?.isCounted !== true || !hasEffect) return this.newRows(call, hash, row)
+      next = {
+        counts: withCall(open.counts, message.tag, progress),
+        second: open.second ?? this.secondOf(key.minLifetime)
+      }
+      return [
+        ...this.newRows(call, hash, { ...row, index: open.counts.total }),
+        ...this.rowsOfCounts(call, progress.row, next, open.second === undefined)
+      ]
     }
     return {
       identity: () => ({
@@ -357,8 +489,13 @@ export class KeyTable {
         stable: key.isDerived ? hash : `${hash}/${Buffer.from(digest).toString("base64url")}`
       }),
       isDerived: key.isDerived,
+      isCounted: progress?.isCounted === true,
+      obstacle: () => key.obstacle ?? (open && progress && obstacleToNew(open.counts, message.tag, progress)),
       identify: (decoded) => digest = hasUnreadPayload(decoded) ? nothing : digestOf(type, decoded),
       rowsFor,
+      onSubmitted: () => {
+        if (open !== undefined) Object.assign(open, next)
+      },
       release
     }
   }
@@ -408,7 +545,9 @@ const purgeOf = (actorKey: string, key: string, value: Uint8Array): ReadonlyArra
   if (actor !== actorHashOf(actorKey).slice(1)) return undefined
   if (row.isMark === true) return write(undefined)
   const format = formatOf(row.outcome)
-  return write(records.keyRow.encode({ ...row, ...format !== undefined && { format, outcome: erased() }, isTemporary: true }))
+  return write(
+    records.keyRow.encode({ ...row, ...format !== undefined && { format, outcome: erased() }, isTemporary: true })
+  )
 }
 
 /** Whether the message itself is what this node cannot read. */

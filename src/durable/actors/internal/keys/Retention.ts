@@ -9,12 +9,15 @@ import * as Effect from "effect/Effect"
 import type { Epoch } from "../partition/Epoch.js"
 import { senderIn, workIn } from "../rows/origins.js"
 import * as records from "../rows/records.js"
-import { ordered, prefixOfReminder } from "../rows/rowKeys.js"
+import { isCountsKey, ordered, prefixOfReminder } from "../rows/rowKeys.js"
 import { cached } from "../schemas/manifests.js"
 import { jobKeyLifetimeMillis, maxKeptLifetime } from "../step/Origin.js"
 import { readable } from "../stores/listings.js"
 
-/** A job that makes new calls day after day retains only this many keys in a partition. It would otherwise fill the store. */
+/**
+ * A job that makes new calls day after day retains only this many keys in a partition. It would otherwise fill the store. It retains
+ * the counts of its calls, so the repetition of a call whose key has gone is refused.
+ */
 const maxKeysOfEndlessJob = 256
 /** A reminder that is this late is held back, and does not merely wait for its turn. */
 const overdueMillis = 60_000
@@ -49,20 +52,20 @@ export class Retention {
   }
 
   /** Decides about a key that is due. `onVerdict` gets the terms of its next lifetime, or undefined if it may go. */
-  review(terms: records.ExpiryTerms, onVerdict: (next: records.ExpiryTerms | undefined) => void): void {
+  review(row: string, terms: records.ExpiryTerms, onVerdict: (next: records.ExpiryTerms | undefined) => void): void {
     const { work } = terms
     if (work === undefined) return onVerdict(undefined)
     const { actor, job, partition, reminders, send } = work
     // the execution of a workflow has many jobs, and its history limits the number of its activities
     if (actor !== undefined) {
-      return this.read("actors", partition, actor, (row) => onVerdict(hasState(row) ? terms : undefined))
+      return this.read("actors", partition, actor, (value) => onVerdict(hasState(value) ? terms : undefined))
     }
     if (job !== undefined) {
       return this.read(
         "counters",
         partition,
         job,
-        (note) => onVerdict(note !== undefined && this.isKeptBy(job) ? terms : undefined)
+        (note) => onVerdict(note !== undefined && (isCountsKey(row) || this.isKeptBy(job)) ? terms : undefined)
       )
     }
     // a message that has left its row may be a dead letter, whose retry relies on the key for one more lifetime
@@ -71,7 +74,7 @@ export class Retention {
     const amongReminders = (): void =>
       reminders === undefined ? decide(false) : this.findOverdue(partition, reminders, terms.minLifetime, decide)
     if (send === undefined) amongReminders()
-    else this.read("outbox", partition, send, (row) => row === undefined ? amongReminders() : decide(true))
+    else this.read("outbox", partition, send, (value) => value === undefined ? amongReminders() : decide(true))
   }
 
   private read(

@@ -23,12 +23,15 @@ export class SpentKeys {
   constructor(private readonly env: Environment, private readonly caller: Caller) {}
 
   /** `timeout` is the time for which a caller may still repeat the message of the step. */
-  add({ keys, longestTimeout, minKeyLifetime }: Origin, timeout: number): void {
+  add({ keys, longestTimeout, minKeyLifetime, repetitions }: Origin, timeout: number): void {
     const { settings: { keyLifetime, sessionLifetime }, tasks } = this.env
     const extra = longestTimeout + timeout + jobLeaseMillis
     const delay = Math.max(marginMillis, sessionLifetime) + extra
     if (extra > maxTimeoutMillis || 2 * delay > Math.max(keyLifetime, minKeyLifetime)) return
     const at = tasks.now() + delay
+    for (const { partition, row } of repetitions?.rows ?? []) {
+      if (this.waiting.length < maxKeys) this.waiting.push({ at, partition, hash: row })
+    }
     for (const { callee: { key, partition }, stable, text } of keys) {
       if (this.waiting.length < maxKeys) this.waiting.push({ at, partition, hash: hashOfDerived(key, stable ?? text) })
     }

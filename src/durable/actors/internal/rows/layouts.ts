@@ -74,6 +74,21 @@ export const actor = { type: Text, id: Text }
 /** A key that a handler's call got by itself is `isDerived`. `layout` names the Schema of the message. */
 export const key = { text: Text, isDerived: Flag, layout: Text }
 
+/** What a call with an automatic key tells its actor about the attempt that makes it: see `step/Repetitions.ts`. */
+const CallProgress = Struct({
+  /** The row of `keys` that has the counts. */
+  row: Text,
+  attempt: Text,
+  /** How many calls of this class to this actor the attempt has repeated, or has made with an effect. */
+  known: Num,
+  /** How many attempts have failed. */
+  failures: Num,
+  /** False if the call is only checked against the counts, and adds nothing to them. */
+  isCounted: Flag,
+  needsAnswer: Flag
+})
+export type CallProgress = typeof CallProgress.Type
+
 /** Stored transactions contain it. One byte says which optional fields follow, so it can have eight of those. */
 export const Key = Struct({
   ...key,
@@ -81,7 +96,10 @@ export const Key = Struct({
   stable: optional(Text),
   minLifetime: optional(Num),
   /** True if Synod has made the key up for a caller from outside. */
-  isGenerated: optional(Flag)
+  isGenerated: optional(Flag),
+  progress: optional(CallProgress),
+  /** Set if the call may only read. It is the detail of the refusal that a call with an effect gets. */
+  obstacle: optional(Text)
 })
 export type Key = typeof Key.Type
 

@@ -8,6 +8,7 @@ import type * as Codec from "../../../../network/Codec.js"
 import type { Call, PeerMessage, Stored } from "../../../../protocols/durable-actors/Types.js"
 import {
   actor,
+  type CallProgress,
   Key,
   key,
   type Layout,
@@ -22,7 +23,7 @@ import {
 } from "./layouts.js"
 import { CoordinatorBody, Transacted, TransactionBody } from "./transactions.js"
 
-export type { Key, Layout, Trace, Value }
+export type { CallProgress, Key, Layout, Trace, Value }
 
 const { Array: List, Boolean: Flag, Number: Num, String: Text, Struct, TaggedStruct, UndefinedOr, Union } = Schema
 const { optional } = Schema
@@ -195,7 +196,11 @@ const LaterOutcome = Union(
   /** Stands for the answer of a key that has become a mark. That of a transaction has a hash of its `parts`. */
   TaggedStruct("Expired", { hasFailed: Flag, parts: UndefinedOr(Text) })
 )
-export type Outcome = (typeof Outcome.Type | typeof LaterOutcome.Type | Transacted) & { readonly isKeyUnused?: boolean }
+export type Outcome = (typeof Outcome.Type | typeof LaterOutcome.Type | Transacted) & {
+  readonly isKeyUnused?: boolean
+  /** Set if the call repeats one of an earlier attempt: the number of those attempts' calls to the actor, from that one on. */
+  readonly callsFromHere?: number
+}
 export type Refusal = Extract<Outcome, { readonly _tag: "Refused" }>["reason"]
 const isLaterOutcome = (one: Outcome): boolean =>
   one._tag === "Refused"
@@ -216,10 +221,23 @@ export const withUnusedKey = (bytes: Uint8Array): Uint8Array => {
   return whole
 }
 
+/** Layout 5 puts `callsFromHere` before another layout, in six bytes. */
+export const withCallsFromHere = (bytes: Uint8Array, count: number): Uint8Array => {
+  const whole = Buffer.concat([Buffer.of(5, 0, 0, 0, 0, 0, 0), bytes])
+  whole.writeUIntBE(count, 1, 6)
+  return new Uint8Array(whole)
+}
+
 export const outcome: Omit<Layout<Outcome>, "codec"> = {
   encode: (one) => one.isKeyUnused === true ? withUnusedKey(plainOutcome.encode(one)) : plainOutcome.encode(one),
-  decode: (bytes) =>
-    bytes[0] === 3 ? { ...plainOutcome.decode(bytes.subarray(1)), isKeyUnused: true } : plainOutcome.decode(bytes)
+  decode: (bytes) => {
+    if (bytes[0] === 3) return { ...plainOutcome.decode(bytes.subarray(1)), isKeyUnused: true }
+    if (bytes[0] !== 5) return plainOutcome.decode(bytes)
+    return {
+      ...plainOutcome.decode(bytes.subarray(7)),
+      callsFromHere: Buffer.from(bytes.subarray(1, 7)).readUIntBE(0, 6)
+    }
+  }
 }
 
 /** Returns the answers of a transaction that has committed, or else the outcome of the part that has aborted it. */
@@ -433,6 +451,8 @@ export interface KeyRow {
   readonly actor?: string | undefined
   /** The age of the partition when an automatic key was made. It leads to its row of `expiry`. */
   readonly second: number | undefined
+  /** The number of calls with which the caller's work had changed the actor before this one, if they are counted. */
+  readonly index?: number | undefined
   /** True if it has no row of `expiry`: see `keys/marks.ts`. */
   readonly isMark?: boolean | undefined
   /** True if it leaves no mark, because Synod has generated the key, or its actor was purged. */
@@ -441,22 +461,23 @@ export interface KeyRow {
 }
 
 /** The first byte of a row says what it has. The bits of `digest` are its length. */
-const keyBits = { isMark: 1, isTemporary: 4, digest: 10, actor: 32, format: 64, second: 128 }
+const keyBits = { isMark: 1, isTemporary: 4, digest: 10, index: 16, actor: 32, format: 64, second: 128 }
 
 /** A row leaves out this outcome. It has no value, so its row needs the room for a format. */
 const done = () => outcome.encode({ _tag: "Done" })
 
 const keyCodec: Codec.Codec<KeyRow> = {
-  encode: ({ actor, digest, format, isMark, isTemporary, outcome, second }, writer) => {
+  encode: ({ actor, digest, format, index, isMark, isTemporary, outcome, second }, writer) => {
     writer.u8(
       digest.length | (isMark === true ? keyBits.isMark : 0) | (isTemporary === true ? keyBits.isTemporary : 0) |
         (actor === undefined ? 0 : keyBits.actor) | (format === undefined ? 0 : keyBits.format) |
-        (second === undefined ? 0 : keyBits.second)
+        (second === undefined ? 0 : keyBits.second) | (index === undefined ? 0 : keyBits.index)
     )
     writer.raw(digest)
     if (actor !== undefined) writer.raw(Buffer.from(actor, "base64url"))
     if (format !== undefined) writer.raw(Buffer.from(format, "base64url"))
     if (second !== undefined) writer.varint(second)
+    if (index !== undefined) writer.varint(index)
     if (format === undefined || Buffer.compare(outcome, done()) !== 0) writer.raw(outcome)
   },
   decode: (reader) => {
@@ -468,12 +489,26 @@ const keyCodec: Codec.Codec<KeyRow> = {
       actor: head & keyBits.actor ? Buffer.from(reader.raw(6)).toString("base64url") : undefined,
       format: head & keyBits.format ? Buffer.from(reader.raw(9)).toString("base64url") : undefined,
       second: head & keyBits.second ? reader.varint() : undefined,
+      index: head & keyBits.index ? reader.varint() : undefined,
       outcome: reader.remaining === 0 ? done() : reader.raw(reader.remaining)
     }
   }
 }
 
 export const keyRow = layoutsOf({ 2: () => keyCodec }, () => 2)
+
+/**
+ * Takes the place of the outcome in a row of `keys/CallCounts.ts`. `attempt` has made the last call, and `earlier` is the `total` before
+ * its first. Each class has the attempt, the index and the `failures` of its own last call.
+ */
+const CallCounts = Struct({
+  attempt: Text,
+  earlier: Num,
+  total: Num,
+  classes: List(Struct({ tag: Text, count: Num, attempt: Text, lastIndex: Num, failures: Num }))
+})
+export type CallCounts = typeof CallCounts.Type
+export const callCounts = layoutOf(CallCounts, 6)
 
 /**
  * The row `~clock` of `counters`. `age` is the time for which hosts have served the partition, and `time` is the latest

@@ -17,11 +17,12 @@ import * as Requests from "../../../../edition/Requests.js"
 import type { Refused } from "../errors.js"
 import type { Epoch } from "../partition/Epoch.js"
 import { originOfCall } from "../rows/origins.js"
-import type { Outcome, Value, Work } from "../rows/records.js"
+import type { Key, Outcome, Value, Work } from "../rows/records.js"
 import { hashed } from "../rows/rowKeys.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import { cached } from "../schemas/manifests.js"
 import { earlierSteps } from "./gate.js"
+import { Repetitions } from "./Repetitions.js"
 
 export class CurrentOrigin extends Context.Tag("synod/DurableActors/Origin")<CurrentOrigin, Origin>() {}
 Requests.addService(CurrentOrigin)
@@ -47,6 +48,13 @@ const maxContents = 100_000
 
 /** Maximum number of different messages of one class to one actor whose unused keys are kept for a repetition. */
 const maxUnused = 1_000
+
+/** The length of a digest with which the name of a content begins. The rest changes when an operator lets the calls take effect again. */
+const digestLength = 11
+
+const onWakeDetail =
+  "the handler of onWake runs at each wake, so a call that changes an actor would take effect each time. " +
+  "Give the call a `key` of your own, or note in the state that it is done and use self.send"
 
 export const jobKeyLifetimeMillis = 86_400_000
 
@@ -85,6 +93,11 @@ export interface RunningStep {
   readonly ticket: number
   readonly input: {
     readonly source: string
+    readonly call?: {
+      readonly key:
+        | { readonly isDerived: boolean; readonly obstacle?: (() => string | undefined) | undefined }
+        | undefined
+    } | undefined
     readonly transactionTimeout?: number
     readonly storedAs?: { readonly dueAt: number }
     work?(partition: number): Work | undefined
@@ -93,11 +106,17 @@ export interface RunningStep {
 
 /** What an origin knows of its job. */
 export interface RunningJob {
+  /** How many of its attempts have failed. One that was cut off does not count. */
+  readonly failures?: number
+  /** True if its calls are not compared with those of its earlier attempts. */
+  readonly isUncounted?: boolean
   work(): Work
   /** Returns a name of the content of a message, or undefined if the job gets its keys by position. */
   contentOf(type: ActorType, message: Value): string | undefined
   /** Waits until a call may leave. */
   gate(callee: Callee, deadline: number, isByContent: boolean): Effect.Effect<void, Refused>
+  /** Runs before a call gets the answer that an earlier attempt has got. */
+  onRepetition?(callee: Callee): Effect.Effect<void>
   /** Runs a call or a transaction to actors of these types. It may refuse the call, or repeat it. */
   around?<A, E>(call: Effect.Effect<A, E>, types: ReadonlyArray<ActorType>, hasTimeout: boolean): Effect.Effect<A, E>
 }
@@ -120,6 +139,8 @@ export interface DerivedKey {
   readonly isByContent: boolean
   readonly series: Series
   readonly content: string | undefined
+  /** Calls of one work to one actor are counted together if they have the same scope. Undefined if they are not counted. */
+  readonly scope: string | undefined
   /** Its number among the positions, or among the equal contents. */
   readonly number: number
   /** How many positions were skipped for calls that got this key again. */
@@ -160,6 +181,8 @@ export class Origin {
   /** True if a call has had a key of the application. */
   hasOwnKeys = false
   private usedKeys = 0
+  /** Set once it has made a call that is compared with those of earlier attempts. */
+  repetitions: Repetitions | undefined = undefined
   private origin: string | undefined = undefined
   private fiber: AnyFiber | undefined = undefined
   private series: Map<string, Series> | undefined = undefined
@@ -218,6 +241,14 @@ export class Origin {
     })
   }
 
+  /** Runs an attempt of a job or an activity. It dies instead of succeeding if it has relied on a call that may have been undone. */
+  attempt<A, E, R>(work: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+    return Effect.flatMap(this.enter(work), (result) => {
+      const omission = this.repetitions?.omission
+      return omission === undefined ? Effect.succeed(result) : Effect.die(new Error(omission))
+    })
+  }
+
   /** An actor does not wait for its commits, so the store may still lack the very state that its handler has been given. */
   beforeRead(what: string): Effect.Effect<void> {
     const { epoch, isEnded, step } = this
@@ -241,7 +272,7 @@ export class Origin {
    */
   keyFor(callee: Callee, message: Value, timeout: number, hasOwnKey: boolean): DerivedKey {
     const content = hasOwnKey ? undefined : this.job?.contentOf(callee.type, message)
-    return this.keyOf(callee, message, content, timeout, hasOwnKey)
+    return this.keyOf(callee, message, content, this.isOfStep ? "" : content?.slice(digestLength), timeout, hasOwnKey)
   }
 
   /** Like `keyFor`, for one request with the messages for several actors. `holder` stands for the actor that stores the key. */
@@ -256,13 +287,15 @@ export class Origin {
     const contents = hasOwnKey ? [undefined] : parts.map(({ message, type }) => this.job?.contentOf(type, message))
     const bytes = Buffer.from(nameOf(parts.map(({ message }) => nameOfBytes(message))))
     const content = contents.includes(undefined) ? undefined : nameOf(contents)
-    return this.keyOf(holder, { format: "", tag: "transaction", bytes }, content, timeout, hasOwnKey)
+    const scope = content && nameOf(contents.map((one) => one!.slice(digestLength)))
+    return this.keyOf(holder, { format: "", tag: "transaction", bytes }, content, scope, timeout, hasOwnKey)
   }
 
   private keyOf(
     callee: Callee,
     message: Value,
     content: string | undefined,
+    scope: string | undefined,
     timeout: number,
     hasOwnKey: boolean
   ): DerivedKey {
@@ -284,7 +317,7 @@ export class Origin {
     const number = this.numberIn(series, content)
     const place = `/${message.tag}/${isByContent ? `${series.round}.${number}=${content}` : number}`
     const texts = { text: name + place, stable: stable === undefined ? undefined : stable + place }
-    const key = { callee, ...texts, message, isByContent, series, content, number, skipped: 0, validUpTo: 0 }
+    const key = { callee, ...texts, message, isByContent, series, content, scope, number, skipped: 0, validUpTo: 0 }
     if (this.keys.length < 10_000) this.keys.push(key)
     return key
   }
@@ -327,6 +360,42 @@ export class Origin {
     return key
   }
 
+  /**
+   * Makes a call with its automatic key. `exchange` gets the fields of the key that keep it from taking effect where it may be a changed
+   * repetition.
+   */
+  send<A extends Outcome, E>(
+    { callee, message: { tag }, scope, series }: DerivedKey,
+    { fiber, needsAnswer, timeout }: {
+      readonly fiber: AnyFiber
+      readonly needsAnswer: boolean
+      readonly timeout: number
+    },
+    exchange: (fields: Pick<Key, "obstacle" | "progress">) => Effect.Effect<A, E>
+  ): Effect.Effect<A, E> {
+    const { epoch, job, step } = this
+    const obstacle = step?.input.source === "wake" ? onWakeDetail : step?.input.call?.key?.obstacle?.()
+    if (obstacle !== undefined || scope === undefined || job?.isUncounted === true) return exchange({ obstacle })
+    const { name, stable = name } = this.identity()
+    const call = {
+      callee,
+      tag,
+      work: `${stable}/${scope}`,
+      failures: job?.failures ?? 0,
+      // a position recognizes the call of a handler, unless the next run can have its effect at an earlier one
+      isCounted: step === undefined || (series.unused?.size ?? 0) > 0,
+      needsAnswer,
+      timeout,
+      isAlone: step !== undefined || this.isHandler(fiber)
+    }
+    const sent = (this.repetitions ??= new Repetitions(epoch.env)).send(call, (progress) => exchange({ progress }))
+    if (job?.onRepetition === undefined) return sent
+    return Effect.tap(
+      sent,
+      ({ callsFromHere }) => callsFromHere === undefined ? Effect.void : job.onRepetition!(callee)
+    )
+  }
+
   /** Call it when a call has its answer. */
   settle(key: DerivedKey, { _tag, isKeyUnused }: Outcome): void {
     const { content, message, series } = key
@@ -347,6 +416,7 @@ export class Origin {
   /** Gives the next calls the keys of the first ones, because the handler begins again. */
   restart(): void {
     this.series = undefined
+    this.repetitions = undefined
     this.unanswered.length = 0
   }
 

@@ -4,7 +4,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { Buffer } from "node:buffer"
-import { withFiber } from "../../../../actor/internal/fiber.js"
+import { type AnyFiber, withFiber } from "../../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import * as Spans from "../../../../edition/Spans.js"
@@ -134,15 +134,28 @@ const exchange = (
 }
 
 /** Each part follows the earlier sends of the job's actor. A key without a result is given to the next equal transaction. */
-const inJob = (request: Request, body: Uint8Array, origin: Origin, derived: DerivedKey): Answers => {
-  const { deadline, node, parts } = request
+const inJob = (request: Request, body: Uint8Array, origin: Origin, derived: DerivedKey, fiber: AnyFiber): Answers => {
+  const { begin, deadline, node, node: { env: { tasks } }, parts } = request
+  const timeout = deadline - tasks.now()
   const gates = Effect.forEach(
     parts,
     (part) => origin.gate({ ...derived, callee: targetOf(node, part) }, deadline, undefined),
     { discard: true }
   )
+  let end: number | undefined = deadline
+  const counted = Effect.suspend(() =>
+    origin.send(derived, { fiber, needsAnswer: false, timeout }, (fields) => {
+      const next = {
+        ...request,
+        begin: { ...begin, key: { ...begin.key, ...fields } },
+        deadline: end ?? tasks.now() + timeout
+      }
+      end = undefined
+      return exchange(next, records.body.encode(next.begin), origin.actorKey)
+    })
+  )
   return gates.pipe(
-    Effect.zipRight(exchange(request, body, origin.actorKey)),
+    Effect.zipRight(begin.key.isDerived ? counted : exchange(request, body, origin.actorKey)),
     Effect.flatMap((outcome) => Effect.map(compared(request, outcome), (outcomes) => ({ outcome, outcomes }))),
     Effect.onExit((exit) =>
       Effect.sync(() => {
@@ -221,7 +234,7 @@ export const transact = (
     const [body, most] = [records.body.encode(begin), Math.floor(settings.maxStepBytes / 4)]
     if (body.length > most) return tooLarge("the transaction", body.length, most, "bytes")
     const request = { node, parts, begin, deadline: tasks.now() + timeout }
-    const answers = origin !== undefined ? inJob(request, body, origin, derived!) : exchange(request, body).pipe(
+    const answers = origin !== undefined ? inJob(request, body, origin, derived!, fiber) : exchange(request, body).pipe(
       Effect.flatMap((outcome) => compared(request, outcome)),
       Effect.flatMap((outcomes) => answersOf(request, outcomes))
     )

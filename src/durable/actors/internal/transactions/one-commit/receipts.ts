@@ -6,12 +6,15 @@ import * as Effect from "effect/Effect"
 import { invariant } from "../../errors.js"
 import type { Epoch, Row } from "../../partition/Epoch.js"
 import { keyRow, stored } from "../../rows/records.js"
+import { isCountsKey } from "../../rows/rowKeys.js"
 
 export const blank = new Uint8Array(0)
 
 export const withOutcome = (row: Row, outcome: Uint8Array): Row => {
   const { key, table, value = blank } = row
-  if (table === "keys") return { table, key, value: keyRow.encode({ ...keyRow.decode(value), outcome }) }
+  if (table === "keys" && !isCountsKey(key)) {
+    return { table, key, value: keyRow.encode({ ...keyRow.decode(value), outcome }) }
+  }
   if (table === "counters") return { table, key, value: outcome }
   const receipt = table === "answers" ? stored.decode(value) : undefined
   return receipt?._tag === "Receipt" ? { table, key, value: stored.encode({ ...receipt, outcome }) } : row

@@ -1,0 +1,55 @@
+/** An activity whose calls differ from those of an earlier attempt blocks its execution. */
+import { Activity } from "@effect/workflow"
+import { Effect } from "effect"
+import { expect } from "vitest"
+import { call, notes, post, puppet } from "../actors/stage.js"
+import { body, finish, resume, start, statusAfter, story } from "./office.js"
+
+const note = (Wallet, id, text) => Effect.orDie(call(Wallet, id, `note ${text}`))
+const failsOnce = Effect.flatMap(Activity.CurrentAttempt, (n) => n === 1 ? Effect.fail("busy") : Effect.void)
+
+story("a retry around activities that call different actors needs no force", function*({ host, step }) {
+  const Wallet = puppet("Wallet")
+  const [debit, credit] = [step("debit", note(Wallet, "ann", "debit")), step("credit", note(Wallet, "bob", "credit"))]
+  const layer = body(function*() {
+    return (yield* Activity.retry(Effect.all([debit, credit, step("send", failsOnce)]), { times: 1 }))[2]
+  })
+  const a = yield* host("a", layer, { actors: [Wallet] })
+  expect(yield* a.run(Effect.all([finish(), notes(Wallet, "ann")]))).toEqual(["send", ["debit"]])
+})
+
+story("a retried activity does not get the answer of a call that it has undone", function*({ host, step }) {
+  const Seats = puppet("Seats")
+  const book = Effect.zipRight(
+    note(Seats, "s", "reserved"),
+    Effect.tapError(failsOnce, () => Effect.orDie(post(Seats, "s", "note released")))
+  )
+  const layer = body(function*() {
+    return yield* Activity.retry(step("book", book), { times: 1 })
+  })
+  const a = yield* host("a", layer, { actors: [Seats] })
+  yield* a.run(start())
+  expect(yield* statusAfter(a, 1_000)).toBe("blocked")
+})
+
+story(
+  "a deploy that changes the message of an open activity blocks, until it is rolled back",
+  function*({ host, step }) {
+    const Wallet = puppet("Wallet")
+    const hostOf = (name, text) =>
+      host(
+        name,
+        body(function*() {
+          return yield* step("pay", Effect.zipRight(note(Wallet, "w", text), Effect.sleep(2_000)))
+        }),
+        { actors: [Wallet] }
+      )
+    const a = yield* hostOf("a", "5 euros")
+    yield* Effect.zipRight(a.run(start()), Effect.delay(a.kill, 500))
+    const b = yield* hostOf("b", "EUR 5")
+    expect(yield* statusAfter(b, 8_000)).toBe("blocked")
+    yield* b.stop
+    const c = yield* hostOf("c", "5 euros")
+    expect(yield* c.run(Effect.all([resume(), finish(), notes(Wallet, "w")]))).toEqual([undefined, "pay", ["5 euros"]])
+  }
+)
