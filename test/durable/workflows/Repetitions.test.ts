@@ -1,11 +1,13 @@
 /** The calls of an activity take effect once, whoever repeats it. */
 import { Activity } from "@effect/workflow"
 import { Clock, Effect } from "effect"
+import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
 import { call, notes, puppet } from "../actors/stage.js"
-import { body, declare, finish, interrupt, start, story, wait } from "./office.js"
+import { body, declare, finish, interrupt, Job, start, statusAfter, story, wait } from "./office.js"
 
 const Child = declare("Child")
+const force = Effect.flatMap(Job.executionId({ id: "a" }), (id) => ActorWorkflows.resume(Job, id, { force: true }))
 
 story("a call takes effect once if Effect repeats its activity", function*({ host, step }) {
   const Wallet = puppet("Wallet")
@@ -50,9 +52,9 @@ story(
 for (const isNamedByAttempt of [false, true]) {
   story(
     `a retry around several activities repeats a call ${
-      isNamedByAttempt ? "under a new name" : "without effect, and warns"
+      isNamedByAttempt ? "under a new name" : "only with force if a later activity has changed the same actor"
     }`,
-    function*({ host, log, logged, step }) {
+    function*({ host, log, step }) {
       const Wallet = puppet("Wallet")
       const note = (text) => Effect.orDie(call(Wallet, "w", `note ${text}`))
       const a = yield* host(
@@ -68,9 +70,11 @@ for (const isNamedByAttempt of [false, true]) {
         }),
         { actors: [Wallet] }
       )
-      yield* a.run(finish())
-      expect([yield* a.run(notes(Wallet, "w")), logged(/retries the activity "debit"/).length])
-        .toEqual(isNamedByAttempt ? [["debit", "refund", "debit"], 0] : [["debit", "refund"], 1])
+      yield* a.run(start())
+      expect([yield* statusAfter(a, 1_000), yield* a.run(notes(Wallet, "w"))])
+        .toEqual(isNamedByAttempt ? ["succeeded", ["debit", "refund", "debit"]] : ["blocked", ["debit", "refund"]])
+      yield* a.run(force)
+      expect(yield* a.run(finish())).toBe("send")
     }
   )
 }

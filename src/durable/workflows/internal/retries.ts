@@ -10,7 +10,7 @@ const maxMillis = 5_000
 /** The other refusals would meet each repetition too. */
 const isPassing = (error: unknown): boolean =>
   error instanceof OutcomeUnknown ||
-  (error instanceof Refused && !["TooLarge", "KeyReused", "Deadlock"].includes(error.reason))
+  (error instanceof Refused && !["TooLarge", "KeyReused", "AnswerExpired", "Deadlock"].includes(error.reason))
 
 export interface Patience {
   /** Gets the reason of each failure, and undefined when the call has ended after one. */

@@ -16,9 +16,10 @@ import type { ActorType } from "../schemas/ActorType.js"
 import type { Gated } from "../step/gate.js"
 import { jobRecordOf } from "../step/journal.js"
 import { type Callee, Origin, type RunningJob } from "../step/Origin.js"
+import { isDivergence } from "../step/Repetitions.js"
 import { isAbandoned, runWithin, TimedOut } from "../step/timeouts.js"
 import { attempt, Hopeless, Parked } from "./attempts.js"
-import { callsByContent, contentIn, gateAtOwner, type KeyUse } from "./callKeys.js"
+import { callsByContent, contentIn, gateAtOwner, isUncounted, type KeyUse } from "./callKeys.js"
 import { Elements, type Forward } from "./Elements.js"
 import { type Diagnosis, type Job, labelOf, subjectOf } from "./Job.js"
 import { formatsOfCall } from "./migrations.js"
@@ -54,6 +55,8 @@ export class Attempt implements RunningJob {
   onHandover: (() => void) | undefined = undefined
   /** A handler that knows what fails or takes long inside it sets this. */
   diagnose?: () => Diagnosis | undefined
+  readonly failures: number
+  readonly isUncounted: boolean
   private readonly isByContent: boolean
   /** Set if its handler has returned a Stream. */
   private elements: Elements | undefined = undefined
@@ -64,6 +67,8 @@ export class Attempt implements RunningJob {
     private readonly onEnd: (outcome: Outcome) => void
   ) {
     this.since = job.epoch.env.tasks.now()
+    this.failures = job.failures?.count ?? 0
+    this.isUncounted = isUncounted(job.row.key)
     this.isByContent = callsByContent(job)
     this.origin = new Origin(job.epoch, job.actorKey, () => ({ name: job.row.key }), undefined, this)
   }
@@ -104,7 +109,7 @@ export class Attempt implements RunningJob {
     ticker.rouse()
     journal?.add(jobRecordOf(env, row, "started"))
     const handler = Effect.ensuring(
-      surrounded(attempt(job, origin, () => this.openElements()), { gate }),
+      surrounded(origin.attempt(attempt(job, origin, () => this.openElements())), { gate }),
       Effect.sync(() => waits.end(wait))
     )
     this.fiber = runWithin(epoch, handler, timeout, (exit) => {
@@ -162,11 +167,16 @@ export class Attempt implements RunningJob {
         ? jobRecordOf(env, row, "succeeded", { sends: exit.value })
         : { ...jobRecordOf(env, row, "failed", { detail: briefOf(exit.cause) }), cause: exit.cause }
     )
-    // each further attempt would put the same message into the same position
-    const isHopeless = exit._tag === "Failure" && !this.isByContent && origin.isLastKeyReused
-    this.onEnd(
-      isHopeless ? Exit.failCause(Cause.fail(new Hopeless({ message: `${briefOf(exit.cause)}. ${remedy}` }))) : exit
-    )
+    const message = exit._tag === "Failure" ? this.whyHopeless(exit.cause) : undefined
+    this.onEnd(message === undefined ? exit : Exit.fail(new Hopeless({ message })))
+  }
+
+  /** Returns the text of a failure if the calls of each further attempt would be refused too. */
+  private whyHopeless(cause: Cause.Cause<unknown>): string | undefined {
+    if (!this.isByContent) return this.origin.isLastKeyReused ? `${briefOf(cause)}. ${remedy}` : undefined
+    if (this.origin.repetitions === undefined) return undefined
+    const text = textOf(cause)
+    return isDivergence(text) ? text : undefined
   }
 
   /** Calls a function when the handler has returned. One that was abandoned at its timeout may still use the other system. */

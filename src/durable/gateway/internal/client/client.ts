@@ -7,6 +7,7 @@ import { isPromiseLike } from "effect/Predicate"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { Exposed } from "../../../../actor/declare/internal/exposed.js"
+import { generatedKey } from "../../../../actor/declare/internal/generatedKeys.js"
 import type { Tagged } from "../../../../actor/declare/internal/messages.js"
 import * as Callers from "../../../../edition/Callers.js"
 import * as Requests from "../../../../edition/Requests.js"
@@ -104,7 +105,7 @@ const makeDialers = (options: Options, world: World, status: Cell<Status>) =>
 export const makeClient = (options: Options, world: World = {}): Effect.Effect<Client, never, Scope> =>
   Effect.gen(function*() {
     checkOptions("a client", options, ["url", "token", "timeout", "WebSocket", "fetch"])
-    const { newKey = randomKey, newName = randomKey } = world
+    const { newKey = () => generatedKey(randomKey()), newName = randomKey } = world
     const [status, newReaders, lanes] = [new Cell<Status>("Idle"), new NewReaders(), new Lanes(newName)]
     const dialers = yield* makeDialers(options, world, status)
     const { calls, isClosed, streams } = dialers

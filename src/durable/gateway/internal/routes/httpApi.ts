@@ -66,7 +66,7 @@ const problem = Schema.Struct({
   isFull: Schema.optionalWith(Schema.Boolean, { exact: true })
 })
 
-const errors = Object.values(statuses).filter((status) => status !== statuses.Declared)
+const errors = [...new Set(Object.values(statuses))].filter((status) => status !== statuses.Declared)
   .map((status) => [status, problem] as const)
 
 const parameter = (place: string, name: string, type: string, description: string) => ({

@@ -10,6 +10,7 @@ export const statuses = {
   Forbidden: 403,
   NotExposed: 404,
   KeyReused: 409,
+  AnswerExpired: 409,
   TooLarge: 413,
   Declared: 422,
   Limit: 429,

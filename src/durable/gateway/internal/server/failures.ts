@@ -29,7 +29,8 @@ const details: Record<Refused["reason"], string> = {
   KeyReused: "the key belongs to another message",
   Unsupported: "this release of the server cannot read the data",
   Deadlock: "the actor waits for this call",
-  Paused: "the actor is paused"
+  Paused: "the actor is paused",
+  AnswerExpired: "the first call with this key was executed, and its answer is no longer stored"
 }
 
 const maxLinesPerSecond = 5

@@ -6,6 +6,7 @@ import { withFiber } from "../../../../actor/internal/fiber.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import * as Spans from "../../../../edition/Spans.js"
 import { edition } from "../../../../edition/Workflows.js"
+import { countedSuffix } from "../../../actors/internal/jobs/callKeys.js"
 import { hashed } from "../../../actors/internal/rows/rowKeys.js"
 import { CurrentOrigin } from "../../../actors/internal/step/Origin.js"
 import { describeExit, hasDefects, interruptedExit, voidExit } from "../exits.js"
@@ -65,7 +66,7 @@ const open = (step: Step, message: messages.Start, span: Tracer.AnySpan | undefi
   const { bytes, job, length } = step.state
   const env = circumstances.mode.shortcut(circumstances.env)
   if (job === 0 || length > 1 || bytes > maxBeginBytes || env === undefined) return
-  step.set({ incarnation: `${circumstances.now}/${env.unique()}` })
+  step.set({ incarnation: `${circumstances.now}/${env.unique()}${countedSuffix}` })
   offerFirstRun(step.state, payload)
 }
 

@@ -116,7 +116,7 @@ const perform = (
         return undefined
       })
     const isGivenUp = () => running.isGivenUp && ownExit !== undefined
-    const execute = withFiber((fiber) => (running.fiber = fiber, encodedOf(run, activity, fiber))).pipe(
+    const execute = withFiber((fiber) => (running.fiber = fiber, origin.attempt(encodedOf(run, activity, fiber)))).pipe(
       Effect.catchAllCause((cause) => {
         ownExit = Exit.failCause(cause)
         // the defect that ends its retries is no crash of this fiber

@@ -3,13 +3,15 @@
  * activity, and not within the job. They are the same in each of its attempts, and last as long as the execution.
  */
 import * as Effect from "effect/Effect"
+import { Refused } from "../../../actors/internal/errors.js"
+import { isUncounted } from "../../../actors/internal/jobs/callKeys.js"
 import { contentOf } from "../../../actors/internal/keys/digest.js"
 import { isMigrated } from "../../../actors/internal/rows/jobNotes.js"
 import type { ActorType } from "../../../actors/internal/schemas/ActorType.js"
 import { ageOf } from "../../../actors/internal/schemas/manifests.js"
-import { Origin, type RunningJob } from "../../../actors/internal/step/Origin.js"
-import { compensations, entryOf, keys, type Turn, workflowIn } from "../execution/data.js"
-import { isSuccess } from "../exits.js"
+import { type Callee, Origin, type RunningJob } from "../../../actors/internal/step/Origin.js"
+import { isDivergence } from "../../../actors/internal/step/Repetitions.js"
+import { compensations, entryOf, type Turn } from "../execution/data.js"
 import { persistently } from "../retries.js"
 import type { Stop } from "./phases.js"
 import type { Run } from "./Run.js"
@@ -59,21 +61,42 @@ const pin = (
     yield* run.record(entryOf("calls", { name, number, value, turn: attempt === 1 ? turn : null }))
   }).pipe(Effect.orDie)
 
-/** A retry around several activities runs a successful one again. Its author may expect its calls to take effect again. */
-const warnOfRepetition = ({ history, setup: { actorId, origin } }: Run, { attempt, name }: Caller): void => {
-  const last = history.results.get(keys.activity(name, attempt - 1))
-  if (last === undefined || !isSuccess(last.exit)) return
-  const text =
-    `the workflow ${workflowIn(actorId)} retries the activity ${JSON.stringify(name)}, which has succeeded. The ` +
-    "calls of actors that it repeats take no effect again. If another activity has undone them, add the attempt to its name"
-  origin.epoch.env.tasks.warn(`repetition ${workflowIn(actorId)} ${name}`, text)
+/** The names of the activities whose origins a run keeps. */
+const names = new WeakMap<Origin, string>()
+
+/**
+ * Returns an activity that has begun to call after this one, and may have changed the same actor. If it has run before this run, only
+ * the type of its actors is known.
+ */
+const laterCaller = ({ history: { pins }, origins }: Run, name: string, { key, type }: Callee): string | undefined => {
+  const { position } = pins.get(name)!
+  return [...pins].find(([other, its]) => {
+    if (its.position <= position || !its.formats.some(([called]) => called === type.name)) return false
+    const known = origins.filter((origin) => names.get(origin) === other)
+    return known.length === 0 || known.some(({ repetitions }) => repetitions?.mayHaveChanged(key))
+  })?.[0]
 }
 
-const originOf = (run: Run, caller: Caller, halt: (stop: Stop) => Effect.Effect<never>, check: () => void): Origin => {
+const undoneBy = (name: string, later: string): string =>
+  `the activity ${name} is retried, and repeats a call that takes no effect again. The activity ${later} has since called the ` +
+  `same actor. If that has undone the call, restart the execution, and put Activity.CurrentAttempt into the name ${name}`
+
+const originOf = (run: Run, caller: Caller, halt: (stop: Stop) => Effect.Effect<never>, check?: () => void): Origin => {
   const { name } = caller
   const { history, setup: { incarnation, origin: { actorKey, epoch, job }, place } } = run
   let isKept = false
+  // a resume with force says that the calls so far stand
+  const failures = () => history.latest.force > history.pins.get(name)!.position ? 0 : caller.attempt - 1
   const own: RunningJob = {
+    isUncounted: isUncounted(incarnation),
+    get failures() {
+      return failures()
+    },
+    onRepetition: (callee) => {
+      const later = failures() === 0 ? undefined : laterCaller(run, name, callee)
+      if (later === undefined) return Effect.void
+      return halt({ _tag: "Block", cause: `${undoneBy(name, later)}. Otherwise resume it with force` })
+    },
     work: () => ({ partition: epoch.partition, actor: actorKey }),
     contentOf: (type, message) => {
       const { formats, generation } = history.pins.get(name)! // `around` has stored them
@@ -83,23 +106,29 @@ const originOf = (run: Run, caller: Caller, halt: (stop: Stop) => Effect.Effect<
     // the job itself stores no note for these calls
     gate: (callee, deadline) => job!.gate(callee, deadline, false),
     around: (call, types, hasTimeout) => {
-      check()
+      check?.()
       if (!isKept && run.origins.length < maxOrigins) run.origins.push(origin)
       isKept = true
       // the loss of a host must not fail the activity, because the workflow would then undo valid work
       const patient = hasTimeout ? call : persistently(call, { report: place.report, isOver: () => origin.isCutOff })
       const whole = name === compensations ? run.busy(patient) : patient
-      return Effect.zipRight(pin(run, caller, types, halt), whole)
+      // a failure would undo the execution, although the earlier call stands
+      const checked = Effect.catchAll(whole, (error) =>
+        error instanceof Refused && isDivergence(error.detail)
+          ? halt({ _tag: "Block", cause: `a call of the activity ${name} is refused: ${error.detail}` })
+          : Effect.fail(error))
+      return Effect.zipRight(pin(run, caller, types, halt), checked)
     }
   }
   const identity = () => ({ name: `${actorKey}/${incarnation}/${name}` })
   const origin: Origin = new Origin(epoch, actorKey, identity, undefined, own)
+  names.set(origin, name)
   return origin
 }
 
 /** `halt` ends the run from within the activity. */
 export const originOfActivity = (run: Run, caller: Caller, halt: (stop: Stop) => Effect.Effect<never>): Origin =>
-  originOf(run, caller, halt, () => warnOfRepetition(run, caller))
+  originOf(run, caller, halt)
 
 /** All compensations run again after a crash, so their calls can be counted together. */
 export const originOfBody = (run: Run): Origin =>
