@@ -18,7 +18,7 @@ const pauseMillis = 500
 
 const isPassing = (error: unknown): error is Error =>
   error instanceof DurableActor.OutcomeUnknown ||
-  (error instanceof DurableActor.Refused && error.reason !== "TooLarge" && error.reason !== "KeyReused")
+  (error instanceof DurableActor.Refused && !["TooLarge", "KeyReused", "AnswerExpired"].includes(error.reason))
 
 /** These do not belong to the declared errors of a request. */
 const isUndeclared = (error: unknown): boolean =>

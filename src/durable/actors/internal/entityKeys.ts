@@ -2,6 +2,7 @@
 import * as Envelope from "@effect/cluster/Envelope"
 import * as Snowflake from "@effect/cluster/Snowflake"
 import * as Effect from "effect/Effect"
+import { keyOfEntityRequest } from "../../../actor/declare/internal/generatedKeys.js"
 import * as Durations from "../../../edition/time/Durations.js"
 import type { Target } from "./calls/calls.js"
 import { hashOfGiven } from "./keys/KeyTable.js"
@@ -23,7 +24,7 @@ export const keyOfRequest = (
   isPersisted: boolean,
   startedAt: number
 ): Effect.Effect<string> => {
-  const byId = `entity request ${request.requestId}`
+  const byId = keyOfEntityRequest(request.requestId)
   const primaryKey = isPersisted ? Envelope.primaryKey(request) : null
   if (primaryKey === null) return Effect.succeed(byId)
   const chosen = `entity key ${part(primaryKey)}`

@@ -7,6 +7,7 @@ import * as Fibers from "../../../../edition/Fibers.js"
 import * as Spans from "../../../../edition/Spans.js"
 import * as Durations from "../../../../edition/time/Durations.js"
 import { edition } from "../../../../edition/Workflows.js"
+import { countedSuffix } from "../../../actors/internal/jobs/callKeys.js"
 import { removal } from "../../../actors/internal/partition/Epoch.js"
 import { hashed } from "../../../actors/internal/rows/rowKeys.js"
 import { CurrentOrigin } from "../../../actors/internal/step/Origin.js"
@@ -78,7 +79,7 @@ const open = (step: Step, message: messages.Start, span: Tracer.AnySpan | undefi
   const { bytes, job, length } = step.state
   const env = circumstances.mode.shortcut(circumstances.env)
   if (job === 0 || length > 1 || bytes > maxBeginBytes || env === undefined) return
-  step.set({ incarnation: `${circumstances.now}/${env.unique()}` })
+  step.set({ incarnation: `${circumstances.now}/${env.unique()}${countedSuffix}` })
   offerFirstRun(step.state, payload)
 }
 

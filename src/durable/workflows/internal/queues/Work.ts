@@ -153,7 +153,7 @@ export class Work implements Running {
       const end = Effect.sync(() => {
         origin.isEnded = true
       })
-      return Effect.ensuring(Effect.provideService(origin.enter(work), CurrentOrigin, origin), end)
+      return Effect.ensuring(Effect.provideService(origin.attempt(work), CurrentOrigin, origin), end)
     })
   }
 

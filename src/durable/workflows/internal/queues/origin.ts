@@ -8,7 +8,7 @@ import type { Lease } from "./declaration.js"
 
 export const originOfItem = ({ key: actorKey, node: { env }, partition }: Target, item: Lease): Origin => {
   const { attempt, key, position, row = key } = item
-  const job: RunningJob & { readonly failures: number } = {
+  const job: RunningJob = {
     failures: attempt - 1,
     // the keys last as long as this row
     work: () => ({ partition, actor: row }),
