@@ -175,22 +175,22 @@ export const make = <
   readonly onWake?: () => NoInfer<Of<Classes> | Of<Private>>
   /**
    * What follows a crash, unless an asker gets it as its answer. `restart` tries the message again, `intensity` times
-   * and with the `backoff`. Otherwise it becomes a dead letter. By default, a send or a tell gets 4 more attempts within
-   * 750 ms. A reminder or the result of a job is tried again for more than ten minutes, while the actor serves others.
+   * and with the `backoff`. Otherwise it becomes a dead letter, unless `order` keeps it waiting. By default, a tell gets 4 more
+   * attempts within 750 ms. A reminder is tried again for more than ten minutes, while the actor serves others.
    *
-   * Declaring a supervision turns these long retries off: a reminder or a result then gets only the attempts of that
+   * Declaring a supervision turns these long retries off: a reminder then gets only the attempts of that
    * supervision, during which the actor handles nothing else. The `period` does not limit the attempts, because they are
    * counted for each message.
    */
   readonly supervision?: Supervision
   /**
-   * With `strict`, no message of an actor passes an earlier one of that actor. A send that keeps crashing is tried again until it
-   * succeeds or an operator discards it, and holds back only the later messages of its sender. By default it becomes a dead
-   * letter, and those continue.
+   * With `strict`, the default, no message of an actor passes an earlier one of that actor. A send or the result of a job that keeps
+   * crashing is tried again until it succeeds or an operator discards it, and holds back only the later messages of its sender.
+   * With `relaxed` it becomes a dead letter, and those continue.
    *
    * @since 0.5.0
    */
-  readonly order?: "strict"
+  readonly order?: "strict" | "relaxed"
   /**
    * Returns true for an actor that is a part of many transactions, such as the wallet for fees. Such an actor runs its part last,
    * and is then not locked.

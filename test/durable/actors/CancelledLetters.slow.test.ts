@@ -24,7 +24,7 @@ const begin = function*({ host, keys }, first, options = atOnce, millis = 3_500)
     stop: (self, name) => self.cancelJob(name || "n"),
     job: () => message("expire"),
     slowly: (self) => Effect.map(Effect.sleep(500), () => self.cancel("expiry"))
-  }, { onWake: () => message("wake"), ...options })
+  }, { onWake: () => message("wake"), order: "relaxed", ...options })
   const a = yield* host("a", [Seat])
   const perform = (words) => a.run(outcomeOf(call(Seat, "x", words)))
   yield* Effect.zipRight(perform(first), Effect.sleep(millis))

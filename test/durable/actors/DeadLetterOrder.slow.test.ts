@@ -1,15 +1,17 @@
 /** The order of one actor's messages to another is kept across dead letters, or its loss is refused. */
-import { Effect, Fiber, Layer, Stream } from "effect"
-import { DurableActor, DurableActors, Supervision } from "synod"
+import { Effect, Fiber, Layer, Schema, Stream } from "effect"
+import { DurableActor, DurableActors, Supervision, Task } from "synod"
 import { operatorOf } from "synod/durable/actors/internal/operations/operator"
 import { describe, expect, it } from "vitest"
 import { call, deadLetters, message, notes, outcomeOf, post, puppet, range, request, story, work } from "./stage.js"
 
 const crashes = { crashes: true }
-const [strict, atOnce] = [{ order: "strict" }, { supervision: Supervision.resume }]
+const strict = {}
+const relaxed = { order: "relaxed" }
+const atOnce = { ...relaxed, supervision: Supervision.resume }
 
 /** Each order sends to the wallet "ann". A text in `down` crashes there, and one in `hung` hangs. */
-const makeShop = (options = {}, down = new Set(["hold"])) => {
+const makeShop = (options = relaxed, down = new Set(["hold"])) => {
   const [hung, runs] = [new Set(), []]
   const Wallet = puppet("Wallet", {
     do: (_, text) => (runs.push(text), hung.has(text) ? Effect.never : down.has(text) ? Effect.die("down") : text),
@@ -177,7 +179,7 @@ describe("dead letters that nothing has passed", () => {
   })
 })
 
-describe("with strict order", () => {
+describe("with strict order, which is the default", () => {
   const waiting = ({ node }) => node.run(Effect.map(DurableActors.DurableActors, (one) => one.report().waitingSends))
 
   story("a failed send holds back only its sender, with a backoff, until it succeeds", function*(stage) {
@@ -197,6 +199,15 @@ describe("with strict order", () => {
     yield* Effect.all([b.operate(DurableActors.resume), Effect.sleep(3_000)])
     down.clear()
     expect([yield* later(b.wallet, 5_000), yield* b.letters]).toEqual([["hold", "release"], []])
+  }, crashes)
+
+  story("a tell of one task that has become a dead letter holds back no other task", function*({ host }) {
+    const { Wallet } = makeShop(strict)
+    const Pay = Task.make("Pay", { payload: { text: Schema.String } })
+    const a = yield* host("a", [Wallet, Pay.on(({ text }) => post(Wallet, "ann", `do ${text}`))])
+    yield* Effect.all([a.run(Task.add(Pay, { text: "hold" })), Effect.sleep(3_000)])
+    yield* a.run(Effect.forEach(range(100), () => Task.add(Pay, { text: "other" })))
+    expect([(yield* later(a.run(notes(Wallet, "ann")))).length, (yield* a.run(deadLetters)).length]).toEqual([100, 1])
   }, crashes)
 
   story("many failing senders do not hold the mailbox", function*(stage) {
@@ -301,7 +312,7 @@ describe("with strict order", () => {
     expect(yield* later(waiting(a))).toEqual([])
   }, crashes)
 
-  story("a release without the option lets the later sends pass, and records that", function*(stage) {
+  story("a release with relaxed order lets the later sends pass, and records that", function*(stage) {
     const a = yield* makeShop(strict).open(stage, "a")
     yield* Effect.all([a.order("send hold release"), a.node.stop])
     const b = yield* makeShop().open(stage, "b")
@@ -316,11 +327,11 @@ describe("with strict order", () => {
     expect(yield* b.refusal(second)).toContain(`First retry or discard ${first.key}`)
   })
 
-  for (const [options, force] of [[strict, false], [strict, true], [{}, false]]) {
+  for (const [options, force] of [[strict, false], [strict, true], [relaxed, false]]) {
     const passes = force || options !== strict
     const how = force ? "by force" : passes ? "only without it" : "neither now nor later"
     story(`a retried dead letter passes an earlier one that dies again ${how}`, function*(stage) {
-      const a = yield* makeShop({}, new Set(["1", "2"])).open(stage, "a")
+      const a = yield* makeShop(relaxed, new Set(["1", "2"])).open(stage, "a")
       yield* Effect.all([a.order("checked 1 2"), a.node.stop])
       const { down, open } = makeShop(options, new Set(["1"]))
       const b = yield* open(stage, "b")

@@ -81,7 +81,7 @@ describe("a dead letter after keyLifetime", () => {
       send: (self) => self.send(Shop, "y", message("pay")),
       repeat: (self) => self.remind("r", { every: 30_000 }, message("pay")),
       pay: () => Effect.zipRight(Effect.orDie(call(Shop, "bank", world.call)), Effect.die("down"))
-    }, { supervision: Supervision.resume })
+    }, { order: "relaxed", supervision: Supervision.resume })
     const a = yield* host("a", [Shop], { keyLifetime: 10_000, lostAfter: 60_000 })
     yield* a.run(post(Shop, "x", words))
     return { a, after: (millis) => Effect.delay(a.run(deadLetters), millis) }
@@ -105,7 +105,7 @@ describe("a dead letter after keyLifetime", () => {
       send: (self) => self.send(Shop, "y", message("pay")),
       pay: () =>
         ++attempts > 1 ? Effect.die("down") : Effect.zipRight(Effect.orDie(call(Shop, "bank", "note 5")), Effect.never)
-    }, { supervision: Supervision.resume })
+    }, { order: "relaxed", supervision: Supervision.resume })
     const a = yield* host("a", [Shop], { keyLifetime: 10_000 })
     yield* Effect.all([a.run(post(Shop, "x", "send")), Effect.sleep(100), a.kill, a.restart()])
     expect(yield* Effect.delay(a.run(deadLetters), 40_000)).toMatchObject([{ needsForce: true }])
@@ -136,7 +136,11 @@ describe("a retry without force pays once", () => {
           Effect.orDie(call(Shop, "bank", "note 5", key ? { key } : {})),
           () => world.isDown ? Effect.die("down") : Effect.void
         )
-    }, { supervision: Supervision.resume, jobOptions: { Work: { retry: Schedule.recurs(0), concurrency: 1 } } })
+    }, {
+      order: "relaxed",
+      supervision: Supervision.resume,
+      jobOptions: { Work: { retry: Schedule.recurs(0), concurrency: 1 } }
+    })
     let [node, count] = [yield* host("a", [Shop], options), 0]
     const run = (effect) => Effect.suspend(() => node.run(effect))
     yield* Effect.all([run(post(Shop, "x", words)), Effect.sleep(500)])

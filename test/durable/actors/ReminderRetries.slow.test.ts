@@ -39,7 +39,7 @@ const makeSeat = (options = {}) => {
       for (const words of ["slowly", `named ${text || "fine"}`]) self.send(Seat, self.id, message(words))
     },
     delete: (self) => self.delete()
-  }, options)
+  }, { order: "relaxed", ...options })
   return { Seat, service }
 }
 
@@ -233,25 +233,38 @@ story("results pass one that crashes, and those beyond 100 wait in the outbox", 
   expect((yield* a.run(notes(Seat, "x"))).toSorted()).toEqual(["fine", ...range(103).map(String)].sort())
 }, crashes)
 
-for (const [way, options] of [["reminder", {}], ["result", {}], ["send", { order: "strict" }]]) {
-  story(`the calls of a retried ${way} outlast keyLifetime, and their keys go after its commit`, function*(stage) {
-    const { Seat, service } = makeSeat(options)
-    const a = yield* stage.host("a", [Seat], { ...slow, keyLifetime: 10_000 })
-    yield* Effect.all([a.run(post(Seat, "x", way)), Effect.sleep(45_000)])
-    service.isDown = false
-    yield* Effect.sleep(30_000)
-    expect(yield* a.run(Effect.all([notes(Seat, "x"), notes(Seat, "log")]))).toEqual([["expired"], ["called"]])
-    expect([(yield* stage.keys("keys")).length, yield* Effect.delay(stage.keys("keys"), 450_000)]).toEqual([1, []])
-  }, crashes)
+for (const [way, order] of [["reminder", "relaxed"], ["result", "relaxed"], ["result", "strict"]]) {
+  story(
+    `the calls of a retried ${order} ${way} outlast keyLifetime, and their keys go after its commit`,
+    function*(stage) {
+      const { Seat, service } = makeSeat({ order })
+      const a = yield* stage.host("a", [Seat], { ...slow, keyLifetime: 10_000 })
+      yield* Effect.all([a.run(post(Seat, "x", way)), Effect.sleep(45_000)])
+      service.isDown = false
+      yield* Effect.sleep(30_000)
+      expect(yield* a.run(Effect.all([notes(Seat, "x"), notes(Seat, "log")]))).toEqual([["expired"], ["called"]])
+      expect([(yield* stage.keys("keys")).length, yield* Effect.delay(stage.keys("keys"), 450_000)]).toEqual([1, []])
+    },
+    crashes
+  )
 }
 
-story("the calls of an ordinary send last for two lifetimes, and not for a day", function*({ host, keys }) {
-  const { Seat, service } = makeSeat()
-  service.isDown = false
-  const a = yield* host("a", [Seat], { ...slow, keyLifetime: 10_000 })
-  yield* Effect.all([a.run(post(Seat, "x", "send")), Effect.sleep(60_000)])
-  expect([yield* a.run(notes(Seat, "log")), yield* keys("keys")]).toEqual([["called"], []])
-})
+for (const downMillis of [0, 200_000]) {
+  story(
+    `the calls of a send that fails for ${downMillis} ms take effect once, and last for two lifetimes more`,
+    function*({ host, keys }) {
+      const { Seat, service } = makeSeat({ order: "strict" })
+      service.isDown = downMillis > 0
+      const a = yield* host("a", [Seat], { ...slow, keyLifetime: 10_000 })
+      yield* Effect.all([a.run(post(Seat, "x", "send")), Effect.sleep(downMillis)])
+      service.isDown = false
+      yield* Effect.sleep(downMillis > 0 ? 120_000 : 60_000)
+      expect(yield* a.run(Effect.all([notes(Seat, "x"), notes(Seat, "log")]))).toEqual([["expired"], ["called"]])
+      expect(yield* keys("keys")).toEqual([])
+    },
+    crashes
+  )
+}
 
 describe("a result that waits", () => {
   for (const [words, expected] of [["named new", ["new", "other"]], ["cancelJob", ["other"]]]) {
@@ -290,7 +303,7 @@ describe("a result that waits", () => {
       job: (_, name) => message(name === "own" ? "stop" : `fail ${"-".repeat(8_000)}`),
       fail: () => Effect.die("down"),
       stop: (self) => isDown ? Effect.die("down") : (names.forEach((name) => self.cancelJob(name)), "stopped")
-    })
+    }, { order: "relaxed" })
     const a = yield* host("a", [Shop], { maxStepBytes: 20_000 })
     yield* Effect.all([a.run(post(Shop, "x", "start")), Effect.sleep(500)])
     isDown = false

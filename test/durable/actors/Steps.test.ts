@@ -205,7 +205,7 @@ describe("dead letters", () => {
         self.run(new Mail({ text: "m" }))
       }
     },
-    {},
+    { order: "relaxed" },
     (_, { key }) =>
       Effect.suspend(
         () => (broken.keys.add(key), broken.isBroken ? Effect.fail("down") : Effect.succeed(note("mailed")))

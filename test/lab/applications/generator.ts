@@ -263,6 +263,7 @@ export const applicationOfPlan = (plan: Plan): ActorCheck.Options => {
   const resultOf = ({ by, result }, seen) => new Tell({ script: result, by, seen })
   const typeOf = (name, options = {}) =>
     DurableActor.make(name, {
+      order: "relaxed",
       messages: [Ask, Tell, Wake],
       jobs: [Work],
       jobOptions: {

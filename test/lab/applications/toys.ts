@@ -29,6 +29,7 @@ interface Settings {
 
 const declare = ({ job = {}, ...settings }: Settings) =>
   DurableActor.make("Toy", {
+    order: "relaxed",
     messages: [Go, Next, Put, Get, Refuse],
     jobs: [Work],
     jobOptions: { Work: job },

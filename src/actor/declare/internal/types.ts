@@ -161,7 +161,7 @@ export interface Declared {
   readonly singletons?: ReadonlyArray<string> | undefined
   readonly onWake?: (() => Tagged) | undefined
   readonly supervision?: Supervision | undefined
-  readonly order?: "strict" | undefined
+  readonly order?: "strict" | "relaxed" | undefined
   readonly hot?: ((id: string) => boolean) | undefined
   readonly removed?: ReadonlyArray<string> | undefined
   readonly renamed?: Readonly<Record<string, string>> | undefined

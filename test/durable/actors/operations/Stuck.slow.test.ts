@@ -24,7 +24,9 @@ describe("a stuck actor", () => {
     "is found from another node, shows what waits, and is freed without a loss",
     function*({ caller, host, logged }) {
       let isBroken = true
-      const Shop = shop({ stall: (self) => (self.publish("lost"), isBroken ? Effect.never : "repaired") })
+      const Shop = shop({ stall: (self) => (self.publish("lost"), isBroken ? Effect.never : "repaired") }, {
+        order: "relaxed"
+      })
       const a = yield* host("a", [Shop])
       const operator = operatorAt(yield* caller("web", [Shop]))
       for (const words of ["note first", "publish hello", "run hang", "remind later"]) {

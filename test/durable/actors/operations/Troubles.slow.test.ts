@@ -26,6 +26,8 @@ import { operatorAt } from "./operator.js"
 const x = { type: "Shop", id: "x" }
 const down = () => Effect.die(new Error("a service is down"))
 
+const relaxed = { order: "relaxed" }
+
 const shop = (scripts = {}, options = {}) => {
   const Shop = puppet("Shop", {
     down,
@@ -54,7 +56,7 @@ const staysListed = function*(node, since, seconds, reason, between = Effect.voi
 
 describe("an actor stays listed, with the age of its first attempt,", () => {
   story("while each attempt of its message hangs, and then the next message", function*({ host }) {
-    const Shop = shop()
+    const Shop = shop({}, relaxed)
     const a = yield* host("a", [Shop], { stepTimeout: 5_000 })
     for (const _ of range(2)) yield* a.run(call(Shop, "y", "send hang"))
     yield* Effect.sleep(3_000)
@@ -161,7 +163,7 @@ describe("a reason", () => {
     class No extends Schema.TaggedError<No>()("No", {}) {}
     // An error without fields has no message on Effect 4, so its JSON names it there.
     expect(["No", `{"_tag":"No"}`]).toContain(textOf(new No()))
-    const Shop = shop({ no: () => Effect.fail("No"), ask: (self) => self.send(Shop, "x", request("no")) })
+    const Shop = shop({ no: () => Effect.fail("No"), ask: (self) => self.send(Shop, "x", request("no")) }, relaxed)
     const a = yield* host("a", [Shop])
     for (const words of ["ask", "send pass"]) yield* Effect.zipRight(a.run(call(Shop, "y", words)), Effect.sleep(500))
     const [{ cause, key }] = yield* a.run(deadLetters)
@@ -251,7 +253,7 @@ describe("the next owner", () => {
 
 describe("an actor that has crashed is not listed", () => {
   story("for one bad message, nor while an operator has paused it", function*({ host }) {
-    const Shop = shop()
+    const Shop = shop({}, relaxed)
     const a = yield* host("a", [Shop])
     yield* a.run(Effect.all([call(Shop, "y", "send down"), outcomeOf(call(Shop, "x", "down"))]))
     for (const _ of range(20)) expect(yield* Effect.delay(problemsAt(a), 500)).toEqual([])
@@ -444,7 +446,7 @@ describe("a job", () => {
 })
 
 story("a send that waited for room is no longer listed once it is a dead letter", function*(stage) {
-  const Shop = shop({ delete: (self) => self.delete() })
+  const Shop = shop({ delete: (self) => self.delete() }, relaxed)
   const a = yield* stage.host("a", [Shop])
   yield* a.run(post(Shop, "ballast", `note ${"b".repeat(4_000)}`))
   yield* a.run(call(Shop, "y", `send down ${"d".repeat(5_000)}`))

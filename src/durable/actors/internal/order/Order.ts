@@ -1,9 +1,9 @@
 /**
  * Keeps the order of one actor's messages to another across dead letters, or refuses to lose it.
  *
- * By default a dead letter lets the later messages of its sender pass. Its note records them, and its retry then needs `force`.
- * In a type with `order: "strict"`, a send that keeps crashing stays in the outbox of its sender, where the protocol holds the
+ * By default the order is strict: a send that keeps crashing stays in the outbox of its sender, where the protocol holds the
  * later ones behind it. If it must not run again, it becomes a dead letter whose note holds them instead.
+ * In a type with `order: "relaxed"`, a dead letter lets the later messages pass. Its note records them, and its retry needs `force`.
  *
  * The dead letter of a reminder, or of the result of a named job, is passed by a step that cancels or replaces that name.
  */
@@ -14,12 +14,14 @@ import { briefOf, textOf } from "../errors.js"
 import type { Feature, Host, Partition } from "../Feature.js"
 import type { Epoch, Row } from "../partition/Epoch.js"
 import { PerEpoch } from "../partition/PerEpoch.js"
+import { isCronTask } from "../reminders/cronTasks.js"
 import { tripper } from "../rows/format4Tripwires.js"
 import { hasSender, kindOfName, maxPassedBy, namedSuffix, orderPrefix, standingOf } from "../rows/orderNotes.js"
 import { isResult, senderIn } from "../rows/origins.js"
 import { type DeadLetterRow, type OrderNote, orderRow } from "../rows/records.js"
 import { actorKey, addressOf } from "../rows/rowKeys.js"
 import { nameOf } from "../runtime/Waits.js"
+import { isOfTask } from "../schemas/manifests.js"
 import type { Draft } from "../step/Draft.js"
 import type { Input } from "../step/Input.js"
 import type { Restored, RestoredPart } from "../step/prepared.js"
@@ -28,7 +30,12 @@ import { namedSenderOf, withdrawnBy } from "./names.js"
 import { isOlder, maxNotes, Notes, removalOf, retryLaneOf, writeOf } from "./Notes.js"
 import { OrderPart, passedWith, type Place } from "./OrderPart.js"
 
-const isStrict = ({ declared }: Subject["type"]): boolean => declared.order === "strict"
+/** The tasks of a shard, and the runs of a cron task, share one actor as their sender. They are unrelated, so none waits for another. */
+const isSharedSender = ({ env }: Epoch, sender: string): boolean => {
+  const { id, type: name } = addressOf(sender)
+  const type = env.types.get(name)?.type
+  return type !== undefined && (isOfTask(type.manifest) || isCronTask({ id, type }))
+}
 
 const nameOfKey = (key: string): string => {
   const { id, type } = addressOf(key)
@@ -36,8 +43,8 @@ const nameOfKey = (key: string): string => {
 }
 
 /** A dead letter that was passed before its type became strict has no order left to keep. */
-const keepsOrder = ({ isRetried, passedBy, sender }: OrderNote): boolean =>
-  !isRetried && passedBy.length === 0 && kindOfName(sender) === undefined
+const keepsOrder = (epoch: Epoch, { isRetried, passedBy, sender }: OrderNote): boolean =>
+  !isRetried && passedBy.length === 0 && kindOfName(sender) === undefined && !isSharedSender(epoch, sender)
 
 /** Returns which steps have cancelled or replaced the name of a dead letter, if any have. */
 const withdrawalOf = ({ passedBy, receiver, sender, tag }: OrderNote): string | undefined => {
@@ -109,7 +116,7 @@ export class Order implements Feature {
   /** Returns why a message must wait for an earlier one of its sender, which is or was a dead letter. */
   private holdOn({ epoch, key, type }: Pick<Subject, "epoch" | "key" | "type">, { own, sender }: Place) {
     const notes = this.notes.of(epoch)
-    const holds = (note: OrderNote) => notes.isOnItsWay(note) || (isStrict(type) && keepsOrder(note))
+    const holds = (note: OrderNote) => notes.isOnItsWay(note) || (type.isStrict && keepsOrder(epoch, note))
     const first = own === undefined ? notes.ofPair(key, sender).find(holds) : undefined
     if (first === undefined) return undefined
     const earlier = `an earlier ${first.tag} of ${nameOfKey(sender)}`
@@ -179,8 +186,10 @@ export class Order implements Feature {
     type: Subject["type"],
     { letter, receiver, sender }: OrderNote
   ): OrderNote | undefined {
-    return isStrict(type)
-      ? this.notes.of(epoch).ofPair(receiver, sender).find((note) => keepsOrder(note) && isOlder(note.letter, letter))
+    return type.isStrict
+      ? this.notes.of(epoch).ofPair(receiver, sender).find((note) =>
+        keepsOrder(epoch, note) && isOlder(note.letter, letter)
+      )
       : undefined
   }
 
@@ -221,15 +230,17 @@ export class Order implements Feature {
 
   /** A stored send without an origin names no sender, but has its place in an outbox like any other. Results and retried reminders have none. */
   private isStrictSend(actor: Subject, input: Input): boolean {
-    if (!isStrict(actor.type) || !(input instanceof SendItem)) return false
+    if (!actor.type.isStrict || !(input instanceof SendItem)) return false
     const sender = this.placeOf(actor, input)?.sender
     return input.body.origin === undefined || (sender !== undefined && kindOfName(sender) === undefined)
   }
 
-  /** The result of a job names no sender, but the later results and the sends of its actor to itself are behind it. */
-  retriesForLong(actor: Subject, input: Input): input is SendItem {
-    return isStrict(actor.type) && input instanceof SendItem &&
-      (isResult(input.body.origin) || this.isStrictSend(actor, input))
+  /**
+   * The result of a job names no sender, but the later results and the sends of its actor to itself are behind it. A send needs no
+   * longer keys, because they are retained while it is in its outbox.
+   */
+  retriesForLong(actor: Subject, input: Input): boolean {
+    return actor.type.isStrict && input instanceof SendItem && isResult(input.body.origin)
   }
 
   /**
@@ -243,7 +254,8 @@ export class Order implements Feature {
   }
 
   onExhausted(actor: Actor, item: MailboxItem, cause: string): boolean {
-    if (!this.retriesForLong(actor, item)) return false
+    if (!(item instanceof SendItem)) return false
+    if (!this.retriesForLong(actor, item) && !this.isStrictSend(actor, item)) return false
     const detail = `${actor.name} has strict order, so it tries ${item.message.tag} again until that succeeds or is ` +
       `discarded. Its handler has crashed: ${briefOf(cause)}`
     item.postpone(actor, detail)
@@ -256,7 +268,7 @@ export class Order implements Feature {
     const place = this.placeOfStep(draft)
     const added = place && draft.part(this).addLetter(letter, earlier)
     if (place !== undefined && kindOfName(place.sender) !== undefined) return added?.key
-    if (added?.hasNote === true || !isStrict(actor.type)) return added?.key
+    if (added?.hasNote === true || !actor.type.isStrict) return added?.key
     if (added === undefined && !this.isStrictSend(actor, input)) return undefined
     const reason = this.notes.of(actor.epoch).size >= maxNotes
       ? `its partition already follows ${maxNotes} dead letters`
@@ -329,7 +341,7 @@ export class Order implements Feature {
     if (sender === undefined) return undefined
     const unknown = { origin, receiver: actorKey(type, id), sender, letter: key, tag, passedBy: [], isComplete: false }
     const note = { tripwire: undefined, ...own ?? unknown, isRetried, isForced }
-    const holdsOthers = own !== undefined && keepsOrder(own) && isStrict(epoch.env.unknown.typeOf(type))
+    const holdsOthers = own !== undefined && keepsOrder(epoch, own) && epoch.env.unknown.typeOf(type).isStrict
     return { from: retryLaneOf(sender), holdsOthers, writes: [writeOf(note)], apply: () => notes.set(note) }
   }
 }

@@ -1,5 +1,5 @@
 /**
- * The results of jobs whose handlers have crashed. Each waits for its next attempt as a reminder, so that it does not hold back
+ * The results of jobs whose handlers have crashed, in types with relaxed order. Each waits for its next attempt as a reminder, so that it does not hold back
  * the results behind it. It has then lost its place, and could overwrite what a later job of the same name has returned. So it
  * becomes a dead letter when its job is replaced or cancelled.
  */
@@ -47,7 +47,7 @@ export class Results implements Feature {
 
   /** In a type with strict order nothing may pass a result, so `order` keeps it in the outbox. */
   onCrash(actor: Actor, item: MailboxItem, cause: Cause.Cause<unknown>): boolean {
-    if (!isResultItem(item) || !getsRetries(actor, item) || actor.type.declared.order === "strict") return false
+    if (!isResultItem(item) || !getsRetries(actor, item) || actor.type.isStrict) return false
     const { epoch, id, memory, type } = actor
     const now = epoch.env.time.now()
     const identity = item.identity().name

@@ -25,10 +25,14 @@ export class UnknownMessages {
 
   constructor(private readonly env: Dependencies) {}
 
-  /** Returns a type of this node, or one without messages in the place of a type that it lacks. */
+  /** Returns a type of this node, or one without messages in the place of a type that it lacks. That handles none, so none can overtake. */
   typeOf(name: string): ActorType {
     return this.env.types.get(name)?.type ??
-      cached(this.standIns, name, () => new ActorType({ name, messages: [], state: Schema.Void, initial: () => {} }))
+      cached(
+        this.standIns,
+        name,
+        () => new ActorType({ name, messages: [], state: Schema.Void, initial: () => {}, order: "relaxed" })
+      )
   }
 
   /** Whether a message that this node cannot read becomes a dead letter now. Otherwise it waits for another release. */

@@ -51,14 +51,14 @@ export const postpone = (move: Move, name: string, { crash, isPassedOn }: StepEn
 /** A dead letter of a strict type holds back its sender until an operator decides, which the model lacks. */
 export const requireNoHold = (move: Move, input: StepInput, source: Source): void => {
   const { allow, types } = move.application
-  const isStrict = types.get(input.actor.type)!.type.declared.order === "strict"
+  const { isStrict } = types.get(input.actor.type)!.type
   const isFromActor = typeof senderOf(source) === "object" && !(source._tag === "Send" && source.send.isResult === true)
   if (!isStrict || !isFromActor || !allow.includes("dead letters")) return
   move.runner.findings.unexplored.add(
     `${
       placeOf(input)
     } becomes a dead letter, which holds back its sender until an operator decides, because its type ` +
-      "has strict order. Let the handler answer with a send instead of a failure"
+      "has strict order. Let the handler answer with a send instead of a failure, or declare `order: \"relaxed\"`"
   )
   move.end("cut")
 }
