@@ -3,12 +3,10 @@
  * rules of a map in the state, for changed Schemas and for the fields of other releases.
  */
 import type * as Effect from "effect/Effect"
-import type { Warn } from "../../../../network/codec/conformance/Walk.js"
 import { textOf } from "../errors.js"
 import { documentOf, keepsJson, sizeWithoutJson } from "../partition/json.js"
 import { collectionRow, type Value } from "../rows/records.js"
 import { sortKeyOf } from "../rows/sortKeys.js"
-import { nameOf } from "../runtime/Waits.js"
 import { type Entry, entryOf, rowName } from "../schemas/ActorType.js"
 import type { Carried } from "../schemas/Carriers.js"
 import type { Subject } from "../step/Subject.js"
@@ -41,12 +39,6 @@ export class RowCodec {
     private readonly name: string,
     private readonly onLoss: (loss: Loss) => void = () => {}
   ) {}
-
-  private readonly onExcess: Warn = (reason, location) => {
-    const { epoch, id, type: { name } } = this.subject
-    const text = `a step of ${nameOf(name, id)} has set a field that is not stored: ${location()}: ${reason}`
-    epoch.env.tasks.warn(`excess ${name} ${reason}`, text)
-  }
 
   private valueIn(row: Uint8Array): Value {
     const { bytes, format } = collectionRow.decode(row)
@@ -82,7 +74,7 @@ export class RowCodec {
     const { epoch: { env: { carriers, formats } }, id, type } = this.subject
     const format = formats.of(type, stored)
     try {
-      const given = type.read("collection", stored, format, id, this.onExcess)
+      const given = type.read("collection", stored, format, id)
       if (format === undefined) return { map: given, own: stored }
       this.hasMetOtherFormat = true
       const [own, map] = type.check("collection", this.name, given)
@@ -137,7 +129,7 @@ export class RowCodec {
     const { epoch: { env: { settings } }, type } = this.subject
     const sortKey = this.sortKeyOf(entry[0])
     const given = new Map([entry])
-    const [own, map] = type.check("collection", this.name, given, this.onExcess)
+    const [own, map] = type.check("collection", this.name, given)
     const json = this.jsonOf(generation, map)
     const plain = collectionRow.encode({ format: own.format, bytes: own.bytes, json })
     const most = Math.floor(settings.maxStepBytes / 2)

@@ -9,8 +9,9 @@ import { restart } from "../../../../actor/Supervision.js"
 import { encodedBy, tagOf, untyped } from "../../../../edition/Schemas.js"
 import * as Codec from "../../../../network/Codec.js"
 import { conform, survey } from "../../../../network/codec/conformance/conformance.js"
-import { breach, Misfit, nothing, Walk, type Warn } from "../../../../network/codec/conformance/Walk.js"
+import { breach, Misfit, nothing, Walk } from "../../../../network/codec/conformance/Walk.js"
 import { sideOf as sideOfCodec } from "../../../../network/codec/description/composition.js"
+import { type Described, mapShape } from "../../../../network/codec/description/shape.js"
 import { bare } from "../../../../network/codec/description/typeNames.js"
 import { hintOn } from "../../../../network/codec/schema/hints.js"
 import { adviceOn } from "../../../../network/codec/translation/edits.js"
@@ -39,6 +40,7 @@ import {
   editsPart,
   findingsBetween,
   hasRemoved,
+  isState,
   jsonIn,
   type Kind,
   nameOf,
@@ -81,6 +83,12 @@ export const rowName = (written: Manifest, row: Value): string => {
 }
 
 const codecOf = (schema: Schema.Schema.Any): Codec.Codec<unknown> => Codec.fromSchema(untyped(schema))
+
+const hasClasses = (root: Described): boolean => {
+  const nodes = new Set([root])
+  for (const { shape } of nodes) mapShape(shape, (part) => nodes.add(part))
+  return [...nodes].some(({ shape }) => shape.kind === "struct" && shape.class !== undefined)
+}
 
 const defaultSupervision = restart({ intensity: 4, backoff: Schedule.exponential("50 millis") })
 
@@ -166,8 +174,8 @@ export class ActorType {
     if (typeof name !== "string" || name === "") this.refuse("the name is empty")
     if (!Schema.isSchema(state)) this.refuse("`state` must be a Schema")
     if (typeof declared.initial !== "function") this.refuse("`initial` must be a function of the id")
-    if (declared.order !== undefined && declared.order !== "strict") {
-      this.refuse(`\`order\` must be "strict" or absent, got ${String(declared.order)}`)
+    if (declared.order !== undefined && declared.order !== "strict" && declared.order !== "relaxed") {
+      this.refuse(`\`order\` must be "strict" or "relaxed", got ${String(declared.order)}`)
     }
     if (declared.hot !== undefined && typeof declared.hot !== "function") {
       this.refuse("`hot` must be a function of the id")
@@ -182,14 +190,14 @@ export class ActorType {
     this.checkJobOptions()
     const problem = collectionsProblem(declared)
     if (problem !== undefined) this.refuse(problem)
-    this.indexes = Object.entries(declared.indexes ?? {}).sort(([a], [b]) => a < b ? -1 : 1).map((one) =>
-      new Index(name, ...one)
-    )
     this.schemas.set("", state)
     for (const [tag, { key, value }] of Object.entries(declared.collections ?? {})) {
       this.schemas.set(tag, Schema.ReadonlyMapFromSelf({ key, value }))
     }
     for (const [tag, schema] of this.schemas) this.codecs[stateKindOf({ tag })].set(tag, codecOf(schema))
+    this.indexes = Object.entries(declared.indexes ?? {}).sort(([a], [b]) => a < b ? -1 : 1).map((one) =>
+      new Index(name, ...one, hasClasses(sideOfCodec(this.codec("state", "")).node))
+    )
     if (events !== undefined) this.codecs.event.set("", codecOf(events))
     for (const Class of [...declared.messages, ...declared.private ?? [], ...declared.jobs ?? []]) this.add(Class)
     const codecs = Object.entries(this.codecs).flatMap(([kind, ofKind]) =>
@@ -212,6 +220,14 @@ export class ActorType {
         rowsProblem(this.earlier.manifest, this.manifest, tag, migration?.rows?.[tag] !== undefined)
       if (reason !== undefined) this.refuse(reason)
     }
+  }
+
+  /**
+   * Whether a failing message holds back the later ones of its sender. Synod's own types do not: the tasks of a shard or the items
+   * of a queue are unrelated, and a refused start of an execution must not hold back its signals.
+   */
+  get isStrict(): boolean {
+    return this.declared.order !== "relaxed" && !trustedTypes.has(this.declared)
   }
 
   /** Whether these are its format, and those from which it migrates. */
@@ -316,8 +332,19 @@ export class ActorType {
     }
   }
 
-  /** Encodes a value, and returns it also as decoding gives it. Throws if it does not satisfy its Schema. */
-  check(kind: Kind, tag: string, value: unknown, onExcess?: Warn): readonly [Value, unknown] {
+  /** Throws if a state has a field that its Schema lacks. Its bytes do not show that. */
+  assertNoExcess(state: unknown): void {
+    if (trustedTypes.has(this.declared)) return
+    const walk = new Walk("state")
+    walk.refusesExcess = true
+    conform(this.codec("state", ""), state, nothing, walk)
+  }
+
+  /**
+   * Encodes a value, and returns it also as decoding gives it. Throws if it does not satisfy its Schema. A state or a row must
+   * not have further fields either.
+   */
+  check(kind: Kind, tag: string, value: unknown, refusesExcess = isState(kind)): readonly [Value, unknown] {
     const codec = this.codec(kind, tag)
     if (kind !== "message" && trustedTypes.has(this.declared)) {
       return [{ format: this.format, tag, bytes: encode(codec, value) }, value]
@@ -325,7 +352,7 @@ export class ActorType {
     const root = kind === "message" || kind === "collection" ? tag : partOf(kind, tag)
     const fields = kind === "message" && this.classes.has(tag) ? { ...value as Tagged } : value
     const walk = new Walk(root)
-    walk.onExcess = onExcess
+    walk.refusesExcess = refusesExcess
     const bytes = encode(codec, conform(codec, fields, nothing, walk))
     try {
       return [{ format: this.format, tag, bytes }, Codec.decodeSync(codec, bytes)]
@@ -345,10 +372,10 @@ export class ActorType {
   }
 
   /** Decodes a value. `format` is needed unless this type wrote it. Throws if the value would change its meaning. */
-  read(kind: Kind, value: Value, format: Format | undefined, id = "", onExcess?: Warn): unknown {
+  read(kind: Kind, value: Value, format: Format | undefined, id = ""): unknown {
     const { bytes, tag } = value
     const age = format === undefined ? "same" : ageOf(kind, format.manifest, this.manifest)
-    if (age === "earlier") return this.migrate(kind, value, format!, id, onExcess)
+    if (age === "earlier") return this.migrate(kind, value, format!, id)
     if (age === "later") {
       throw new TypeError(
         `version ${format!.manifest.version} of ${this.name} wrote it, and this node has an earlier one`
@@ -360,15 +387,15 @@ export class ActorType {
     return Class === undefined ? decoded : new Class(decoded)
   }
 
-  private migrate(kind: Kind, value: Value, format: Format, id: string, onExcess?: Warn): unknown {
+  private migrate(kind: Kind, value: Value, format: Format, id: string): unknown {
     const { earlier } = this
     const { migration } = this.declared
     if (earlier === undefined || migration === undefined) {
       throw new TypeError(`version ${format.manifest.version} of ${this.name} wrote it, and has no migration`)
     }
-    const old = earlier.read(kind, value, format, id, onExcess)
-    if (kind === "state") return this.check(kind, "", migration.state(old, id), onExcess)[1]
-    if (kind === "collection") return this.migrateRow(value.tag, entryOf(old), id, onExcess)
+    const old = earlier.read(kind, value, format, id)
+    if (kind === "state") return this.check(kind, "", migration.state(old, id))[1]
+    if (kind === "collection") return this.migrateRow(value.tag, entryOf(old), id)
     const message = old as Tagged // it was read as one
     if (migration.message !== undefined) {
       const converted = migration.message(message)
@@ -379,10 +406,10 @@ export class ActorType {
   }
 
   /** Converts a row of the version before this one. Without a function its Schemas translate it, and lose nothing. */
-  private migrateRow(name: string, [key, value]: Entry, id: string, onExcess?: Warn): unknown {
+  private migrateRow(name: string, [key, value]: Entry, id: string): unknown {
     const convert = this.declared.migration!.rows?.[name]
     if (convert !== undefined) {
-      return this.check("collection", name, new Map([[key, convert(value, key, id)]]), onExcess)[1]
+      return this.check("collection", name, new Map([[key, convert(value, key, id)]]))[1]
     }
     const earlier = this.earlier!
     const { codec } = this.translation("collection", name, { manifest: earlier.manifest, isEarlier: true })

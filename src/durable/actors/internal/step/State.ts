@@ -1,9 +1,7 @@
 /** The state of an actor that is awake: its value, its bytes, and the fields of other releases that it carries. */
 import { Buffer } from "node:buffer"
 import { refusePromise } from "../../../../core/internal/promises.js"
-import type { Warn } from "../../../../network/codec/conformance/Walk.js"
 import type { Value } from "../rows/records.js"
-import { nameOf } from "../runtime/Waits.js"
 import type { Carried } from "../schemas/Carriers.js"
 import { readable } from "../stores/listings.js"
 import type { Input } from "./Input.js"
@@ -46,15 +44,6 @@ export class State {
     return { format: this.subject.type.format, tag: "", bytes: this.bytes }
   }
 
-  /** A field would cost each awake actor 100 bytes. */
-  private get onExcess(): Warn {
-    return (reason, location) => {
-      const { epoch, id, type: { name } } = this.subject
-      const text = `a step of ${nameOf(name, id)} has returned a field that is not stored: ${location()}: ${reason}`
-      epoch.env.tasks.warn(`excess ${name} ${reason}`, text)
-    }
-  }
-
   private set(bytes: Uint8Array, value: unknown): void {
     const memoryBytes = bytes.length + (this.carried?.mark(value) ?? 0)
     this.onResize(memoryBytes - this.memoryBytes)
@@ -70,9 +59,9 @@ export class State {
     if (stored?.format === type.format) return this.set(stored.bytes, type.read("state", stored, undefined))
     const given = stored === undefined
       ? type.declared.initial(id)
-      : type.read("state", stored, formats.of(type, stored), id, this.onExcess)
+      : type.read("state", stored, formats.of(type, stored), id)
     refusePromise(given, "`initial`", "Remove `async`, and load data in a handler")
-    const [{ bytes }, value] = type.check("state", "", given, this.onExcess)
+    const [{ bytes }, value] = type.check("state", "", given)
     this.carried = stored && carriers.load(stored, bytes)
     this.set(bytes, value)
   }
@@ -93,7 +82,8 @@ export class State {
     // the handler may have changed the state in place
     const isPresent = Object.is(returned, this.value)
     const unchecked = isPresent ? type.uncheckedBytes(returned) : undefined
-    const next = unchecked && isSame(unchecked, bytes) ? undefined : type.check("state", "", returned, this.onExcess)
+    const next = unchecked && isSame(unchecked, bytes) ? undefined : type.check("state", "", returned)
+    if (next === undefined) type.assertNoExcess(returned)
     const carried = next === undefined ? this.carried : this.carried?.into(returned, next[0])
     const isDue = (next !== undefined && !isSame(next[0].bytes, bytes)) ||
       // its rows are a part of the state

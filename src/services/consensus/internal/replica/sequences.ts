@@ -8,11 +8,13 @@
  * | kind | checked | vote |
  * |---|---|---|
  * | 0 | no | |
- * | 4 | yes | unspecified |
- * | 5 | yes | skipped |
- * | 6 | yes | required |
+ * | 1 | yes, and a field that the Schema lacks fails its command | skipped |
+ * | 2 | the same | required |
+ * | 4 | yes, and such a field is dropped | unspecified |
+ * | 5 | the same, only in stored logs | skipped |
+ * | 6 | the same, only in stored logs | required |
  *
- * In PBFT, the position within a range of kind 5 or 6 also names the Schema of the state (`upgrade/SchemaTags.ts`). Elsewhere it is
+ * In PBFT, the position within a range with a specified vote also names the Schema of the state (`upgrade/SchemaTags.ts`). Elsewhere it is
  * a stamp, which says whether other releases may execute the batch (`upgrade/ClassGuard.ts`).
  *
  * @internal
@@ -26,13 +28,16 @@ const votes: ReadonlyArray<Vote> = ["unspecified", "skipped", "required"]
 /** At 100,000 batches a second, a range lasts five years. */
 const range = 2 ** 44
 
-const [firstChecked, kinds] = [4, 8]
+const firstDropping = 4
+const kinds = 8
 
 const kindAt = (sequence: number): number => Math.floor(sequence / range) % kinds
 
-export const isCheckedAt = (sequence: number): boolean => kindAt(sequence) >= firstChecked
+export const isCheckedAt = (sequence: number): boolean => kindAt(sequence) > 0
 
-export const voteAt = (sequence: number): Vote => votes[kindAt(sequence) % firstChecked] ?? "required"
+export const refusesExcessAt = (sequence: number): boolean => isCheckedAt(sequence) && kindAt(sequence) < firstDropping
+
+export const voteAt = (sequence: number): Vote => votes[kindAt(sequence) % firstDropping] ?? "required"
 
 /** A range has a part for each tag. The tag 0 stands for none. */
 export const maxSchemaTag = 4_095
@@ -60,7 +65,7 @@ export const sequenceAfter = (
   width = 1
 ): number => {
   const [next, round] = [last + 1, kinds * range]
-  const kind = isChecked ? firstChecked + votes.indexOf(vote) : 0
+  const kind = !isChecked ? 0 : vote === "unspecified" ? firstDropping : votes.indexOf(vote)
   if (kindAt(next) === kind && (tag === undefined || Math.floor(schemaTagAt(next) / width) === tag)) return next
   const inThisRound = next - next % round + kind * range + (tag ?? 0) * width * tagRange
   const first = inThisRound >= next ? inThisRound : inThisRound + round

@@ -128,7 +128,7 @@ story("a release that has no type for an accepted key stops, and the earlier one
 })
 
 story(
-  "an excess field does not become a key because another release has dropped it without a filter",
+  "an excess field does not become a key because another release has refused it without a filter",
   function*(nodes) {
     const beside = (...members) =>
       ReplicatedStateMachine.machine("keys", {
@@ -146,7 +146,8 @@ story(
       beside(Schema.Struct({ b: Schema.Int })),
       beside(Schema.Struct({ b: Schema.Int }), recordOf(keyOf(3)))
     )
-    yield* Effect.all([nodes.at("a").propose("long"), nodes.log.heal, Effect.sleep(3_000)])
+    const [exit] = yield* Effect.all([Effect.exit(nodes.at("a").propose("long")), nodes.log.heal, Effect.sleep(3_000)])
+    expect(Exit.isFailure(exit)).toBe(true)
     expect((yield* nodes.problemsOf(["b"]))[0]).toContain(otherOutcome)
   }
 )

@@ -243,7 +243,7 @@ it.sim(
         command: Struct({ name: Text, ...fields }),
         result: Int,
         state: Schema.Union(TaggedStruct("Closed", {}), TaggedStruct("Open", { items })),
-        initial: { _tag: "Open", items: {}, extra: 1 },
+        initial: { _tag: "Open", items: {} },
         apply: (before, command) => [{ ...before, items: { ...before.items, [command.name]: command } }, 1]
       })
     const next = yield* grounds.Raft

@@ -306,16 +306,18 @@ it("a sequence grows, and says what its client has asked for until no range is l
   let last = 0
   for (let i = 0; i < 1_000; i++) {
     const [isChecked, vote = "unspecified", tag] = requests[(i * i + (i >> 2)) % requests.length]
+    // only Synod's own machines leave the vote unspecified, so a session that votes does not end in such a range
+    if (isChecked && vote === "unspecified" && i >= 50) continue
     const next = sequenceAfter(last, isChecked, vote, tag)
     expect(next > last && Number.isSafeInteger(next)).toBe(true)
     if (next < 2 ** 53 - 2 ** 47) {
       expect([isCheckedAt(next), voteAt(next), tag && schemaTagAt(next)]).toEqual([isChecked, vote, tag])
     }
-    // the rule by which logs of formats 3 and 4 were executed
-    expect(isCheckedAt(next)).toBe(Math.floor(next / 2 ** 46) % 2 === 1)
     last = next
   }
   expect([isCheckedAt(last), voteAt(last)]).toEqual([true, "required"])
+  // the kinds that the logs of formats 3 to 8 have
+  expect([0, 4, 5, 6].map((kind) => isCheckedAt(kind * 2 ** 44))).toEqual([false, true, true, true])
 })
 
 it("a session that has used up the sequences of its tag keeps that tag", () => {

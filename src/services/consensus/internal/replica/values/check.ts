@@ -37,9 +37,13 @@ type Applying<S, C, R> = Pick<Machine<S, C, R>, "apply" | "applyAll" | "name">
 
 /**
  * Returns functions that give the states and results as they are after encoding and decoding. They throw for a state that
- * has no encoding. `other` is set if the batch has other Schemas.
+ * has no encoding, and with `refusesExcess` for one with a field that its Schema lacks. `other` is set if the batch has other Schemas.
  */
-export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherTypes): Applying<S, C, R> => {
+export const checking = <S, C, R>(
+  machine: Machine<S, C, R>,
+  other?: OtherTypes,
+  refusesExcess = false
+): Applying<S, C, R> => {
   const { apply, applyAll, name, state } = machine
   const warn = warningOf(machine)
   const guards = guardsOf.get(machine) ?? new Guards(warn)
@@ -62,6 +66,7 @@ export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherTypes)
   const ownStateOf = (after: S, before: S, revision: number | undefined): Conformed<S> => {
     const walk = new Walk("state", warn)
     walk.onPart = guards.next()
+    walk.refusesExcess = refusesExcess
     try {
       // `initial` has not been checked
       const value = conform(state, after, revision === 1 ? nothing : before, walk)
