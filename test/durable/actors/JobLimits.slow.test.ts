@@ -1,4 +1,4 @@
-import { Effect, Schedule, Schema } from "effect"
+import { Effect, Exit, Option, Schedule, Schema, Stream } from "effect"
 import { Actor, DurableActor } from "synod"
 import { describe, expect } from "vitest"
 import { tell } from "./bank.js"
@@ -88,17 +88,29 @@ describe("a job whose result is", () => {
   const circular = { text: "x" }
   circular.self = circular
   const cases = {
-    "a copy of a message is logged": [{ ...new Rendered({ text: "x" }) }, [], [/has the fields of Rendered/]],
+    "a copy of a message is a dead letter": [{ ...new Rendered({ text: "x" }) }, [], [
+      /fields of Rendered.*`new Rendered/
+    ]],
+    "a Stream inside an Effect is a dead letter": [Stream.make(new Rendered({ text: "x" })), [], [/Stream.unwrap/]],
+    "an Effect inside an Effect is a dead letter": [Effect.sync(() => new Rendered({ text: "x" })), [], [/yield\*/]],
+    "a list of messages is a dead letter": [[new Rendered({ text: "x" })], [], [/only contains one/]],
+    "an Option of a message is a dead letter": [Option.some(new Rendered({ text: "x" })), [], [/only contains one/]],
     "a plain object with the tag of a message delivers that": [{ _tag: "Rendered", text: "x" }, ["x"], []],
     "a circular object with further fields just ends": [circular, [], []],
     "an object with a field of another type just ends": [{ text: 1 }, [], []],
-    "an empty object just ends": [{}, [], []]
+    "an empty object just ends": [{}, [], []],
+    "a Response just ends": [new Response("ok"), [], []],
+    "a count just ends": [3, [], []],
+    "an Option of a count just ends": [Option.some(3), [], []],
+    "an Exit just ends": [Exit.fail("no"), [], []],
+    "a list of rows just ends": [[{ id: 1 }, null], [], []]
   }
-  for (const [name, [result, expected, warnings]] of Object.entries(cases)) {
-    story(name, function*({ host, keys, logged }) {
+  for (const [name, [result, expected, causes]] of Object.entries(cases)) {
+    story(name, function*({ host, keys }) {
       const handled = []
       let runs = 0
-      const declared = { messages: [Start, Rendered], jobs: [Render], state: Schema.Int, initial: () => 0 }
+      const jobOptions = { Render: { onGiveUp: () => new Rendered({ text: "failed" }) } }
+      const declared = { messages: [Start, Rendered], jobs: [Render], jobOptions, state: Schema.Int, initial: () => 0 }
       const Report = DurableActor.make("Report", declared).on(
         (self) => ({ Start: (n) => (self.run(new Render()), n), Rendered: (n, { text }) => (handled.push(text), n) }),
         { Render: () => Effect.sync(() => (runs++, result)) }
@@ -106,7 +118,7 @@ describe("a job whose result is", () => {
       const a = yield* host("a", [Report])
       yield* a.run(tell(Report, "x", new Start()))
       const letters = yield* Effect.delay(a.run(deadLetters), 1_000)
-      expect([letters, logged(/is ignored/)]).toEqual([[], warnings.map((text) => expect.stringMatching(text))])
+      expect(letters.map(({ cause }) => cause)).toEqual(causes.map((text) => expect.stringMatching(text)))
       expect([handled, runs, yield* keys("jobs")]).toEqual([expected, 1, []])
     })
   }

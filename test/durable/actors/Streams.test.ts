@@ -79,13 +79,6 @@ for (
   }, { crashes: true })
 }
 
-story("an Effect that succeeds with a Stream gets a warning", function*({ host, logged }) {
-  const a = yield* host("a", [roomOf(() => Effect.succeed(spoken(["a"])))])
-  yield* a.run(start)
-  expect(yield* a.run(settled)).toEqual([])
-  expect(logged(/Use `Stream.unwrap`/)).toHaveLength(1)
-})
-
 story("the elements for a paused actor wait, and none is lost", function*({ host }) {
   const Room = roomOf(() => spoken(wordsOf("w", 20), 100))
   const a = yield* host("a", [Room])

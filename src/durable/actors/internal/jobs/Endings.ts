@@ -1,4 +1,5 @@
 /** How a job ends: with its result, with the message of `onGiveUp`, or as a dead letter. That commits with the removal of its row. */
+import * as Effect from "effect/Effect"
 import * as Durations from "../../../../edition/time/Durations.js"
 import { overheadBytes } from "../../../../protocols/durable-actors/Rows.js"
 import { briefOf } from "../errors.js"
@@ -7,7 +8,7 @@ import type { Delivery, Row, Send } from "../partition/Epoch.js"
 import { jobRecordOf } from "../step/journal.js"
 import { chargeOfResult, type Outbox } from "../step/Outbox.js"
 import { stamped, usedKeys } from "../step/UsedKeys.js"
-import { lastMessage } from "./attempts.js"
+import { lastMessage, noMessage } from "./attempts.js"
 import { fetchFormats } from "./formats.js"
 import { type Job, noteObstacle, subjectOf, whileWaiting } from "./Job.js"
 import type { JobTable } from "./JobTable.js"
@@ -41,14 +42,16 @@ export class Endings {
     }
     counters.jobsGivenUp++
     const cause = text.slice(0, settings.maxStepBytes / 16)
-    whileWaiting(job, lastMessage(job, cause), (exit) => {
+    // such a job has done its work, so `onGiveUp` must not tell its actor the opposite
+    const hasLastMessage = job.options?.onGiveUp !== undefined && !text.includes(noMessage)
+    whileWaiting(job, hasLastMessage ? lastMessage(job, cause) : Effect.fail("none"), (exit) => {
       const sends = exit._tag === "Success" ? exit.value : []
       journal?.add(jobRecordOf(this.env, job.row, "given up", { detail: briefOf(cause), sends }))
       if (exit._tag === "Success") {
         tasks.warn(`given up ${job.className}`, `${subjectOf(job)} is given up: ${cause}`)
         return this.end(job, { sends })
       }
-      if (job.options?.onGiveUp !== undefined) tasks.crashed(job.actorKey, "onGiveUp has failed", exit.cause)
+      if (hasLastMessage) tasks.crashed(job.actorKey, "onGiveUp has failed", exit.cause)
       this.leaveToOperator(job, cause)
     })
   }

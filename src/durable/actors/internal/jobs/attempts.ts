@@ -2,6 +2,7 @@
 import * as Cause from "effect/Cause"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Predicate from "effect/Predicate"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
@@ -107,11 +108,34 @@ const sendsOf = (
 const originalOf = (type: ActorType, result: object): string | undefined => {
   if (Object.getPrototypeOf(result) !== Object.prototype || Object.keys(result).length === 0) return undefined
   const { messages, private: own = [] } = type.declared
-  return [...own, ...messages].map((Class) => String(tagOf(Class))).find((tag) => {
-    let hasExcess = false
-    return readable(() => type.check("message", tag, result, () => void (hasExcess = true))).length > 0 && !hasExcess
-  })
+  const tags = [...own, ...messages].map((Class) => String(tagOf(Class)))
+  return tags.find((tag) => readable(() => type.check("message", tag, result, true)).length > 0)
 }
+
+/** The tags of an Option, an Either and an Exit. */
+const outcomeTags: ReadonlyArray<unknown> = ["Some", "None", "Right", "Left", "Success", "Failure"]
+
+/** Returns the mistake in a value that was meant as the result of a job, but is no message. An incidental value has none. */
+const mistakeIn = (type: ActorType, result: object): string | undefined => {
+  const isOutcome = outcomeTags.includes(Reflect.get(result, "_tag"))
+  if (isOutcome || Array.isArray(result)) {
+    return Object.values(result).some((part) => type.has("message", part?._tag))
+      ? "it only contains one. Return the message itself, or a Stream for several messages"
+      : undefined
+  }
+  if (isStream(result)) return "it is a Stream inside an Effect, which does not run. Use `Stream.unwrap`"
+  // on Effect 3 a fiber is an Effect too, and so is an error
+  if (Effect.isEffect(result) && !Fiber.isFiber(result) && !(result instanceof Error)) {
+    return "it is an Effect inside an Effect, which does not run. Use `yield*` or `Effect.flatMap`"
+  }
+  if (Predicate.isPromiseLike(result)) return "it is a Promise, which nothing awaits. Use `Effect.tryPromise`"
+  const tag = originalOf(type, result)
+  return tag &&
+    `it is a plain object with the fields of ${tag}. Return \`new ${tag}(fields)\`, or use \`Effect.asVoid\` if the job has no result`
+}
+
+/** Begins the failure of a job that has such a mistake. Only the text of a failure reaches another host. */
+export const noMessage = "the job has succeeded, but its result is no message: "
 
 /** On Effect 3 each Effect is also a Stream. */
 export const isStream = (value: unknown): value is Stream.Stream<Tagged, unknown> =>
@@ -172,22 +196,8 @@ export const attempt = (
       if (type.has("message", result._tag) || tagOf(result.constructor ?? {}) !== undefined) {
         return yield* sendsOf(attempted, type, result, trace)
       }
-      if (isStream(result as unknown)) {
-        const text =
-          `the job ${job._tag} of ${row.type} has succeeded with a Stream, which does not run. Use \`Stream.unwrap\``
-        epoch.env.tasks.warn(`stream result ${row.type} ${job._tag}`, text)
-        return []
-      }
-      const tag = originalOf(type, result)
-      // the match may be a coincidence, so the job has still succeeded
-      if (tag !== undefined) {
-        epoch.env.tasks.warn(
-          `plain result ${row.type} ${job._tag}`,
-          `the result of the job ${job._tag} of ${row.type} is ignored: it has the fields of ${tag}, but is a plain object and ` +
-            `no message. Return \`new ${tag}(fields)\`, or use \`Effect.asVoid\` if the job has no result`
-        )
-      }
-      return []
+      const mistake = mistakeIn(type, result)
+      return mistake === undefined ? [] : yield* new Hopeless({ message: noMessage + mistake })
     })
   const work = epoch.env.settings.tracing && row.trace !== undefined
     ? traced(row.trace, row.job.tag, { key: actorKey, type: row.type, id: row.id }, run)
