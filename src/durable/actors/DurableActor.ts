@@ -322,8 +322,8 @@ export const transaction = <const Parts extends ReadonlyArray<Part>>(
  * Returns the events of an actor with a number above `after`, or by default those that it publishes from now on. The
  * stream has no gap, and waits through failovers and outages. It fails with `EventsLost` if it is behind `keptEvents`.
  *
- * Another release may publish a member of the union of events that this one lacks. The stream logs and skips such an event,
- * whose number is then missing. With `skipUnknown: false` it fails with `Refused` instead.
+ * Another release may publish a member of the union of events that this one lacks. The stream then fails with `Refused`.
+ * With `skipUnknown: true` it skips such an event, whose number is then missing.
  *
  * @since 0.3.0
  * @category calls
@@ -332,7 +332,7 @@ export const events = <Event>(
   ref: Ref<never, Event>,
   options: { readonly after?: number | undefined; readonly skipUnknown?: boolean | undefined } = {}
 ): Stream.Stream<calls.Numbered<Event>, EventsLost | Refused> =>
-  subscriptions.events(RefImpl.targetOf(ref), options.after, options.skipUnknown ?? true) as Stream.Stream<never> // they were decoded with their Schema
+  subscriptions.events(RefImpl.targetOf(ref), options.after, options.skipUnknown ?? false) as Stream.Stream<never> // they were decoded with their Schema
 
 /**
  * Reads the stored state of an actor as JSON text, in the encoded form of its Schema. It does not wake the actor.

@@ -55,7 +55,12 @@ test.each([
   ["a lost field of a message", release(base, { messages: pay({}) }), "NeedsMigration", /removed: \["Pay.amount"\]/],
   ["a wider answer", release(base, { messages: pay(undefined, Schema.NullOr(Int)) }), "OneWay", /deploy them first/],
   ["another answer", release(base, { messages: pay(undefined, Text) }), "NeedsMigration", /Answers are not migrated/],
-  ["an event", release(base, { events: Schema.Union(Paid, Gift) }), "Safe", /subscribers skip/],
+  [
+    "an event",
+    release(base, { events: Schema.Union(Paid, Gift) }),
+    "OneWay",
+    /subscribers fail at such an event, unless/
+  ],
   ["a version alone", release(base, { version: 2 }), "NeedsMigration", /no `migration` from version 1/],
   [
     "a migration",

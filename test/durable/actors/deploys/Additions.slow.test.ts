@@ -105,10 +105,11 @@ story("with deadLetterUnknownAfter they become dead letters, which a later relea
   yield* rollBack(stage)
   const look = Effect.all([change(first, "bob"), Effect.map(deadLetters, ({ length }) => length)])
   const twice = Effect.all([Effect.delay(look, 15_000), Effect.delay(look, 25_000)])
-  expect(yield* under(stage, first, twice, { deadLetterUnknownAfter: 20_000 })).toEqual([[{ n: 0 }, 0], [{ n: 5 }, 8]])
+  expect(yield* under(stage, first, twice, { deadLetterUnknownAfter: 20_000 })).toEqual([[{ n: 0 }, 0], [{ n: 0 }, 7]])
+  // the first dead letter for the cart of bob holds the later sends back
   const resend = Effect.flatMap(deadLetters, Effect.forEach(({ key }) => DurableActors.resend(key, { force: true })))
-  expect(yield* under(stage, [second, wallet], Effect.zipRight(resend, Effect.delay(change(wallet, "bob"), 3_000))))
-    .toEqual({ n: 30 })
+  const both = Effect.delay(Effect.all([change(wallet, "bob"), change(second, "bob")]), 3_000)
+  expect(yield* under(stage, [second, wallet], Effect.zipRight(resend, both))).toEqual([{ n: 30 }, { n: 35 }])
 })
 
 story("a hotfix makes no dead letter of a message that another host knows", function*(stage) {
@@ -129,7 +130,7 @@ story("a hotfix makes no dead letter of a message that another host knows", func
   )
 }, { crashes: true })
 
-story("a subscriber skips an event that its release lacks, unless it must see all", function*(stage) {
+story("a subscriber fails at an event that its release lacks, unless it opts to skip", function*(stage) {
   const [Paid, Gift] = ["Paid", "Gift"].map((tag) => Schema.TaggedStruct(tag, {}))
   const [before, after] = [Paid, Schema.Union(Paid, Gift)].map((events) => cart({ n: Int }, { n: 0 }, { events }))
   yield* visit(stage, after, (_, self) => ["Paid", "Gift", "Paid"].forEach((_tag) => self.publish({ _tag })))
@@ -138,9 +139,9 @@ story("a subscriber skips an event that its release lacks, unless it must see al
       DurableActor.ref(before, "ann"),
       (ref) => all(Stream.take(DurableActor.events(ref, { after: 0, ...options }), 2))
     )
-  expect((yield* under(stage, before, read({}))).map(({ number }) => number)).toEqual([1, 3])
-  expect(stage.logged(/skips the event 2 of Cart "ann"/)).toHaveLength(1)
-  expect(yield* under(stage, before, outcomeOf(read({ skipUnknown: false })))).toBe("Unsupported")
+  expect((yield* under(stage, before, read({ skipUnknown: true }))).map(({ number }) => number)).toEqual([1, 3])
+  const { detail, reason } = yield* under(stage, before, Effect.flip(read({})))
+  expect([reason, detail]).toEqual(["Unsupported", expect.stringMatching(/event 2 of Cart "ann".*skipUnknown: true/s)])
 })
 
 story("the messages of a release that was taken back also wait under a hotfix", function*(stage) {

@@ -115,7 +115,10 @@ const comparePart = (before: Manifest, after: Manifest, part: string, note: Note
     const subject = one.path || "The value"
     if (isUnsafe(one)) {
       const [verdict, consequence] = kind === "event" && isUnion && one.path === "" && one.change === "removed"
-        ? ["Safe", "Its subscribers skip such an event."] as const
+        ? [
+          "OneWay",
+          "Its subscribers fail at such an event, unless they set `skipUnknown`, so deploy them first."
+        ] as const
         : kind === "message" && one.before === "nothing"
         ? ["OneWay", `Stop all hosts before you go back. ${untilHandled}`] as const
         : consequences[kind]

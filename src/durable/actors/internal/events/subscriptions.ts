@@ -62,18 +62,12 @@ export const eventOf = (
   skipsUnknown: boolean
 ): Effect.Effect<unknown, Refused> =>
   Effect.catchAllDefect(Effect.suspend(() => answerOf(target, "event", value)), (error) => {
-    const { id, node: { env: { tasks } }, type: { name } } = target
+    const isUnknown = isUnknownEvent(target, value)
+    if (isUnknown && skipsUnknown) return Effect.succeed(skipped)
     const cause = error instanceof ResultUnreadable ? error.detail : textOf(error)
-    if (!skipsUnknown || !isUnknownEvent(target, value)) {
-      return Effect.fail(
-        new Refused({ reason: "Unsupported", detail: `this node cannot read an event of ${name}: ${cause}` })
-      )
-    }
-    tasks.warn(
-      `event ${name}`,
-      `a subscriber skips the event ${number} of ${nameOf(name, id)}, which it does not know: ${cause}`
-    )
-    return Effect.succeed(skipped)
+    const remedy = isUnknown ? " Deploy a release that knows it, or subscribe with `skipUnknown: true`" : ""
+    const detail = `this node cannot read the event ${number} of ${nameOf(target.type.name, target.id)}: ${cause}`
+    return Effect.fail(new Refused({ reason: "Unsupported", detail: detail + remedy }))
   })
 
 /** Polls once. Returns the events, and the number after which the next poll continues. */
