@@ -75,11 +75,12 @@ describe("times", () => {
 
 describe("queries", () => {
   class Rename extends Actor.Message("Rename", { name: Schema.String }) {}
+  const trimmed = (text) => text.trim()
   const User = DurableActor.make("User", {
     messages: [Rename],
     state: Schema.String,
     initial: () => "",
-    indexes: { name: (name) => name }
+    indexes: { name: (name) => trimmed(name) }
   }).on({ Rename: (_, { name }) => name })
   const rename = (id, name) => Effect.flatMap(DurableActor.ref(User, id), DurableActor.tell(new Rename({ name })))
   const listOf = (stream) =>

@@ -5,7 +5,7 @@ import { transformSync } from "esbuild"
 import { runInThisContext } from "node:vm"
 import { Actor, DurableActor, DurableActors } from "synod"
 import { buildRow } from "synod/durable/actors/internal/rows/records"
-import { portableSourceOf, sourceOf } from "synod/durable/actors/internal/schemas/sources"
+import { isSelfContained, portableSourceOf, sourceOf } from "synod/durable/actors/internal/schemas/sources"
 import { tell } from "../bank.js"
 import { story } from "../stage.js"
 import { all } from "../worker.js"
@@ -52,6 +52,21 @@ describe("the portable source of a function", () => {
   it("is the stored source of a plain function", () => {
     for (const f of functions.slice(0, 2).map(written)) expect(portableSourceOf(f)).toBe(sourceOf(f))
   })
+})
+
+it.each([
+  ["(order) => order.status === 'unpaid' ? [order.buyer, Math.abs(order.cents)] : undefined", true],
+  ["({ items }) => items.reduce((sum, { price }) => sum + price, 0)", true],
+  ["(order) => `${order.buyer} of ${order.status}`", true],
+  ["function(order) { return order.items.some(item => item.isLate) }", true],
+  ["(order) => statusOf(order)", false],
+  ["(order) => order.cents > limit", false],
+  ["(order) => `${order.buyer} of ${rules.statusOf({ order })}`", false],
+  ["(order) => [...prefix, order.buyer]", false],
+  ["(order) => order.items.map((item, i = first()) => item)", false],
+  ["(order) => форма(order)", false]
+])("whether %s uses only its own code: %s", (code, expected) => {
+  expect(isSelfContained(written(code))).toBe(expected)
 })
 
 class Place extends Actor.Message("Place") {}

@@ -230,6 +230,22 @@ describe("an index", () => {
     expect(logged(/gives other values than those in the store/)).toHaveLength(1)
   })
 
+  story("notices an edit of a helper that changes only one late entry, from the first query on", function*({ host }) {
+    const [Before, After] = [(city) => city, (city) => city.toLowerCase()].map((fix) =>
+      shelf({ indexes: { city: (info) => fix(info.city) } })
+    )
+    const first = yield* host("a", [Before])
+    yield* first.run(together(range(120), (i) => settle(Before, `${1_000 + i}`, i < 119 ? "nice" : "LYON")))
+    yield* first.kill
+    const same = yield* host("b", [Before])
+    expect(yield* same.run(Effect.delay(idsOf(Before, "city", { equals: "LYON" }), 10_000))).toEqual(["1119"])
+    yield* same.kill
+    const next = yield* host("c", [After])
+    const query = next.run(outcomeOf(idsOf(After, "city", { equals: "lyon" })))
+    expect(yield* query).toMatch(/^(Building|Outdated)$/)
+    expect(yield* Effect.delay(query, 10_000)).toBe("Outdated")
+  })
+
   story(
     "stays complete if its function is only written differently, or has the same version",
     function*({ caller, host }) {

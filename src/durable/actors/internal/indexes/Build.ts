@@ -2,7 +2,8 @@
  * Gives all actors of one type in one partition their entries and their JSON. Steps keep those of their own actors, so one
  * pass is enough. A row says what is complete. Before its first step, an owner takes from that row what it does not keep.
  *
- * No fingerprint shows what a migration calls. So each owner repeats the passes until no stored value needs one.
+ * No fingerprint shows what a function calls. So each owner repeats the passes until no stored value needs a migration, and always
+ * repeats the pass over the states for an opaque index.
  */
 import * as Effect from "effect/Effect"
 import { interrupt } from "../../../../actor/internal/fiber.js"
@@ -74,11 +75,14 @@ export class Build {
     if (value === undefined && wanted.length === 0) return
     const stored = this.row = readable(() => value && buildRow.decode(value))[0] ?? blank
     const isChanged = stored.wanted.join() !== wanted.join()
-    const readsStates = isChanged || (stored.hasOldStates && stored.after === undefined)
+    const opaque = type.indexes.filter(({ isOpaque }) => isOpaque)
+    const readsStates = isChanged || opaque.length > 0 || (stored.hasOldStates && stored.after === undefined)
     const readsRows = stored.wanted.find(isOfJson) !== wanted.find(isOfJson) ||
       (stored.hasOldRows && stored.rowsAfter === undefined)
     if (readsStates || readsRows) {
+      const unchecked = opaque.flatMap((index) => this.versionsOf(index))
       const kept = [...wanted, ...type.indexes.flatMap((index) => this.versionsOf(index))]
+        .filter((fingerprint) => !unchecked.includes(fingerprint))
       this.change({
         wanted,
         complete: this.withAliases(stored).filter(([fingerprint]) => kept.includes(fingerprint)),
@@ -183,8 +187,9 @@ export class Build {
   }
 
   /** Ends the queries of an index until the pass has. */
-  private correct(index: Index): void {
+  private correct(index: Index, row: ActorRow): void {
     const { row: { corrected }, type } = this
+    if (index.isOpaque && this.isComplete(statesFingerprint(type)) && !this.mayBeComputed(row)) this.outdate(index)
     const isDueToSchemas = this.isComplete(versionFingerprints(index, type.manifest)[0]!) &&
       !this.isComplete(statesFingerprint(type))
     this.reopen(
@@ -193,10 +198,21 @@ export class Build {
     )
   }
 
-  /**
-   * The source of a function does not show what it calls, or takes from outside. The samples of other partitions may miss such
-   * a change, so only a new fingerprint repairs it. A computed state may differ by itself, and a pass corrects that.
-   */
+  /** A computed state may differ by itself, and a pass corrects that. */
+  private mayBeComputed({ state }: ActorRow): boolean {
+    const { site: { epoch }, type } = this
+    return isComputed(type, epoch.env.formats.of(type, state!))
+  }
+
+  /** Ends the queries of an index whose function has changed. Other partitions may keep the old one, so only a new fingerprint repairs it. */
+  private outdate({ fingerprint, fingerprints, name }: Index): void {
+    const { row: { outdated }, site: { epoch }, type } = this
+    if (outdated.includes(fingerprint)) return
+    epoch.env.tasks.warn(`index ${type.name} ${name}`, `the index ${name} of ${type.name} ${outdatedText(false)}`)
+    this.change({ outdated: [...new Set([...outdated, ...fingerprints])] })
+  }
+
+  /** Looks for a change that the fingerprint of an index should have shown, as when its `version` was not raised. */
   private checkSample(): Work {
     const { pass, site: { epoch, turns }, type } = this
     if (!this.isComplete(statesFingerprint(type))) return Effect.void
@@ -205,14 +221,14 @@ export class Build {
         for (
           const index of readable(() => row.state && this.differing(row, entriesOf(type, this.stateOf(row)))).flat()
         ) {
-          const { fingerprints, name } = index
-          const mayBeComputed = isComputed(type, epoch.env.formats.of(type, row.state!))
-          epoch.env.tasks.warn(
-            `index ${type.name} ${name}`,
-            `the index ${name} of ${type.name} ${outdatedText(mayBeComputed)}`
-          )
-          if (mayBeComputed) this.reopen(this.versionsOf(index), { after: "" })
-          else this.change({ outdated: [...new Set([...this.row.outdated, ...fingerprints])] })
+          if (this.mayBeComputed(row)) {
+            const { name } = index
+            epoch.env.tasks.warn(
+              `index ${type.name} ${name}`,
+              `the index ${name} of ${type.name} ${outdatedText(true)}`
+            )
+            this.reopen(this.versionsOf(index), { after: "" })
+          } else this.outdate(index)
         }
       }
     })
@@ -299,7 +315,7 @@ export class Build {
         if (derived === undefined) continue
         if (keepsJson(env, type)) this.checkMoves(row)
         if (isSameDerived(row, derived)) continue
-        for (const index of this.differing(row, derived.entries)) this.correct(index)
+        for (const index of this.differing(row, derived.entries)) this.correct(index, row)
         if (row.json !== derived.json) this.reopenJson()
         stale.push([row.id, isSameDerived(row, { ...derived, json: row.json }) ? this.jsonPass : pass])
       }

@@ -8,7 +8,8 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
 import type { Range } from "../../../../actor/declare/internal/collections.js"
-import { isUnused } from "../../../../protocols/durable-actors/Imports.js"
+import { isHost, isUnused } from "../../../../protocols/durable-actors/Imports.js"
+import { nodeOf } from "../../../../protocols/durable-actors/Types.js"
 import { QueryRefused, textOf } from "../errors.js"
 import type { Environment } from "../partition/Environment.js"
 import { actorRow, buildRow } from "../rows/records.js"
@@ -100,7 +101,10 @@ class Query {
     // entries that depend on the Schemas must all follow those of this node
     const states = rows.some((row) => hasAny(row?.corrected)) ? [statesFingerprint(this.type)] : undefined
     const version = versionFingerprints(this.index, this.type.manifest)
-    const epochs = rows.map((row) => anyCompleteSince(row, states ?? version) && anyCompleteSince(row, version))
+    const epochs = rows.map((row, i) => {
+      const since = anyCompleteSince(row, states ?? version) && anyCompleteSince(row, version)
+      return since !== undefined && this.isChecked(this.buildKeys[i]!.partition, since) ? since : undefined
+    })
     this.isInPass = rows.some((row) => row?.after !== undefined && row.obstacle === undefined)
     const open = rows.filter((_, i) => epochs[i] === undefined)
     if (open.length === 0) return Effect.succeed(epochs.join())
@@ -111,10 +115,21 @@ class Query {
       ? "Some hosts do not have it as this node does. If they only compile its function differently, give it a `version`"
       : open.some((row) => !hasAny(row!.wanted, states ?? version))
       ? "Its values may depend on Schemas or a migration that differ among the nodes. Finish the deploy"
-      : obstacle === undefined
-      ? "Try again later"
-      : `It waits for ${obstacle}`
+      : obstacle !== undefined
+      ? `It waits for ${obstacle}`
+      : this.index.isOpaque
+      ? "Each host that takes over checks its entries, because it uses other code. Try again later, or give it a `version`"
+      : "Try again later"
     return this.refuse("Building", `is complete in ${rows.length - open.length} of ${rows.length} partitions. ${cause}`)
+  }
+
+  /** The entries of an opaque index count only if a running owner has checked them. An earlier one may have had another function. */
+  private isChecked(partition: number, since: number): boolean {
+    if (!this.index.isOpaque) return true
+    const { driver: { endpoint, state }, store } = this.env
+    const { epoch, owner } = state.routes[partition]!
+    if (since < epoch || !isHost(owner)) return false
+    return owner === state.id || (nodeOf(owner) !== store.node && endpoint?.reachable(nodeOf(owner)) === true)
   }
 
   private awaitBuilds(attempt: number, deadline: number): Work<string> {

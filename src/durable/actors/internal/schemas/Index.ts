@@ -3,7 +3,7 @@ import * as Option from "effect/Option"
 import type { Index as Declared } from "../../../../actor/declare/internal/collections.js"
 import { hashed, part } from "../rows/rowKeys.js"
 import { beyondAll, type Interval, maxSortKeyLength, orderedText } from "../rows/sortKeys.js"
-import { portableSourceOf, sourceOf } from "./sources.js"
+import { isSelfContained, portableSourceOf, sourceOf } from "./sources.js"
 
 export class Index {
   readonly prefix: string
@@ -11,15 +11,20 @@ export class Index {
   readonly fingerprint: string
   /** That one, and the one of the exact source if that differs. Both are stored, and a stored build may have only the latter. */
   readonly fingerprints: ReadonlyArray<string>
+  /** Whether its meaning can change while its fingerprint stays. Each new owner of a partition then checks all entries. */
+  readonly isOpaque: boolean
   private readonly compute: (state: unknown) => unknown
 
+  /** `hasClasses` says that the state has instances of classes, whose methods and getters the function may use. */
   constructor(
     type: string,
     readonly name: string,
-    declared: Declared<unknown>
+    declared: Declared<unknown>,
+    hasClasses: boolean
   ) {
     const isPlain = typeof declared === "function"
     this.compute = isPlain ? declared : declared.value
+    this.isOpaque = isPlain && (hasClasses || !isSelfContained(declared))
     this.prefix = `%i/${hashed(`${part(type)}/${name}`).slice(0, 8)}/`
     const sources = isPlain ? [portableSourceOf(declared), sourceOf(declared)] : [declared.version]
     this.fingerprints = [...new Set(sources.map((source) => hashed(JSON.stringify([type, name, source]))))]

@@ -64,6 +64,9 @@ const variablesOf = (parameters: Tokens): ReadonlyMap<string, Tokens> | undefine
   return variables
 }
 
+const hasRegExp = (code: string, all: Tokens): boolean =>
+  all.some((token, i) => token === "/" && !/[\w$)\]"]$/.test(all[i - 1] ?? "")) || code.includes("\\/")
+
 const spellings = [
   [/(?<=^| )void 0(?= |$)/g, "undefined"],
   [/(?<=^| )! 0(?= |$)/g, "true"],
@@ -83,9 +86,7 @@ export const portableSourceOf = (f: unknown): string => {
   const all = tokensOf(code)
   const [parameters, block] = split(all)
   const variables = variablesOf(parameters)
-  const hasRegExp = all.some((token, i) => token === "/" && !/[\w$)\]"]$/.test(all[i - 1] ?? "")) ||
-    code.includes("\\/")
-  if (typeof f !== "function" || variables === undefined || hasRegExp) return sourceOf(f)
+  if (typeof f !== "function" || variables === undefined || hasRegExp(code, all)) return sourceOf(f)
   const statements = inside(block, "{")?.filter((token, i, { length }) => token !== ";" || i < length - 1)
   let body = statements?.[0] === "return" && !statements.includes(";") ? statements.slice(1) : block
   for (let inner = inside(body, "("); inner !== undefined; inner = inside(body, "(")) body = inner
@@ -103,4 +104,31 @@ export const portableSourceOf = (f: unknown): string => {
   // a space inside a literal must not look like one between two tokens
   const text = renamed.map((token) => token.replaceAll(" ", "\0")).join(" ")
   return spellings.reduce((done, [pattern, to]) => done.replace(pattern, to), text).replaceAll("\0", " ")
+}
+
+/** The words that mean the same in each release of an application. */
+const fixedWords = new Set(
+  ("undefined null true false NaN Infinity return if else typeof void in new " +
+    "Array BigInt Boolean Date JSON Math Number Object Option String").split(" ")
+)
+
+/** Returns the parameters of the arrow function whose arrow is at a position, if they are plain names. */
+const parametersBefore = (all: Tokens, at: number): Tokens => {
+  if (all[at] !== "=" || all[at + 1] !== ">") return []
+  const list = all[at - 1] === ")" ? all.slice(all.lastIndexOf("(", at) + 1, at - 1) : all.slice(at - 1, at)
+  return [...variablesOf(list)?.keys() ?? []]
+}
+
+/** Whether a function certainly uses no other function or variable of the application, so that its source shows each edit. */
+export const isSelfContained = (f: unknown): boolean => {
+  const code = String(f)
+  const all = tokensOf(code)
+  const [parameters, body] = split(all)
+  const variables = variablesOf(parameters)
+  if (variables === undefined || hasRegExp(code, all)) return false
+  const own = new Set([...variables.keys(), ...body.flatMap((_, i) => parametersBefore(body, i))])
+  // a template that was not split may have any code in it, and a name may have letters that are not ASCII
+  const isOuter = (token: string) =>
+    isName(token) ? !own.has(token) && !fixedWords.has(token) : /^`.*\$\{|^\p{L}/su.test(token)
+  return !body.some(isOuter)
 }

@@ -199,7 +199,10 @@ export const nodeOf = (
       types,
       reads: report,
       journal: undefined,
-      driver: part<Environment["driver"]>({})
+      driver: part<Environment["driver"]>({
+        endpoint: undefined,
+        state: part<Environment["driver"]["state"]>({ id: "1:node", routes: [{ owner: "1:node", epoch: 1 }] })
+      })
     }),
     caller: part<Node["caller"]>({ call, problem: undefined }),
     ready: Effect.void
