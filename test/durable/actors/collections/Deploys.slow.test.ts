@@ -1,7 +1,7 @@
 import { Effect, Option, Schema } from "effect"
 import { Actor, ActorChange, DurableActor, DurableActors } from "synod"
 import { describe, expect, it } from "vitest"
-import { cart, change, Int, optional, refusalOf, Text, under, withDefault } from "../deploys/cart.js"
+import { cart, change, Int, optional, refusalOf, served, Text, under, withDefault } from "../deploys/cart.js"
 import { outcomeOf, range, story, together } from "../stage.js"
 import { all } from "../worker.js"
 import { booksOf, run, settle, shelf, step } from "./shelf.js"
@@ -108,9 +108,10 @@ describe("a host", () => {
   const scanned = []
   story("reads no row at a usual start, and gives rows the default of a new field", function*(stage) {
     const Added = release({ n: Int, stars: withDefault(3) })
+    yield* served(stage, Without)
     yield* put(stage, First, numbered(1))
     scanned.length = 0
-    for (const type of [First, Added, First, Renamed, Without, Added]) yield* under(stage, type, Effect.void)
+    for (const type of [First, Renamed, First, Added, Without, Added]) yield* under(stage, type, Effect.void)
     expect(scanned.flat().filter(({ after }) => isRow({ key: after }))).toEqual([])
     expect(yield* read(stage, Added)).toEqual([[0, { n: 0, stars: 3 }]])
   }, { wrap: (store) => ({ ...store, scan: (ranges) => (scanned.push(ranges), store.scan(ranges)) }) })
@@ -168,7 +169,7 @@ describe("the fields of a later release", () => {
   const book = (n) => ({ n, note: `of ${n}`, pages: [{ p: 1, note: `first of ${n}` }, { p: 2, note: `last of ${n}` }] })
   const turned = (one) => ({ ...one, pages: one.pages.toReversed() })
   const begin = (stage, count) =>
-    Effect.zipRight(under(stage, Old, Effect.void), put(stage, Later, range(count).map((n) => [n, book(n)])))
+    Effect.zipRight(served(stage, Old, Hotfix), put(stage, Later, range(count).map((n) => [n, book(n)])))
 
   for (const [name, type] of [["rollback", Old], ["hotfix", Hotfix]]) {
     story(`survive the writes of a ${name}`, function*(stage) {
@@ -188,9 +189,16 @@ describe("the fields of a later release", () => {
         })
       }
       yield* migrate(stage, type)
+      const pages = [{ p: 1 }, { p: 2 }]
       expect((yield* read(stage, Later)).map(([, value]) => value))
-        .toEqual([{ ...book(0), n: 30 }, { ...book(1), n: 30 }, { ...book(2), n: 31 }, turned(book(3)), book(4)])
-      // a blind write leaves a doubt about the elements of a list, so each such row is kept once
+        .toEqual([
+          { ...book(0), n: 30 },
+          { ...book(1), n: 30, pages },
+          { ...book(2), n: 31, pages },
+          turned(book(3)),
+          book(4)
+        ])
+      // after a blind write the fields of the elements of a list are only in the copy, which each such row gets once
       expect((yield* kept(stage, Later)).map(({ json }) => JSON.parse(json)[0]).sort()).toEqual([[1, book(1)], [
         2,
         book(2)
@@ -234,6 +242,7 @@ describe("the fields of a later release", () => {
 describe("rows", () => {
   story("have a renamed field in both releases, and need the line until they are rewritten", function*(stage) {
     const Dropped = release({ count: withDefault(0) })
+    yield* served(stage, Without)
     yield* put(stage, First, [[1, { n: 1 }]])
     yield* put(stage, Renamed, [[2, { count: 2 }]])
     expect(yield* read(stage, First)).toEqual([[1, { n: 1 }], [2, { n: 2 }]])
@@ -247,6 +256,7 @@ describe("rows", () => {
   })
 
   story("of an unknown collection stay until a release removes it", function*(stage) {
+    yield* served(stage, Without)
     yield* put(stage, First, numbered(3))
     yield* under(stage, Without, settle(Without, "ann", "lyon"))
     yield* Effect.flip(Effect.sandbox(visit(stage, Without, ({ self }) => self.delete())))
@@ -467,8 +477,9 @@ describe("going back deletes no values of a later release", () => {
     expect(yield* read(stage, Again)).toEqual([])
   })
 
-  story("if a hotfix that has never run removes their row", function*(stage) {
+  story("if the earlier release removes their row", function*(stage) {
     const Later = release({ n: Int, tag: optional(Text) })
+    yield* served(stage, First)
     yield* under(stage, Later, step(Later, "ann", ({ books }) => books.set(1, { n: 1, tag: "rare" })))
     yield* under(stage, First, step(First, "ann", ({ books }) => books.remove(1)))
     expect((yield* under(stage, Later, all(DurableActors.keptStates(Later))))[0]?.json).toMatch(/rare/)

@@ -3,7 +3,7 @@ import { DurableActors } from "synod"
 import { expect } from "vitest"
 import { outcomeOf, range, story } from "../stage.js"
 import { all } from "../worker.js"
-import { cart, change, ids, Int, optional, Text, under } from "./cart.js"
+import { cart, change, ids, Int, optional, served, Text, under } from "./cart.js"
 
 const order = (fields) => cart({ lines: Schema.Array(Schema.Struct({ count: Int, ...fields })) }, { lines: [] })
 const [short, noted] = [order({}), order({ note: optional(Text) })]
@@ -12,6 +12,7 @@ story("a step that needs a kept state beyond the limit is refused, until one is 
   const options = { maxKeptStates: 3 }
   const lose = (id) => Effect.delay(Effect.as(change(short, id, { lines: [{ count: 2 }] }), "done"), 100)
   const loseAll = (some) => Effect.forEach(some, (id) => outcomeOf(lose(id)))
+  yield* served(stage, short)
   yield* under(stage, noted, Effect.forEach(ids, (id) => change(noted, id, { lines: [{ count: 1, note: "red" }] })))
   expect(yield* under(stage, short, loseAll(ids.slice(0, 2)), options)).toEqual(["done", "done"])
   // the next owner counts what it has inherited

@@ -22,6 +22,7 @@ const { Int, Literal, String, Struct, optional, optionalWith } = Schema
 const adapters = {
   "a replicated machine": {
     mayRefuse: true,
+    keepsUndeclared: true,
     run: (definition, change) =>
       Effect.gen(function*() {
         const replica = yield* (yield* ReplicatedStateMachine.Consensus).replicate(
@@ -41,6 +42,7 @@ const adapters = {
   },
   "a durable actor": {
     mayRefuse: false,
+    keepsUndeclared: false,
     run: ({ initial, ...definition }, change) => {
       const Cart = DurableActor.make("Cart", { ...definition, messages: [Change, Read], initial: () => initial }).on({
         Change: (state, { json }) => Actor.reply(undefined, { ...state, ...JSON.parse(json) }),
@@ -68,7 +70,7 @@ const release = (fields = {}, initial = {}, edits = {}) => ({
   ...edits
 })
 
-describe.each(Object.entries(adapters))("%s", (_, { mayRefuse, run }) => {
+describe.each(Object.entries(adapters))("%s", (_, { keepsUndeclared, mayRefuse, run }) => {
   /** `deploy` starts one release after the other on the same disk. `said` has its warnings and its refusal. */
   const law = (name, body) =>
     it.scoped(name, () =>
@@ -111,8 +113,10 @@ describe.each(Object.entries(adapters))("%s", (_, { mayRefuse, run }) => {
     assert.deepStrictEqual((yield* serve(release({ fee: Int }, { fee: 9 }))).state, { items: 0, fee: 5 })
   })
 
-  law("names a field outside of the Schema in a warning", function*({ serve }) {
-    assert.include((yield* serve(release(), { items: 1, payed: true })).said, "payed")
+  law("refuses a state with a field outside of the Schema, and stores nothing", function*({ deploy, serve }) {
+    const { refusal } = yield* deploy(release(), { items: 1, payed: true })
+    assert.match(refusal, /state: the Schema has no field "payed".*Add the field to the Schema/)
+    assert.deepStrictEqual((yield* serve(release())).state, { items: 0 })
   })
 
   law("loses nothing in a rollback", function*({ deploy, serve }) {
@@ -128,7 +132,9 @@ describe.each(Object.entries(adapters))("%s", (_, { mayRefuse, run }) => {
     yield* serve(release(), { items: 1 })
     yield* serve(release({ credit }), { credit: 500 })
     yield* deploy(release(), { items: 2 })
-    const hotfix = yield* serve(release({ note: optional(String) }), { items: 3, note: "fixed" })
+    const note = optional(String)
+    // the hosts of actors refuse a new release that lacks a stored field
+    const hotfix = yield* serve(release(keepsUndeclared ? { note } : { credit, note }), { items: 3, note: "fixed" })
     const { kept, state } = yield* serve(release({ credit, note: optional(String) }))
     assert.deepInclude(state, { items: 3, note: "fixed" })
     assert.deepStrictEqual([state, ...kept].flatMap((one) => one.credit ?? []), [500])
@@ -155,10 +161,10 @@ describe.each(Object.entries(adapters))("%s", (_, { mayRefuse, run }) => {
     assert.deepStrictEqual([later.state, later.kept], [{ items: 1 }, []])
   })
 
-  law("serves without a field that is not declared as removed, and says what to write", function*({ serve }) {
+  law("says what to write for a field that is not declared as removed", function*({ deploy, serve }) {
     yield* serve(release({ credit }), { credit: 500 })
-    const { said, state } = yield* serve(release(), { items: 1 })
-    assert.deepStrictEqual(state, { items: 1 })
+    const { said, state } = yield* deploy(release(), { items: 1 })
+    assert.deepStrictEqual(state, keepsUndeclared ? { items: 1 } : undefined)
     assert.include(said, `removed: ["credit"]`)
   })
 

@@ -5,7 +5,7 @@ import { sized } from "../../../scale.js"
 import { ask, tell } from "../bank.js"
 import { call, deadLetters, puppet, range, story, together, work } from "../stage.js"
 import { all } from "../worker.js"
-import { cart, change, Int, refusalOf, under, visit, withDefault } from "./cart.js"
+import { cart, change, Int, refusalOf, served, under, visit, withDefault } from "./cart.js"
 
 class Pay extends Actor.Message("Pay", { amount: Int }) {}
 class Mail extends Actor.Message("Mail", { amount: Int }) {}
@@ -102,6 +102,7 @@ story("an actor whose migration throws is named, and the others are converted", 
 story("it also finishes a rename, and keeps the fields of other releases", function*(stage) {
   const release = (fields, options?) => cart({ balance: withDefault(0), ...fields }, { balance: 0, fee: 0 }, options)
   const renamed = release({}, { renamed: { credit: "balance" } })
+  yield* served(stage, renamed)
   yield* visit(stage, cart({ credit: Int, fee: Int }, { credit: 0, fee: 0 }), { credit: 500, fee: 3 })
   yield* under(stage, renamed, Stream.runDrain(DurableActors.migrate(renamed)))
   expect(yield* visit(stage, release({ fee: withDefault(0) }))).toEqual({ balance: 500, fee: 3 })

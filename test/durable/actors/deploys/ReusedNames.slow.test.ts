@@ -4,7 +4,7 @@ import { Actor, DurableActors } from "synod"
 import { expect } from "vitest"
 import { deadLetters, story, together } from "../stage.js"
 import { all } from "../worker.js"
-import { cart, change, ids, Int, optional, refusalOf, Text, under, visit, withDefault } from "./cart.js"
+import { cart, change, ids, Int, optional, refusalOf, served, Text, under, visit, withDefault } from "./cart.js"
 
 const release = (names, options?) =>
   cart({ n: Int, ...Object.fromEntries(names.map((name) => [name, optional(Int)])) }, { n: 0 }, options)
@@ -13,10 +13,12 @@ const [first, second, hotfix] = [release(["coupon"]), release([], removal), rele
 
 for (const [how, third] of Object.entries({ "new Schemas": release(["coupon", "more"]), "its first Schemas": first })) {
   story(`a hotfix keeps a field that has returned with ${how}, and a second line deletes it`, function*(stage) {
+    const branch = cart({ n: Int, other: optional(Text) }, { n: 0 })
+    yield* served(stage, branch)
     yield* visit(stage, first, { coupon: 1 })
     yield* visit(stage, second, { n: 1 })
     expect(yield* visit(stage, third, { coupon: 500 })).toEqual({ n: 1, coupon: 500 })
-    for (const type of [hotfix, second, cart({ n: Int, other: optional(Text) }, { n: 0 }), hotfix]) {
+    for (const type of [hotfix, second, branch, hotfix]) {
       yield* visit(stage, type, ({ n }) => ({ n: n + 1 }))
     }
     expect(yield* visit(stage, third)).toEqual({ n: 5, coupon: 500 })
@@ -32,13 +34,14 @@ story("a running host keeps the values of a canary that brings the first Schemas
   yield* old.run(together(ids, (id) => change(second, id, { n: 1 })))
   const canary = yield* stage.host("b", [first])
   // only the actors at the canary store it
-  yield* Effect.delay(old.run(together(ids, (id) => change(second, id, { coupon: 500 }))), 2_000)
+  const give = (id) => Effect.ignore(change(second, id, { coupon: 500 }))
+  yield* Effect.delay(old.run(together(ids, give)), 2_000)
   yield* canary.stop
   yield* old.run(together(ids, (id) => change(second, id, { n: 2 })))
   yield* old.stop
   const states = yield* under(stage, first, together(ids, (id) => change(first, id)))
   expect(states).toContainEqual({ n: 2, coupon: 500 })
-})
+}, { crashes: true })
 
 story("a removal still deletes after a host has restarted during its deploy", function*(stage) {
   const [a, b] = [yield* stage.host("a", [first]), yield* stage.host("b", [first])]
@@ -90,14 +93,13 @@ for (
   })
 ) {
   story(`an old line of \`renamed\` is refused when its name returns and the renamed field ${fate}`, function*(stage) {
-    yield* under(stage, wallet(["balance"], renaming), Effect.void)
-    yield* under(stage, wallet(["balance"]), Effect.void)
+    const hotfix = cart({ balance: withDefault(0), fix: optional(Text) }, { balance: 0 })
+    yield* served(stage, wallet(["balance"], renaming), wallet(["balance"]), hotfix)
     yield* visit(stage, third, { credit: 5 })
     for (const names of [["balance"], ["balance", "fix"]]) {
       expect(yield* refusalOf(stage, wallet(names, renaming))).toMatch(/Cart "ann".*Delete the line for credit/)
     }
     yield* under(stage, wallet(["balance"]), Effect.void)
-    const hotfix = cart({ balance: withDefault(0), fix: optional(Text) }, { balance: 0 })
     expect(yield* visit(stage, hotfix, { fix: "a" })).toEqual({ balance: 0, fix: "a" })
     expect((yield* visit(stage, third)).credit).toBe(5)
   })

@@ -1,9 +1,10 @@
 import { Effect, Schema } from "effect"
-import { Actor, ActorStore, DurableActor } from "synod"
+import { Actor, ActorStore, DurableActor, DurableActors } from "synod"
 import { expect } from "vitest"
 import { ask } from "../bank.js"
 import { outcomeOf, story } from "../stage.js"
-import { cart, change, ids, Int, optional, refusalOf, Text, under, visit, withDefault } from "./cart.js"
+import { all } from "../worker.js"
+import { cart, change, ids, Int, optional, refusalOf, served, Text, under, visit, withDefault } from "./cart.js"
 
 const statuses = (literals, fields = {}) => cart({ status: Schema.Literal(...literals), ...fields }, { status: "open" })
 const [plain, gift] = [statuses(["open", "paid"]), statuses(["open", "paid", "gift"])]
@@ -67,6 +68,7 @@ story("a line of `renamed` cannot go while a state has the former name", functio
 })
 
 story("a name that two branches give different types is refused", function*(stage) {
+  yield* served(stage, plain)
   yield* visit(stage, statuses(["open", "paid"], { note: optional(Int) }), { note: 1 })
   yield* visit(stage, plain, { status: "paid" })
   expect(yield* refusalOf(stage, hotfix)).toMatch(/note/)
@@ -99,8 +101,7 @@ story("only the start that narrows a Schema reads the actors", function*(stage) 
 
 const named = (name, renamed?) => cart({ [name]: withDefault(0), n: Int }, { [name]: 0, n: 0 }, { renamed })
 
-const forgotten =
-  /If balance is the new name of credit, .*"credit": "balance".*If they are unrelated, keep credit in the Schema.*`removed: \["credit"\]`/
+const forgotten = /lacks credit.*`renamed: \{ "credit": "balance" \}`.*`removed: \["credit"\]`.*keep it in the Schema/
 
 const later = { balance: withDefault(0), n: Int }
 
@@ -145,91 +146,71 @@ story("a forgotten rename is found in a list and in the rows of a collection", f
 
 const inner = (fields) => optional(Schema.Struct({ n: Int, ...fields }))
 
-for (
-  const [what, fields] of Object.entries({
-    "is of another kind": { note: optional(Text) },
-    "is a struct with fields of other kinds": { owner: optional(Schema.Struct({ name: Text })) },
-    "has only got a default": { fee: withDefault(0) },
-    "replaces one without a value": { isNew: optional(Schema.Boolean) }
-  })
-) {
-  story(`a field that ${what} is not taken for a rename`, function*(stage) {
-    const kept = { fee: optional(Int), inner: inner({}) }
-    const gone = { credit: Int, tags: Schema.Array(Text), isOld: optional(Schema.Boolean) }
-    yield* visit(stage, cart({ ...kept, ...gone }, { credit: 500, tags: ["a"] }), { fee: 1 })
-    expect(yield* visit(stage, cart({ ...kept, ...fields }, {}))).toEqual({ fee: 1 })
-  })
-}
-
-const { Array: List, Struct } = Schema
-const Tree = Struct({ children: List(Schema.suspend(() => Tree)), size: Int })
-const byRename = /If funds is the new name of credit, write `renamed: \{ "credit": "funds" \}`/
-const byMigration = (present, former = "credit") =>
-  new RegExp(`If ${present} replaces ${former}, raise \`version\` and declare a \`migration\``)
+const { Struct } = Schema
 
 for (
-  const [what, before, value, fields, advice] of [
-    ["a narrower number", Int, 100, { funds: optional(Int.pipe(Schema.nonNegative())) }, byRename],
-    ["a wider number", Int, 100, { funds: optional(Schema.Number) }, byRename],
-    ["a branded number", Int, 100, { funds: optional(Int.pipe(Schema.brand("Cents"))) }, byRename],
-    ["a nullable number", Int, 100, { funds: optional(Schema.NullOr(Int)) }, byRename],
-    ["a string for a literal", Schema.Literal("a", "b"), "a", { funds: optional(Text) }, byRename],
-    [
-      "a larger struct",
-      Struct({ n: Int }),
-      { n: 1 },
-      { funds: optional(Struct({ n: Int, m: optional(Int) })) },
-      byRename
-    ],
-    ["a bigint", Int, 100, { funds: optional(Schema.BigIntFromSelf) }, byMigration("funds")],
-    ["a list of another type", List(Text), ["a"], { funds: optional(List(Int)) }, byMigration("funds")],
-    ["a field of another struct", Int, 100, { inner: inner({ funds: optional(Int) }) }, byMigration("inner.funds")],
-    [
-      "a field of a new struct",
-      Int,
-      100,
-      { fee: optional(Int), wallet: optional(Struct({ credit: Int })) },
-      byMigration("wallet.credit")
-    ],
-    ["a field of a new recursive struct", Int, 100, { tree: optional(Tree) }, byMigration("tree.size")],
-    ["one of its own fields", Struct({ n: Int }), { n: 1 }, { n: optional(Int) }, byMigration("n", "credit.n")]
+  const [what, fields, name] of [
+    ["nothing", {}, "newName"],
+    ["a field of another kind", { note: optional(Text) }, "note"],
+    ["a field of another struct", { inner: inner({ funds: optional(Int) }) }, "newName"],
+    ["several fields", { fee: optional(Int), funds: optional(Int) }, "newName"]
   ]
 ) {
-  story(`a field that is replaced by ${what} is refused, with the remedy that fits`, function*(stage) {
-    yield* visit(stage, cart({ credit: before, inner: inner({}) }, { credit: value }), {})
+  story(`a stored field cannot give way to ${what} without a declaration`, function*(stage) {
+    yield* visit(stage, cart({ credit: Int, inner: inner({}) }, { credit: 500 }), {})
     const release = (options?) => cart({ inner: inner({}), ...fields }, {}, options)
     const refusal = yield* refusalOf(stage, release())
-    expect(refusal).toMatch(advice)
-    expect(refusal).toMatch(/If they are unrelated, keep credit in the Schema.*`removed: \["credit"\]`/)
-    expect(refusal.includes("`renamed")).toBe(advice === byRename)
-    if (advice !== byRename) yield* visit(stage, release({ removed: ["credit"] }))
-    else expect(yield* visit(stage, release({ renamed: { credit: "funds" } }))).toEqual({ funds: value })
+    for (const text of [`renamed: { "credit": "${name}" }`, "`migration.from`", `removed: ["credit"]`]) {
+      expect(refusal).toContain(text)
+    }
+    expect(yield* visit(stage, release({ removed: ["credit"] }))).toEqual({})
   })
 }
+
+story("a field without a stored value can go without a declaration", function*(stage) {
+  yield* visit(stage, cart({ n: Int, isOld: optional(Schema.Boolean) }, { n: 0 }), { n: 1 })
+  expect(yield* visit(stage, cart({ n: Int }, {}))).toEqual({ n: 1 })
+})
+
+for (const [what, fields, path] of [["field", { coupon: optional(Int) }, "coupon"], ["collection", {}, "seats"]]) {
+  story(`the name of a removed ${what} is free only when no former value is stored`, function*(stage) {
+    const names = what === "collection" ? ["seats"] : []
+    yield* visit(stage, show(names, fields), (state, self) => {
+      if (what === "field") return { ...state, coupon: 5 }
+      self.collections.seats.set("1", "ann")
+    })
+    const without = show([], {}, [path])
+    yield* served(stage, without)
+    const again = show(names, { ...fields, more: optional(Int) })
+    expect(yield* refusalOf(stage, again)).toMatch(new RegExp(`Cart "ann".*has removed ${path}.*DurableActors.migrate`))
+    yield* under(stage, without, all(DurableActors.migrate(without)))
+    expect(yield* visit(stage, again)).toEqual({ n: 0 })
+  })
+}
+
+story("a field whose removal was taken back stays in the next release", function*(stage) {
+  const first = show([], { coupon: optional(Int) })
+  yield* visit(stage, first, { coupon: 5 })
+  yield* served(stage, show([], {}, ["coupon"]), first)
+  expect(yield* visit(stage, show([], { coupon: optional(Int), more: optional(Int) }))).toEqual({ n: 0, coupon: 5 })
+})
 
 story("a migration moves a value into a new struct, unless its `from` already lacks the field", function*(stage) {
   const [flat, fields] = [cart({ credit: Int }, { credit: 0 }), { wallet: optional(Struct({ credit: Int })) }]
   const release = (from, state) => cart(fields, {}, { version: 2, migration: { from, state } })
   yield* visit(stage, flat, { credit: 100 })
   expect(yield* refusalOf(stage, release(cart(fields, {}), (state) => state))).toMatch(
-    /declare credit in `migration.from`, and move/
+    /`migration.from` lacks credit.*declare it in `migration.from`/
   )
   expect(yield* visit(stage, release(flat, (wallet) => ({ wallet })))).toEqual({ wallet: { credit: 100 } })
 })
 
-story("a field of a struct that an earlier release has added is not new", function*(stage) {
-  const wallet = (fields) => optional(Struct({ cents: Int, ...fields }))
-  yield* visit(stage, cart({ credit: Int }, { credit: 0 }), { credit: 100 })
-  yield* under(stage, cart({ credit: Int, wallet: wallet({}) }, { credit: 0 }), Effect.void)
-  expect(yield* refusalOf(stage, cart({ wallet: wallet({ funds: optional(Int) }) }, {}))).toContain("wallet.funds")
-  yield* under(stage, cart({ wallet: wallet({}) }, {}), Effect.void)
-})
-
-story("neither a rollback nor its successor is taken for a forgotten rename", function*(stage) {
+story("a rollback may lack a stored field, and its successor may not", function*(stage) {
   yield* under(stage, named("balance"), Effect.void)
   yield* visit(stage, named("credit"), { credit: 500 })
   yield* under(stage, named("balance"), Effect.void)
-  yield* under(stage, cart({ balance: withDefault(0), n: Int, note: optional(Text) }, {}), Effect.void)
+  const hotfix = cart({ balance: withDefault(0), n: Int, note: optional(Text) }, {})
+  expect(yield* refusalOf(stage, hotfix)).toMatch(/Cart "ann" has a value in credit/)
 })
 
 story("a new type cannot differ from a stored one only in capitals or blanks", function*(stage) {
@@ -342,21 +323,25 @@ story("a release that has restarted during a deploy is judged again", function*(
   expect(yield* refusalOf(stage, first)).toMatch(/version 2/)
 })
 
-story("another migration to a version that was taken back is refused, or named", function*(stage) {
+story("another migration to a version that was taken back is refused, and the same one starts", function*(stage) {
   yield* under(stage, first, Effect.forEach(ids, (id) => change(first, id, { euros: 6 })))
   yield* visit(stage, second({ cents: Int }, ({ euros }) => ({ cents: 100 * euros })), { cents: 601 }, "id1")
   yield* under(stage, first, Effect.void)
   const mills = second({ mills: withDefault(0) }, ({ euros }) => ({ mills: 1_000 * euros }))
   expect(yield* refusalOf(stage, mills)).toMatch(/Cart "id1" was converted.*version 3/)
-  yield* under(stage, second({ cents: Int }, ({ euros }) => ({ cents: 10 * euros })), Effect.void)
-  expect(stage.logged(/^durable actors: Cart "id1" was converted/)).toHaveLength(1)
+  const corrected = second({ cents: Int }, ({ euros }) => ({ cents: 10 * euros }))
+  expect(yield* refusalOf(stage, corrected)).toMatch(/Cart "id1" was converted.*version 3/)
+  yield* served(stage, second({ cents: Int }, ({ euros }) => ({ cents: 100 * euros })))
 })
 
 story("a canary that only stops has been taken back", function*(stage) {
   const old = yield* stage.host("a", [first])
   yield* old.run(Effect.forEach(ids, (id) => change(first, id, { euros: 6 })))
   const canary = yield* stage.host("b", [second({ cents: Int }, ({ euros }) => ({ cents: 100 * euros }))])
-  yield* Effect.delay(old.run(Effect.forEach(ids, (id) => change(first, id, { cents: 601 }))), 2_000)
+  yield* Effect.delay(
+    old.run(Effect.forEach(ids, (id) => change(first, id, (state) => "cents" in state ? { cents: 601 } : state))),
+    2_000
+  )
   yield* canary.stop
   yield* Effect.sleep(2_000)
   expect(yield* refusalOf(stage, second({ mills: withDefault(0) }, () => ({ mills: 0 })))).toMatch(/taken back/)
@@ -447,46 +432,12 @@ const show = (names, fields = {}, removed?) =>
     removed
   })
 
-story("a new collection cannot replace one with rows, unless that is declared as removed", function*(stage) {
+story("a collection with rows cannot go, unless that is declared as removed", function*(stage) {
   yield* visit(stage, show(["seats", "unused"]), (_, self) => void self.collections.seats.set("1", "ann"))
-  expect(yield* refusalOf(stage, show(["places"]))).toMatch(/new collection places.*keep the name seats/)
+  expect(yield* refusalOf(stage, show(["places"]))).toMatch(
+    /lacks the collection seats.*under that name.*removed: \["seats"\]/
+  )
   yield* under(stage, show(["places"], {}, ["seats"]), Effect.void)
-})
-
-for (
-  const [what, schema, seats] of [
-    ["record", Schema.Record({ key: Text, value: Text }), { 1: "ann" }],
-    ["map", Schema.ReadonlyMapFromSelf({ key: Text, value: Text }), new Map([["1", "ann"]])],
-    ["array", List(Text), ["ann"]]
-  ]
-) {
-  story(`a new collection cannot replace a stored ${what} without a migration`, function*(stage) {
-    const fields = { seats: optional(schema) }
-    yield* visit(stage, show([], { ...fields, inner: inner({}) }), { seats, inner: { n: 1 } })
-    expect(yield* refusalOf(stage, show(["seats"]))).toMatch(/has a value in seats.*`migration.collections.seats`/)
-    yield* under(stage, show(["places"], fields), Effect.void)
-  })
-
-  story(`a new ${what} in the state cannot replace a collection with rows`, function*(stage) {
-    const field = optional(schema)
-    yield* visit(stage, show(["seats"]), (_, self) => void self.collections.seats.set("1", "ann"))
-    expect(yield* refusalOf(stage, show([], { seats: field }))).toMatch(/new field seats.*another name/)
-    expect(yield* refusalOf(stage, show([], { inner: inner({ places: field }) }))).toMatch(/new field inner.places/)
-    yield* under(stage, show([], { places: field }, ["seats"]), Effect.void)
-  })
-}
-
-story("a collection can go after a release that had both it and the field", function*(stage) {
-  const places = optional(List(Text))
-  yield* visit(stage, show(["seats"]), (_, self) => void self.collections.seats.set("1", "ann"))
-  yield* under(stage, show(["seats"], { places }), Effect.void)
-  yield* under(stage, show([], { places, note: optional(Text) }), Effect.void)
-})
-
-story("the advice for unrelated fields comes first if the last release lacked the field too", function*(stage) {
-  yield* visit(stage, named("credit"), { credit: 500 })
-  yield* under(stage, cart({ n: Int }, { n: 0 }), Effect.void)
-  expect(yield* refusalOf(stage, named("balance"))).toMatch(/If they are unrelated.*If balance is the new name/)
 })
 
 story("a start keeps its progress when calls of the store fail", function*(stage) {

@@ -41,6 +41,9 @@ export const under = (stage, types, effect, options?) =>
 /** One step under one release. */
 export const visit = (stage, type, step?, id = "ann") => under(stage, type, change(type, id, step))
 
+/** Lets releases serve while nothing is stored, so that their later starts are rollbacks. */
+export const served = (stage, ...types) => Effect.forEach(types, (type) => under(stage, type, Effect.void))
+
 /** Returns why a release does not become ready. */
 export const refusalOf = (stage, type) =>
   Effect.map(Effect.flip(under(stage, type, DurableActors.ready)), ({ message }) => message)

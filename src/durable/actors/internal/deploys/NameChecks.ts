@@ -6,64 +6,65 @@ import { IncompatibleActor } from "../errors.js"
 import type { Environment } from "../partition/Environment.js"
 import type * as records from "../rows/records.js"
 import type { ActorType } from "../schemas/ActorType.js"
-import {
-  type Chain,
-  editsOf,
-  editsPart,
-  findingsBetween,
-  hasRemoved,
-  isState,
-  kindOf,
-  nameOf,
-  partOf,
-  tagIn
-} from "../schemas/manifests.js"
+import { removalsOf } from "../schemas/history.js"
+import { type Chain, editsPart, isState, kindOf, nameOf, partOf, tagIn } from "../schemas/manifests.js"
 import type { Variant } from "../schemas/roles.js"
-import { forgottenRenames } from "./forgottenRenames.js"
+import { type Dropped, reusedNames, undeclaredDrops } from "./droppedFields.js"
 import { lostRenames, valuesOf } from "./lostRenames.js"
-import { type Failure, lacks, refuse } from "./refusals.js"
+import { type Failure, refuse } from "./refusals.js"
 import type { Senders } from "./Senders.js"
 
 export class NameChecks {
   constructor(private readonly env: Environment, private readonly type: ActorType, private readonly senders: Senders) {}
 
-  /** `others` are the release that has started last, and then those that hosts may run. */
-  admitVanishedFields(others: ReadonlyArray<Chain>, formats: ReadonlyArray<records.Manifest>, part: string) {
-    const { env: { reads }, senders, type: { chain, name } } = this
-    const found = new Map(formats.map((written) => [nameOf(written), forgottenRenames(chain, others, written, part)]))
+  /** `running` are the releases that hosts may run. */
+  admitDrops(running: ReadonlyArray<Chain>, formats: ReadonlyArray<records.Manifest>, part: string) {
+    const { senders, type: { chain, name } } = this
+    const found = new Map(formats.map((written) => [nameOf(written), undeclaredDrops(chain, written, part)]))
     const atHost = (node: string, other: Variant) => {
       const [one] = found.get(other.formats[0]!) ?? []
-      const differences = one && [`The host ${node} can store a value in ${one.former}.`, ...one.advice]
+      const differences = one && [`The host ${node} can store a value in ${one.path}.`, ...one.advice]
       return Effect.succeed(differences && new IncompatibleActor({ type: name, differences }))
     }
     return Effect.gen(this, function*() {
-      if ([...found.values()].every(({ length }) => length === 0)) return
-      if (others.slice(1).some(([other]) => other && found.get(nameOf(other))?.length)) yield* senders.watch(atHost)
-      yield* Stream.runForEach(valuesOf(reads.patient, name, part), ([{ bytes, format }, subject]) => {
-        const one = found.get(format)?.find(({ isIn }) => isIn(bytes))
-        return one === undefined
-          ? Effect.void
-          : refuse(this.type, [
-            `${subject} ${lacks(chain, part) ? "is stored" : `has a value in ${one.former}`}.`,
-            ...one.advice
-          ])
-      })
+      if (running.some(([other]) => other && found.get(nameOf(other))?.length)) yield* senders.watch(atHost)
+      yield* this.refuseStored(found, part)
     })
   }
 
-  /** An actor that has not been written since the removal of a field still has its value. */
-  warnOfReuse([last]: Chain, part: string): void {
-    const { env: { tasks }, type: { manifest, name } } = this
-    if (last === undefined) return
-    const { removed = [] } = editsOf(last, part)
-    const paths = (removed.length === 0 ? [] : findingsBetween(last, manifest, part))
-      .filter(({ before, fields }) => before === "nothing" && removed.includes(fields!.join(".")))
-      .map(({ path }) => path)
-    for (const path of hasRemoved(last, tagIn(part)) ? [tagIn(part)] : paths) {
-      tasks.log(
-        `${name} has ${path} again. Unless DurableActors.migrate has run since its removal, some actors have its former value`
-      )
-    }
+  /**
+   * An actor that has not been written since the removal of a field still has its value. `others` are the release that has started
+   * last, and those that hosts may run. If one of them has the field, its removal was taken back.
+   */
+  admitReuse(others: ReadonlyArray<Chain>, formats: ReadonlyArray<records.Manifest>, part: string) {
+    const { env, type: { chain, name } } = this
+    return Effect.gen(this, function*() {
+      const found = new Map<string, ReadonlyArray<Dropped>>()
+      for (const remover of formats.filter((one) => removalsOf(one).length > 0)) {
+        for (const written of formats) {
+          const reusedBy = (reader: Chain) => reusedNames(reader, remover, written, part)
+          const known = others.flatMap(reusedBy).map(({ path }) => path)
+          const reused = reusedBy(chain).filter(({ path }) => !known.includes(path))
+          if (reused.length === 0) continue
+          const format = nameOf(written)
+          const spent = (yield* env.formats.history({ chain: [remover], name })).spentFor(format)
+          found.set(format, [...found.get(format) ?? [], ...reused.filter(({ path }) => !spent.has(path))])
+        }
+      }
+      yield* this.refuseStored(found, part)
+    })
+  }
+
+  /** Fails at the first state or row that has a value in one of the fields that were found for its format. */
+  private refuseStored(found: ReadonlyMap<string, ReadonlyArray<Dropped>>, part: string): Effect.Effect<void, Failure> {
+    const { env: { reads }, type } = this
+    if ([...found.values()].every(({ length }) => length === 0)) return Effect.void
+    return Stream.runForEach(valuesOf(reads.patient, type.name, part), ([{ bytes, format }, subject]) => {
+      const one = found.get(format)?.find(({ isIn }) => isIn(bytes))
+      if (one === undefined) return Effect.void
+      const fact = one.path === tagIn(part) ? "is stored" : `has a value in ${one.path}`
+      return refuse(type, [`${subject} ${fact}.`, ...one.advice])
+    })
   }
 
   admitRenames(

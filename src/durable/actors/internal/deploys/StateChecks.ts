@@ -3,7 +3,6 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { CodecError } from "../../../../network/codec/bytes.js"
 import { isUnsafe } from "../../../../network/codec/translation/differences.js"
-import { adviceOn, isUndeclared } from "../../../../network/codec/translation/edits.js"
 import { textOf } from "../errors.js"
 import type { Environment } from "../partition/Environment.js"
 import type * as records from "../rows/records.js"
@@ -101,33 +100,27 @@ export class StateChecks {
 
   /** A version that was taken back may have stored states, which another migration to that version would skip. */
   admitVersion(starts: ReadonlyArray<records.Served>): Effect.Effect<void, Failure> {
-    const { env: { formats, reads, tasks }, type, type: { manifest: { version }, name } } = this
+    const { env: { formats, reads }, type, type: { manifest: { version }, name } } = this
     return Effect.gen(this, function*() {
       const manifests = yield* Effect.forEach(starts, (one) => formats.manifestOf(one.formats[0]!))
       if (type.chain.length === 1 || (manifests.at(-1)?.version ?? version) >= version) return
       const own = [migrationOf(type), migrationOf(type, String)] // Synod 0.4.0 has stored the hash of the exact source
       const rivals = starts.filter((one, i) => manifests[i]!.version === version && !own.includes(one.migration))
-      if (rivals.length === 0) return
+      const hasServed = starts.some((one) =>
+        one.number > 0 && type.hasChain(one.formats) && own.includes(one.migration)
+      )
+      if (rivals.length === 0 || hasServed) return
       const isRival = ({ state }: { readonly state: records.Value }) =>
         rivals.some((one) => one.formats[0] === state.format)
       const found = yield* Stream.runHead(Stream.filter(contentsOf(reads.patient, name, ""), isRival))
       if (found._tag === "None") return
-      const findings = findingsBetween(yield* formats.manifestOf(found.value.state.format), type.manifest, "state")
-      const text = [
-        `${
-          actorName(name, found.value.id)
-        } was converted to version ${version} by a release that was taken back, and had another migration.`,
-        `If this release means something else by that version, give it version ${
+      return yield* refuse(type, [
+        `${actorName(name, found.value.id)} was converted to version ${version} by a release that was taken back.`,
+        "That release had another migration, and this one would skip the actor.",
+        `Keep version ${version} and its migration as they were, and correct the values in a migration to version ${
           version + 1
-        }, and migrate from that release.`
-      ]
-      if (findings.some(isUndeclared)) {
-        return yield* refuse(this.type, [
-          ...text,
-          ...findings.filter(isUndeclared).map((one) => adviceOn(one, findings))
-        ])
-      }
-      tasks.log(text.join(" "))
+        }.`
+      ])
     })
   }
 

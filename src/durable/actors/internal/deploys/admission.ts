@@ -7,9 +7,9 @@
  * |---|---|
  * | has started last, and alone | never |
  * | is new | it cannot read a state, a row or a stored message that a running host or the last one can |
- * | is new | it lacks a field that a stored value or a running host has, and adds one of the same basic kind |
- * | is new | it adds a collection, and lacks a stored collection, record, map or array |
- * | is new | it adds a record, a map or an array to the state, and lacks a stored collection |
+ * | is new | it lacks a field or a collection that a stored value or a running host has, and does not declare that |
+ * | is new | it uses the name of a removed field or collection again, and a former value is still stored |
+ * | brings a migration | actors have been converted by another migration to its version, which was taken back |
  * | has a new type | the name differs only in capitals or blanks from that of stored actors which the release lacks |
  * | has a new type | it has just dropped a type with stored actors, and the new one reads their states or shares a message |
  * | has a new type | an earlier release has dropped such a type, and the new one does both |
@@ -164,7 +164,7 @@ export class Admission {
       if (!hasServed) {
         for (const part of parts) yield* states.admitNew(others, stored, part)
         yield* repeatable(() => messages.admitMessages(others, stored))
-        for (const part of parts) fields.warnOfReuse(others[0]!, part)
+        for (const part of parts) yield* fields.admitReuse(others, stored, part)
       } else if (!running.some((release) => type.hasChain(release.get(type.name)?.formats ?? []))) {
         // after a rollback, earlier releases have stored further messages, which this one would make dead letters
         const isEarlier = ([other]: Chain) => other !== undefined && ranks.get(nameOf(other))! < ranks.get(type.format)!
@@ -185,7 +185,7 @@ export class Admission {
       yield* states.admitVersion(starts)
       yield* repeatable(() => messages.admitRoles(starts))
       for (const part of hasServed ? [] : new Set([...parts, ...stored.flatMap(statePartsOf)])) {
-        yield* fields.admitVanishedFields(others, stored, part)
+        yield* fields.admitDrops(others.slice(1), stored, part)
       }
       this.isNew = !hasServed
       // a start that was alone lets the next one skip its admission, so a kill must not leave that record without the bars

@@ -1,6 +1,6 @@
 /**
  * The basic kinds of a Schema. A field that is renamed often gets a stricter or a wider type in the same edit, so the search for a
- * forgotten rename compares only these kinds.
+ * lost line of `renamed` compares only these kinds.
  */
 import { type Described, mapShape } from "../../../../network/codec/description/shape.js"
 
@@ -32,10 +32,6 @@ const rawKindsOf = (root: Described): ReadonlyArray<string> => {
 }
 
 const kindsOf = (root: Described): ReadonlyArray<string> => rawKindsOf(root).map((kind) => synonyms[kind] ?? kind)
-
-/** Whether a Schema is a record, a map, a set or an array, which a collection could replace. */
-export const hasElements = (root: Described): boolean =>
-  rawKindsOf(root).some((kind) => ["map", "persistentMap", "set", "tuple"].includes(kind))
 
 /** Whether two Schemas have a basic kind in common. `Schema.Unknown` has every kind. */
 export const haveSameKind = (one: Described, other: Described): boolean => {
