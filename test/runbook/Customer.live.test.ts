@@ -25,7 +25,7 @@ const Text = Schema.String
 class Open extends Actor.Request("Open", { payload: { owner: Text }, success: Text }) {}
 class Greet extends Actor.Message("Greet", { owner: Text }) {}
 
-const Mailer = DurableActor.make("Mailer", { messages: [Greet], state: Schema.Int, initial: () => 0 })
+const Mailer = DurableActor.make("Mailer", { messages: [Greet], state: Schema.Int, initial: () => 0, order: "relaxed" })
 const declareOwned = (name: string) =>
   DurableActor.make(name, {
     messages: [Open, Greet],

@@ -39,6 +39,8 @@ export const Account = DurableActor.make("Account", {
   private: [Statement],
   jobs: [Mail],
   jobOptions: { Mail: { retry: Schedule.union(Schedule.exponential("500 millis"), Schedule.spaced("10 seconds")) } },
+  // deposits are independent, so one that fails becomes a dead letter and holds back no other
+  order: "relaxed",
   state: State,
   initial: (): State => ({ branch: "", status: "open", balance: 0, bookings: 0 }),
   events: Booking,
