@@ -77,9 +77,11 @@ describe("a state after a command", () => {
       (all) => [all, all.n],
       ({ item }, n) => ({ item, n })
     )
-    const warnings: Array<string> = []
-    const walk = new Walk("state", (reason) => warnings.push(reason))
+    const walk = new Walk("state")
     expect(conform(record, { item, n: 1 }, nothing, walk)).toEqual({ item: { a: 1 }, n: 1 })
-    expect(warnings).toEqual([`the Schema has no field "password", so it is dropped`])
+    walk.refusesExcess = true
+    expect(() => conform(record, { item, n: 1 }, nothing, walk)).toThrow(
+      `state.item: the Schema has no field "password"`
+    )
   })
 })

@@ -116,7 +116,7 @@ story("a dead letter that 0.4.0 has made of a later sender's message needs force
 })
 
 story("a dead letter needs force after a rollback, in which 0.4.0 may have let messages pass it", function*(stage) {
-  const program = seats({ isDown: true })
+  const program = seats({ isDown: true }, { order: "relaxed" })
   yield* thaw(stage, "385f6c4/passed-letter")
   const host = yield* stage.start("new", program.layer)
   // the record stays in doubt when the message fails again

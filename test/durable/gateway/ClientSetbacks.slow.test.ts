@@ -44,7 +44,7 @@ for (
     yield* direct(next.put(["A", "C", "B"].map((_tag) => ({ _tag }))))
     const lists = []
     for (const [url, { exposed }] of [["g1", old], ["g2", old], [["g1", "g2"], next]]) {
-      lists.push(yield* collect((yield* page({ url })).events(exposed, "x", { after: 0 })))
+      lists.push(yield* collect((yield* page({ url })).events(exposed, "x", { after: 0, skipUnknown: true })))
     }
     yield* Effect.sleep(2_000)
     expect(lists.map((list) => list.map(({ number }) => number))).toEqual([[1, 3], [1, 3], [1, 2, 3]])

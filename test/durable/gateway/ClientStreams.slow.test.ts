@@ -114,14 +114,14 @@ const release = (isNew) => {
 story("a page from before an additive deploy keeps working, and says what it cannot read", function*(stage) {
   const [{ exposed, live }, { Buy, Count, exposed: Shops }] = [release(true), release(false)]
   const client = yield* (yield* begin(stage, { exposed, live })).page()
-  const [events, views] = [
-    yield* collect(client.events(Shops, "x")),
-    yield* collect(client.watch(Shops, "x", new Count()))
-  ]
+  const strict = yield* collect(client.events(Shops, "x"))
+  const events = yield* collect(client.events(Shops, "x", { skipUnknown: true }))
+  const views = yield* collect(client.watch(Shops, "x", new Count()))
   const buy = (what) => Effect.zipLeft(client.ask(Shops, "x", new Buy({ what })), Effect.sleep(300))
   const counts = range(5).map((count) => ({ count }))
   expect(yield* Effect.forEach(["S Sold", "S Given", "M Sold", "L Sold"], buy)).toEqual(counts.slice(1))
   expect(views).toEqual(counts)
+  expect(strict).toMatchObject([{ number: 1 }, { _tag: "ClientOutdated", reason: "Event" }])
   expect(events).toMatchObject([{ number: 1 }, { number: 3 }, { _tag: "ClientOutdated", reason: "Event" }])
   expect(yield* Effect.flip(buy("Closed"))).toMatchObject({
     _tag: "ClientOutdated",

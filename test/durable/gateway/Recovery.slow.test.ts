@@ -102,7 +102,7 @@ for (const field of ["_tag", "kind"]) {
     for (const [kind, unit] of [["C", "EUR"], ["A", "EUR"], ["A", "USD"]]) {
       yield* client.tell(exposed, "x", new Put({ text: JSON.stringify({ [field]: kind, unit }) }))
     }
-    expect(yield* collect(client.events(exposed, "x", { after: 0 }))).toMatchObject([{ number: 2 }, {
+    expect(yield* collect(client.events(exposed, "x", { after: 0, skipUnknown: true }))).toMatchObject([{ number: 2 }, {
       reason: "Event"
     }])
   })
@@ -149,7 +149,7 @@ story(
     const { direct, page } = yield* begin(stage, { ...next, older: { g1: old } })
     for (const _tag of "ACCB") yield* direct(new Put({ text: JSON.stringify({ _tag }) }))
     const lists = [
-      yield* collect((yield* page({ url: "g1" })).events(old.exposed, "x", { after: 0 })),
+      yield* collect((yield* page({ url: "g1" })).events(old.exposed, "x", { after: 0, skipUnknown: true })),
       yield* collect((yield* page()).events(next.exposed, "x", { after: 0 }))
     ]
     yield* Effect.sleep(2_000)

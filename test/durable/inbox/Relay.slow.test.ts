@@ -10,7 +10,7 @@ import { expect } from "vitest"
 import { scaled } from "../../scale.js"
 import { ask } from "../actors/bank.js"
 import { operatorAt } from "../actors/operations/operator.js"
-import { deadLetters, message, metric, notes, range, story, work } from "../actors/stage.js"
+import { deadLetters, message, metric, notes, puppet, range, story, work } from "../actors/stage.js"
 import { body, finish, interrupt, Job, poll, signal, stateOf, story as officeStory, wait } from "../workflows/office.js"
 import { allowsDefect, Ledger, notesAfterDelivery, relayOf, row, underFaults } from "./relay.js"
 import { makeTable } from "./table.js"
@@ -34,6 +34,22 @@ story("an open transaction delays nobody, and its row arrives when it commits", 
   slow.commit()
   expect(yield* soon(a, notes(Ledger, "ann"))).toEqual(["late", "early"])
 })
+
+for (const [what, idOf] of [["actor", () => "bad"], ["type", (i) => `bad${i}`]]) {
+  story(`the rows of a failing ${what} wait in order, and hold up no others`, function*({ host }) {
+    let isDown = true
+    const Failing = puppet("Failing", { note: (_, text) => isDown ? Effect.die("down") : text })
+    const database = makeTable()
+    const a = yield* host("a", [Ledger, Failing, relayOf(database)], { outboxCapacity: 2_000 })
+    const texts = range(2_000).map(String)
+    database.add(...yield* Effect.forEach(texts, (text, i) => row(idOf(i % 200), text, Failing)))
+    database.add(yield* row("ann", "served"))
+    expect(yield* soon(a, notes(Ledger, "ann"))).toEqual(["served"])
+    isDown = false
+    const expected = texts.filter((_, i) => idOf(i % 200) === idOf(0))
+    expect([yield* Effect.delay(a.run(notes(Failing, idOf(0))), 15_000), database.size()]).toEqual([expected, 0])
+  }, { crashes: true })
+}
 
 story("a table that is created again repeats its numbers, and loses no row", function*({ host }) {
   const database = makeTable()

@@ -117,11 +117,14 @@ test("a change keeps each unknown value or reports its loss, and no change keeps
       expect(Codec.encodeSync(own, read(format, own, bytes)), replay).toEqual(next)
       expect(new Set(after).size, replay).toBe(after.length)
       if (after.length < before.length) expect(lost, replay).not.toEqual([])
-      if (Buffer.compare(next, shortened(stored)) === 0) expect(restored, replay).toEqual(stored)
+      if (Buffer.compare(next, shortened(stored)) === 0 && lost.length === 0) expect(restored, replay).toEqual(stored)
     }
     const cargo = carrier.load(stored, shortened(stored))
     const marked = Codec.decodeSync(own, shortened(stored))
     mark(cargo.tree, marked)
+    expect(carrier.bytesOf(carrier.carry(cargo, marked, shortened(stored))), `seed ${seed}`).toEqual(
+      carrier.bytesOf(cargo)
+    )
     const changed = carrier.carry(cargo, counted(marked), Codec.encodeSync(own, counted(marked)))
     if (before.length === 0) continue
     const result = Codec.encodeSync(wide, read(describeSide(carrier.side), wide, carrier.bytesOf(changed)))

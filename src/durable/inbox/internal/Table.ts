@@ -45,8 +45,13 @@ export interface Table {
   /** Does nothing if the table has an owner. */
   readonly claim: (token: string) => Effect.Effect<void, SqlError>
   readonly backlog: Effect.Effect<Backlog, SqlError>
-  /** Returns the oldest rows in order. It ends with the row at which they reach `maxBytes`. */
-  readonly oldest: (limit: number, maxBytes: number, only?: Selection) => Effect.Effect<ReadonlyArray<Row>, SqlError>
+  /** Returns the oldest rows in order. It ends with the row at which they reach `maxBytes`. It skips the bodies that begin with one of `except`. */
+  readonly oldest: (
+    limit: number,
+    maxBytes: number,
+    only?: Selection,
+    except?: ReadonlyArray<string>
+  ) => Effect.Effect<ReadonlyArray<Row>, SqlError>
   /** Returns the range of the rows of each actor that has any. Actors are named by the prefixes of their bodies. */
   readonly rangesOf: (prefixes: ReadonlyArray<string>) => Effect.Effect<ReadonlyMap<string, Range>, SqlError>
   readonly hasAnyIn: (ranges: ReadonlyArray<Range>) => Effect.Effect<boolean, SqlError>
@@ -72,6 +77,8 @@ const oldest = (condition: string) =>
   WHERE total - bytes < $2::text::bigint`
 
 const selected = "starts_with(body, $3::text) AND seq <= $4::text::bigint"
+
+const unexcepted = "NOT EXISTS (SELECT FROM json_array_elements_text($3::text::json) AS p WHERE starts_with(body, p))"
 
 /** Follows the prefix in each body. No prefix contains it, because JSON escapes the quotes in an id. */
 const afterPrefix = "\"tag\":"
@@ -138,9 +145,9 @@ export const tableOf = (sql: SqlClient): Table => ({
     read<[string, string]>(sql, backlog),
     ([row]) => ({ rows: Number(row![0]), seconds: Math.max(0, Number(row![1])) })
   ),
-  oldest: (limit, maxBytes, only) => {
-    const text = oldest(only === undefined ? "true" : selected)
-    const selection = only === undefined ? [] : [only.prefix, only.upTo]
+  oldest: (limit, maxBytes, only, except = []) => {
+    const text = oldest(only !== undefined ? selected : except.length > 0 ? unexcepted : "true")
+    const selection = only !== undefined ? [only.prefix, only.upTo] : except.length > 0 ? [JSON.stringify(except)] : []
     return Effect.map(
       read<[string, string, string, string | null]>(sql, text, [String(limit), String(maxBytes), ...selection]),
       (rows) => rows.map(([seq, id, bytes, body]) => ({ seq, id, bytes: Number(bytes), body })).sort(bySeq)

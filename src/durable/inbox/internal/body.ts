@@ -73,6 +73,8 @@ export const bodyOf = ({ declared }: Type<never>, id: string, message: Tagged): 
 /** The text with which each body for this actor begins. The table has no column for the actor, so its rows are found by this. */
 export const prefixOf = (type: string, id: string): string => `${JSON.stringify({ layout: 1, type, id }).slice(0, -1)},`
 
+export const prefixOfType = (type: string): string => `${JSON.stringify({ layout: 1, type }).slice(0, -1)},`
+
 /** Throws if the text is not a body. */
 export const contentOf = (text: string): Content => {
   const decoded = Either.getOrThrowWith(json.decode(JSON.parse(text)), (problem) => new TypeError(problem))

@@ -20,11 +20,11 @@ import { briefOf } from "../../actors/internal/errors.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
 import { done, type Epoch, sizeOf } from "../../actors/internal/partition/Epoch.js"
 import type { Value } from "../../actors/internal/rows/records.js"
-import { actorKey, type Address, part } from "../../actors/internal/rows/rowKeys.js"
+import { actorKey, type Address, addressOf, part } from "../../actors/internal/rows/rowKeys.js"
 import { rowOfFormat } from "../../actors/internal/schemas/Formats.js"
 import { cached, jsonIn, nameOf } from "../../actors/internal/schemas/manifests.js"
 import type { Draft } from "../../actors/internal/step/Draft.js"
-import { type Content, contentOf } from "./body.js"
+import { type Content, contentOf, prefixOf, prefixOfType } from "./body.js"
 import type { Row, Selection, Table, Taken } from "./Table.js"
 
 const Batch = Schema.Array(Schema.Struct({ seq: Schema.String, id: Schema.String, isRejected: Schema.Boolean }))
@@ -53,6 +53,10 @@ export const maxBatch = 256
 
 /** The part of the outbox that only rows out of turn may use, so that a paused actor with a backlog cannot hold them up. */
 const reservedShare = 0.1
+
+/** The parts of the outbox from which on the rows of an actor, or of a type, wait in the table. */
+const crowdedActorShare = 0.01
+const crowdedTypeShare = 0.7
 
 /** An actor that is stuck keeps its last batch in that part, so these batches are small. */
 const maxBatchOutOfTurn = 16
@@ -134,6 +138,30 @@ const addFollowUps = (draft: Draft, room: number): void => {
   }
 }
 
+/**
+ * Returns the prefixes of the rows that stay in the table, because their actor or their type has too much of the outbox. The sends
+ * behind a failing one would otherwise fill it, and hold up all other actors. It costs nothing while half of the outbox is free.
+ */
+const crowdedOf = ({ env: { driver, settings: { outboxCapacity } }, owned, partition }: Epoch, relay: string) => {
+  const unhandled = owned?.backlog.get(relay) ?? 0
+  if (unhandled < outboxCapacity / 2) return []
+  const ofActors = new Map<string, number>()
+  for (const [, lane] of driver.state.lanes) {
+    if (lane.source !== partition) continue
+    for (const [, { from, to }] of lane.calls) if (from === relay) ofActors.set(to, (ofActors.get(to) ?? 0) + 1)
+  }
+
+  const prefixes: Array<string> = []
+  const ofTypes = new Map<string, number>()
+  for (const [key, count] of ofActors) {
+    const { id, type } = addressOf(key)
+    ofTypes.set(type, (ofTypes.get(type) ?? 0) + count)
+    if (count >= crowdedActorShare * outboxCapacity) prefixes.push(prefixOf(type, id))
+  }
+  for (const [type, count] of ofTypes) if (count >= crowdedTypeShare * outboxCapacity) prefixes.push(prefixOfType(type))
+  return prefixes
+}
+
 /** Adds the oldest rows to the step, as far as it and the outbox have room. */
 const takeNew = Effect.fnUntraced(function*(table: Table, draft: Draft, limit: number, only?: Selection) {
   const { epoch, epoch: { env }, key } = draft.actor
@@ -148,7 +176,7 @@ const takeNew = Effect.fnUntraced(function*(table: Table, draft: Draft, limit: n
     return { ...message, format: formats.get(name)! } satisfies Value
   })
   const batch: Array<Taken> = []
-  for (const row of yield* table.oldest(limit, settings.maxStepBytes, only)) {
+  for (const row of yield* table.oldest(limit, settings.maxStepBytes, only, only ? [] : crowdedOf(epoch, key))) {
     const used = sizeOf(draft.rows, draft.sends, done()) + (batch.length + 1) * rowOverhead
     if (batch.length > 0 && used + 2 * row.bytes > settings.maxStepBytes) break
     let content: Content | undefined

@@ -59,8 +59,8 @@ export class Walk {
   depth = 0
   /** An object whose excess fields are expected, because other codecs write them. */
   shared: unknown = nothing
-  /** Receives only the fields that the Schema lacks. Unlike a listener for all warnings, it lets no filter run. */
-  onExcess: Warn | undefined = undefined
+  /** Whether a field that the Schema lacks is a `Misfit`. Otherwise it is dropped. */
+  refusesExcess = false
   /** Receives each changed part, in the form that is kept. */
   onPart: ((part: unknown) => void) | undefined = undefined
   /** A measure of what filters on keys have removed without a failure (`keyLosses.ts`). */
@@ -126,10 +126,13 @@ export class Walk {
     this.onWarning?.(reason, () => this.path(), refused)
   }
 
-  /** Reports a field that is dropped. */
-  excess(key: string): void {
-    const reason = `the Schema has no field ${JSON.stringify(key)}, so it is dropped`
-    ;(this.onExcess ?? this.onWarning)?.(reason, () => this.path())
+  /** Meets a field that the Schema lacks. One without a value loses nothing. */
+  excess(key: string, value: unknown): void {
+    if (!this.refusesExcess || value === undefined) return
+    this.fail(
+      `the Schema has no field ${JSON.stringify(key)}, so its value would be lost. ` +
+        "Add the field to the Schema, or leave it out of the object"
+    )
   }
 
   private path(): string {

@@ -6,7 +6,8 @@
  * |---|---|
  * | another type, or nested too deeply | `Misfit`, with the path |
  * | breaks a filter | remains, with a warning |
- * | excess fields, a subclass, another order of fields | becomes what decoding gives |
+ * | excess fields | `Misfit` if the walk refuses them. Otherwise they are dropped |
+ * | a subclass, another order of fields | becomes what decoding gives |
  *
  * @internal
  */
@@ -207,8 +208,9 @@ const combined = ({ join, split }: Combination, parts: ReadonlyArray<Conform>): 
     // `join` may take time for the whole value, so it runs only if the value has changed its form
     if (isSame && !hasNewForm(value, before)) return value
     const joined = join(...all as never) // one for each codec, in their order
-    const lost = keysOf(value).find((key) => !keysOf(joined).includes(key))
-    if (lost !== undefined) walk.warn(`no part of the codec has the field ${JSON.stringify(lost)}, so it is dropped`)
+    for (const key of keysOf(value)) {
+      if (!keysOf(joined).includes(key)) walk.excess(key, Reflect.get(Object(value), key))
+    }
     return joined
   }
 }

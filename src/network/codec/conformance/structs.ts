@@ -58,7 +58,8 @@ export const struct = (fields: ReadonlyArray<Field>, entries: Entries | undefine
     for (const key of keys) {
       if (names.has(key)) continue
       if (entries !== undefined) take(key)
-      else if (!isClass && value !== walk.shared) walk.excess(key)
+      // a field that the earlier value had too is not the fault of this change
+      else if (!isClass && value !== walk.shared && earlier?.[key] === undefined) walk.excess(key, value[key])
     }
     return copy
   }

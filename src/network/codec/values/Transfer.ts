@@ -5,16 +5,17 @@
  * | its place | it gets the fields that were there |
  * |---|---|
  * | the root, or the value of a key | always |
- * | a field | if it is equal. With doubt, if it is a class, or is always there and has kept a value |
- * | an element of a list | with doubt, if all objects have lost their origins, and the list has only grown, or one element was equal to it |
+ * | a field | if it is equal |
+ * | an element of a list | never |
+ *
+ * Any other struct may stand for something else than its predecessor, and gets no field.
  */
 import { bytesOf } from "../bytes.js"
 import type { Described, Field } from "../description/shape.js"
 import type { Origins } from "./origins.js"
 import { isBlank, pairsOf, textOf, type Tree, write } from "./tree.js"
 
-/** A `choice` is a field that may be absent, or hold something else. */
-type Place = "key" | "field" | "choice"
+type Place = "key" | "field"
 
 const ownText = (tree: Tree | undefined): string => tree ? textOf(bytesOf((writer) => write(tree, writer, "own"))) : ""
 
@@ -48,99 +49,73 @@ const byKey = <A>(elements: ReadonlyArray<A>, keyOf: (element: A) => string): Re
 const unpadded = (tree: Tree): Tree => tree.shape.kind === "padded" ? tree.parts[0]! : tree
 
 export class Transfer {
-  /** The carried values that have certainly found their place. */
+  /** The carried values that have found their place. */
   readonly placed = new Set<Tree>()
   private readonly taken: ReadonlySet<Tree>
 
   /** `isSameValue` says that both trees have one value. */
   constructor(private readonly origins: Origins, private readonly isSameValue: boolean) {
-    this.taken = new Set(origins.of.values())
+    this.taken = new Set(origins.values())
   }
 
   /** `earlier` was in the place of `tree`. */
-  fill(tree: Tree | undefined, earlier: Tree | undefined, place: Place, isCertain = true): void {
+  fill(tree: Tree | undefined, earlier: Tree | undefined, place: Place): void {
     if (tree === undefined || tree.shape.kind === "bytes") return
     const { parts, shape } = tree
     const before = earlier?.shape === shape ? earlier : undefined
-    if (shape.kind === "struct") this.struct(tree, before, place, isCertain)
-    else if (shape.kind === "map") this.entries(pairsOf(parts), pairsOf(before?.parts ?? []), isCertain)
+    if (shape.kind === "struct") this.struct(tree, this.predecessorOf(tree, before, place))
+    else if (shape.kind === "map") this.entries(pairsOf(parts), pairsOf(before?.parts ?? []))
     else if (shape.kind === "encoded" && shape.by.endsWith("Map") && parts[0]!.shape.kind === "tuple") {
       const pairs = (map: Tree | undefined) =>
         pairsOf(map?.parts[0]!.parts.flatMap((pair) => unpadded(pair).parts) ?? [])
-      this.entries(pairs(tree), pairs(before), isCertain)
+      this.entries(pairs(tree), pairs(before))
     } else if (shape.kind === "set" || (shape.kind === "tuple" && shape.rest.length > 0)) {
-      this.list(tree, before, isCertain)
+      this.list(tree, before)
     } else {
       const isChoice = shape.kind === "union" || shape.kind === "option" || shape.kind === "either"
       const same = !isChoice || textOf(tree.head) === textOf(before?.head ?? tree.head) ? before : undefined
-      const inner = shape.kind === "tuple" && place === "key"
-        ? "field"
-        : isChoice && place === "field"
-        ? "choice"
-        : place
-      parts.forEach((part, i) => this.fill(part, same?.parts[i], inner, isCertain))
+      parts.forEach((part, i) => this.fill(part, same?.parts[i], shape.kind === "tuple" ? "field" : place))
     }
   }
 
-  private struct(tree: Tree, earlier: Tree | undefined, place: Place, isAbove: boolean): void {
-    const [before, isCertain] = this.predecessorOf(tree, earlier, place, isAbove)
+  private struct(tree: Tree, before: Tree | undefined): void {
     const fieldsOf = (one: Tree | undefined) => one?.shape.kind === "struct" ? one.shape.fields : []
     const [own, others] = [ownCount(tree), fieldsOf(before)]
     fieldsOf(tree).forEach((field, i) => {
       // an object may have moved to a place with another Schema
       const value = before?.fields[others.findIndex((other) => i < own ? other.name === field.name : other === field)]
-      if (i < own) return this.fill(tree.fields[i], value, field.optional ? "choice" : "field", isCertain)
+      if (i < own) return this.fill(tree.fields[i], value, "field")
       tree.fields[i] = value
-      if (value !== undefined && isCertain) this.placed.add(value)
+      if (value !== undefined) this.placed.add(value)
     })
-    this.entries(pairsOf(tree.parts), pairsOf(before?.parts ?? []), isCertain)
+    this.entries(pairsOf(tree.parts), pairsOf(before?.parts ?? []))
   }
 
-  /** Returns the struct that another one continues, and whether that is certain. */
-  private predecessorOf(
-    tree: Tree,
-    earlier: Tree | undefined,
-    place: Place,
-    isCertain: boolean
-  ): readonly [Tree | undefined, boolean] {
-    const known = this.origins.of.get(tree)
-    if (known !== undefined) return [known, true]
-    if (earlier === undefined || this.taken.has(earlier) || tree.shape.kind !== "struct") return [undefined, false]
-    if (place === "key" || tree.shape.entries !== undefined || ownText(tree) === ownText(earlier)) {
-      return [earlier, isCertain]
-    }
-    const hasKept = tree.fields.some((field, i) =>
-      ownText(field) !== "" && ownText(field) === ownText(earlier.fields[i])
-    )
-    return [tree.shape.class !== undefined || (place === "field" && hasKept) ? earlier : undefined, false]
+  /** Returns the struct that another one continues. */
+  private predecessorOf(tree: Tree, earlier: Tree | undefined, place: Place): Tree | undefined {
+    const known = this.origins.get(tree)
+    if (known !== undefined) return known
+    if (earlier === undefined || this.taken.has(earlier) || tree.shape.kind !== "struct") return undefined
+    const isSame = place === "key" || tree.shape.entries !== undefined || ownText(tree) === ownText(earlier)
+    return isSame ? earlier : undefined
   }
 
-  private entries(
-    pairs: ReadonlyArray<readonly [Tree, Tree]>,
-    earlier: ReadonlyArray<readonly [Tree, Tree]>,
-    isCertain: boolean
-  ): void {
+  private entries(pairs: ReadonlyArray<readonly [Tree, Tree]>, earlier: ReadonlyArray<readonly [Tree, Tree]>): void {
     const before = byKey(earlier, ([key]) => ownText(key))
     for (const pair of pairs) {
       const same = before.get(ownText(pair[0]))
-      pair.forEach((part, i) => this.fill(part, same?.[i], "key", isCertain))
+      pair.forEach((part, i) => this.fill(part, same?.[i], "key"))
     }
   }
 
-  private list(tree: Tree, earlier: Tree | undefined, isCertain: boolean): void {
-    const { of, visited } = this.origins
-    const isCopy = earlier !== undefined && (of.size === 0 || !visited.has(tree))
-    const isGrown = isCopy && earlier.parts.every((part, i) => ownText(part) === ownText(tree.parts[i]))
-    const [before, after] = [earlier, tree].map((one) => byKey(isCopy && !isGrown ? one!.parts : [], ownText))
+  private list(tree: Tree, given: Tree | undefined): void {
+    const earlier = this.isSameValue ? given : undefined
+    const isInOrder = earlier !== undefined && ownText(tree) === ownText(earlier)
+    // a decoded set may have another order
+    const before = byKey(isInOrder ? [] : earlier?.parts ?? [], ownText)
     tree.parts.forEach((part, i) => {
-      const key = before!.size === 0 ? "" : ownText(part)
-      // an equal element may have taken the place of another
-      this.fill(
-        part,
-        isGrown ? earlier.parts[i] : after!.get(key) && before!.get(key),
-        "choice",
-        isCertain && this.isSameValue
-      )
+      const same = isInOrder ? earlier.parts[i] : before.size === 0 ? undefined : before.get(ownText(part))
+      this.fill(part, same, "field")
     })
   }
 }

@@ -56,7 +56,7 @@ const carryingNodes = (root: Described): ReadonlySet<Described> => {
 /** A value of the reader with its carried fields. */
 export interface Cargo {
   readonly tree: Tree | undefined
-  /** The names of the fields that have lost a value on the way to it, or may have put one in a wrong place. */
+  /** The names of the fields that have lost a value on the way to it. */
   readonly lost: ReadonlySet<string>
 }
 
@@ -66,7 +66,7 @@ export const isEmpty = ({ tree }: Cargo): boolean => {
   return hasNone
 }
 
-const noOrigins: Origins = { of: new Map(), visited: new Set() }
+const noOrigins: Origins = new Map()
 
 const transferred = (before: Cargo, tree: Tree | undefined, origins: Origins): Cargo => {
   const transfer = new Transfer(origins, origins === noOrigins)

@@ -75,21 +75,16 @@ export const mark = (root: Tree, value: unknown): number => {
   return count
 }
 
-export interface Origins {
-  /** The earlier tree of each struct that has kept its mark. */
-  readonly of: ReadonlyMap<Tree, Tree>
-  /** The parts that were found in the value. */
-  readonly visited: ReadonlySet<Tree>
-}
+/** The earlier tree of each struct that has kept its mark. */
+export type Origins = ReadonlyMap<Tree, Tree>
 
 export const originsIn = (root: Tree, value: unknown): Origins => {
-  const [of, visited] = [new Map<Tree, Tree>(), new Set<Tree>()]
+  const origins = new Map<Tree, Tree>()
   walk(root, value, (tree, object) => {
     const symbol = symbolOf(tree)
     const copied = symbol && Reflect.get(object, symbol) as Tree | undefined // only `mark` sets it
     const earlier = isMarked(tree) ? identities.get(object) ?? copied : undefined
-    visited.add(tree)
-    if (earlier !== undefined) of.set(tree, earlier)
+    if (earlier !== undefined) origins.set(tree, earlier)
   })
-  return { of, visited }
+  return origins
 }

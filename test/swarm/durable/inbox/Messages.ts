@@ -74,9 +74,11 @@ export class Messages {
       owner: statement(() => this.owner),
       claim: (token) => statement(() => void (this.owner ??= token)),
       backlog: statement(() => ({ rows: this.waiting.length, seconds: 0 })),
-      oldest: (limit, _, only) =>
+      oldest: (limit, _, only, except = []) =>
         statement(() =>
-          this.select(only).slice(0, limit).map(({ body, id, seq }) => ({ seq, id, body, bytes: body.length }))
+          this.select(only).filter(({ body }) => !except.some((prefix) => body.startsWith(prefix))).slice(0, limit).map(
+            ({ body, id, seq }) => ({ seq, id, body, bytes: body.length })
+          )
         ),
       rangesOf: (prefixes) => statement(() => this.rangesOf(prefixes)),
       hasAnyIn: (ranges) => statement(() => this.waiting.some((row) => ranges.some((range) => isWithin(range, row)))),

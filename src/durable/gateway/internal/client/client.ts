@@ -44,7 +44,7 @@ export type Client = ActorClient & {
   readonly read: <Event>(
     type: Exposed<Tagged, Tagged, Event>,
     id: string,
-    own: { readonly after?: number | undefined }
+    own: { readonly after?: number | undefined; readonly skipUnknown?: boolean | undefined }
   ) => {
     readonly stream: Stream.Stream<{ readonly number: number; readonly event: Event }>
     readonly release: () => void
@@ -134,13 +134,19 @@ export const makeClient = (options: Options, world: World = {}): Effect.Effect<C
       )
 
     const read: Client["read"] = (type, id, own) => {
-      const { after } = own
+      const { after, skipUnknown = false } = own
       const release = after === undefined ? newReaders.add(type.name, id) : () => {}
       const stream = Stream.suspend(() => {
-        checkOptions("events", own, ["after"])
+        checkOptions("events", own, ["after", "skipUnknown"])
         return type.event === undefined
           ? Stream.fail(notExposed(type, "its events"))
-          : events(streams, { type: type.name, id, ...after !== undefined && { after } }, type.event, release)
+          : events(
+            streams,
+            { type: type.name, id, ...after !== undefined && { after } },
+            type.event,
+            skipUnknown,
+            release
+          )
       })
       return { release, stream: Stream.ensuring(stream, Effect.sync(release)) as Stream.Stream<never> }
     }

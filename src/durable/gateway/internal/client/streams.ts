@@ -43,12 +43,19 @@ const steadyMillis = 10_000
 /** During a deploy another gateway may read what this one cannot. The attempts take about a minute. */
 const maxUnsupported = 20
 
-/** Continues after the last event that it has seen. It skips only the kinds of events that it does not know. */
-export const events = (dialer: Dialer, request: Payload<"Events">, codec: Json, onPosition: () => void) => {
+/** Continues after the last event that it has seen. With `skipsUnknown` it skips the kinds of events that it does not know. */
+export const events = (
+  dialer: Dialer,
+  request: Payload<"Events">,
+  codec: Json,
+  skipsUnknown: boolean,
+  onPosition: () => void
+) => {
   let { after } = request
   return follow(dialer, {
     request: () => after === undefined ? request : { ...request, after },
     skip: (setback) => {
+      if (!skipsUnknown) return false
       if (setback._tag !== "Refused" || !setback.stored || hasKnownKind(codec, JSON.parse(setback.stored), true)) {
         return false
       }
@@ -62,7 +69,7 @@ export const events = (dialer: Dialer, request: Payload<"Events">, codec: Json, 
       onPosition()
       return Effect.succeed(update.events.flatMap((json, i) => {
         const read = decode(codec, "Event", json)
-        if (Either.isLeft(read) && !hasKnownKind(codec, JSON.parse(json))) return []
+        if (skipsUnknown && Either.isLeft(read) && !hasKnownKind(codec, JSON.parse(json))) return []
         return [Either.map(read, (event) => ({ number: update.after + i + 1, event }))]
       }))
     }

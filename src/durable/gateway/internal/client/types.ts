@@ -125,11 +125,11 @@ export interface ActorClient {
     message: Q,
     options?: CallOptions
   ) => Effect.Effect<void, Failure<Q> | CallError>
-  /** Gives the events after the number `after`. By default it begins when a gateway is reached. */
+  /** Gives the events after the number `after`. By default it begins when a gateway is reached. It fails at a kind of event that it does not know, unless `skipUnknown` is true. */
   readonly events: <Event>(
     type: Exposed<Tagged, Tagged, Event>,
     id: string,
-    options?: { readonly after?: number | undefined }
+    options?: { readonly after?: number | undefined; readonly skipUnknown?: boolean | undefined }
   ) => Stream.Stream<Numbered<Event>, EventsError>
   /** Gives a view, and then its later values. It may leave out some, but never the latest. */
   readonly watch: <View extends Tagged, Q extends View>(
@@ -220,6 +220,7 @@ export interface PromiseClient {
   /** Returns the function that ends the subscription. An error ends it too, and is an uncaught one without `onError`. */
   readonly events: <Event>(type: Exposed<Tagged, Tagged, Event>, id: string, options: {
     readonly after?: number | undefined
+    readonly skipUnknown?: boolean | undefined
     /** If it returns a promise, the next event waits for that. */
     readonly onEvent: (event: Event, number: number) => unknown
     readonly onError?: ((error: EventsError | Error) => void) | undefined

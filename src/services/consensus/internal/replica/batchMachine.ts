@@ -25,7 +25,7 @@ import { caught } from "./caught.js"
 import { type Control, controlOf } from "./controlEntries.js"
 import type { Untyped } from "./machine.js"
 import { mustFail, noteInvalidValue } from "./outcomes/verdicts.js"
-import { isCheckedAt } from "./sequences.js"
+import { isCheckedAt, refusesExcessAt } from "./sequences.js"
 import { costOf, type PagedImages, type ReadUnder } from "./snapshot/pagedImages.js"
 import type { StateSize } from "./snapshot/StateSize.js"
 import { storedState } from "./snapshot/storedState.js"
@@ -255,7 +255,8 @@ export const batched = <S, C, R>(
   paging?: Paging<S, R>
 ): StateMachine<Versioned<S>, Batch<C>, Results<R>> => {
   const codec = imageCodec(machine, schemaHistory)
-  const checked = checking(machine)
+  const dropping = checking(machine)
+  const refusing = checking(machine, undefined, true)
   let series = {}
   let marked: object | undefined
   /** It remains decoded, because watchers read it next. */
@@ -287,6 +288,8 @@ export const batched = <S, C, R>(
       }
       size?.applied(machine, before.state, commands, batch.bytes.length)
       const other = batch.foreign?.typesAt?.(before.version)
+      // another release may have confirmed the command, so a default that only this one gives it must not fail it
+      const checked = refusesExcessAt(sequence) && batch.foreign?.isConverted !== true ? refusing : dropping
       const rules = !isCheckedAt(sequence) ? machine : other === undefined ? checked : checking(machine, other)
       const { executed, results, state } = together(rules, before, commands, given === marked ? series : given) ??
         oneByOne(rules, before, commands)

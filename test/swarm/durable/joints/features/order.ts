@@ -65,6 +65,6 @@ export const order: Feature = {
     "full store": "No message passes a dead letter without a record because the store has no room for it.",
     "slow commit": "A retry does not overtake a later message whose step is not durable yet."
   },
-  declare: ({ variant }) => isStrict(variant) ? { order: "strict" } : {},
+  declare: ({ variant }) => isStrict(variant) ? {} : { order: "relaxed" },
   begin
 }
