@@ -78,6 +78,39 @@ story("a call is not repeated as another user, or after a long sleep of the comp
   expect(yield* direct(new Sum())).toBe(2)
 })
 
+story("a call that waits through an outage is not sent as the next user", function*(stage) {
+  const { direct, net, page } = yield* begin(stage)
+  for (const hasConnected of [true, false]) {
+    let user = "ann"
+    const client = yield* page({ token: () => user })
+    if (hasConnected) yield* client.ask(Tills, "x", new Sum())
+    net.isDown = true
+    for (const wire of net.wires) wire.cut()
+    const waiting = yield* Effect.fork(Effect.delay(outcomeOf(add(client)), 100))
+    yield* Effect.sleep(2_000)
+    user = "bob"
+    net.isDown = false
+    expect([yield* Fiber.join(waiting), yield* add(client, 0), yield* direct(new Sum())]).toEqual(["Forbidden", 0, 0])
+  }
+})
+
+story("a call that waits for the first connection is sent with a later token of its user", function*(stage) {
+  const expired = new Set()
+  const authenticate = ({ token }) => expired.has(token) ? undefined : { id: "ann" }
+  const { net, page } = yield* begin(stage, { authenticate })
+  let count = 0
+  const tokens = [() => `minted ${count++}`, ({ refresh }) => refresh ? "fresh" : "cached"]
+  for (const [i, token] of tokens.entries()) {
+    net.isDown = true
+    const waiting = yield* Effect.fork(add(yield* page({ token })))
+    yield* Effect.sleep(2_000)
+    expired.add("cached")
+    net.isDown = false
+    expect(yield* Fiber.join(waiting)).toBe(i + 1)
+    expired.clear()
+  }
+})
+
 story(
   "at its deadline a call is refused only if it has never left, and all calls share the attempts to connect",
   function*(stage) {

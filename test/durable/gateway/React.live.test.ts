@@ -25,10 +25,11 @@ vi.stubGlobal("window", { HTMLIFrameElement: Map })
 
 const begin = async () => {
   const [server, clients, actions] = [createServer(), [], []]
-  const authorize = ({ action, user }) => actions.push(`${user.id} ${action}`) > 0
+  const banned = new Set()
+  const authorize = ({ action, user }) => actions.push(`${user.id} ${action}`) > 0 && !banned.has(user.id)
   const gateway = Effect.map(ActorGateway.make([Rooms], { ...rules, authorize }), (app) => listening(server, app))
   const node = Layer.provide(DurableActors.layer([TillLive]), ActorStore.layerMemory)
-  const runtime = ManagedRuntime.make(Layer.provide(Layer.unwrapScoped(gateway), node))
+  const runtime = ManagedRuntime.make(Layer.provideMerge(Layer.unwrapScoped(gateway), node))
   await runtime.runPromise(Effect.void)
   const url = `http://127.0.0.1:${server.address().port}/actors`
   const connect = (token) => clients[clients.push(ActorClient.connect({ url, token, WebSocket })) - 1]
@@ -46,7 +47,8 @@ const begin = async () => {
     return lists
   }
   const render = (...children) => flushSync(() => root.render(createElement(StrictMode, null, ...children)))
-  return { actions, bob, client: connect("ann"), lookAt, render }
+  const ban = (user) => (banned.add(user), runtime.runPromise(ActorGateway.recheck(Rooms, "a")))
+  return { actions, ban, bob, client: connect("ann"), lookAt, render }
 }
 
 const View = ({ client, id, renders }) => {
@@ -125,11 +127,27 @@ it("the stores of a closed client report it, whether they were open or not", asy
   await until(haveFailed)
 })
 
-it("a server renders empty snapshots, and opens no connection", async () => {
+it("a user who loses its access keeps neither its view nor its list", async () => {
+  const { ban, client, render } = await begin()
+  const [views, lists] = [[], []]
+  render(
+    createElement(View, { client, id: "a", renders: views }),
+    createElement(List, { at: "bench", client, id: "a", renders: lists })
+  )
+  await until(() => views.at(-1).view === 0 && lists.at(-1).entries.length === 1)
+  await ban("ann")
+  await until(() => [views, lists].every((renders) => renders.at(-1).error?.reason === "Forbidden"))
+  expect([views.at(-1).view, lists.at(-1).entries]).toEqual([undefined, []])
+})
+
+it("a server renders empty snapshots, draws no random value, and opens no connection", async () => {
   const token = vi.fn(() => new Promise(() => {}))
   const [client, renders] = [ActorClient.connect({ url: "http://127.0.0.1/actors", token, WebSocket }), []]
+  const random = vi.spyOn(crypto, "getRandomValues")
+  onTestFinished(() => random.mockRestore())
   renderToString(createElement(View, { client, id: "a", renders }))
   renderToString(createElement(List, { at: "bench", client, id: "a", renders }))
+  expect(random).not.toHaveBeenCalled()
   expect([renders, client.status.getSnapshot()]).toEqual([[{ id: "a" }, { entries: [] }], "Idle"])
   await client.close()
   expect(token).not.toHaveBeenCalled()

@@ -56,6 +56,8 @@ export class Attendance {
   #list = nobody.entries
   #error: Roll["error"]
   #json: string | undefined
+  /** It is drawn for the first stream, because a render on a server must use no random value. */
+  #connection: string | undefined
   /** It grows with each stream and each update, so that all gateways agree on the newer of two entries. */
   #version = 0
   /** The last version that the gateway of the present stream has taken. */
@@ -70,7 +72,7 @@ export class Attendance {
     private readonly dialers: Dialers,
     private readonly type: Exposed,
     private readonly id: string,
-    private readonly connection: string
+    private readonly newConnection: () => string
   ) {}
 
   /** Returns the error for a value that a gateway would refuse. The former value then stays. */
@@ -147,7 +149,8 @@ export class Attendance {
 
   #attend(dialer: Dialer, session: Session): Effect.Effect<never, Setback> {
     return Effect.gen(this, function*() {
-      const { connection, id, type } = this
+      const { id, type } = this
+      const connection = this.#connection ??= this.newConnection()
       const elapsed = yield* Durations.makeStopwatch
       let json = this.#json
       this.#hasHadSocket = true
@@ -190,7 +193,7 @@ export class Attendance {
     for (const key of update.removed) entries.delete(key)
     for (const { connection, json, user } of update.changed) {
       const key = JSON.stringify([user, connection])
-      const isOwn = connection === this.connection && user === ownUser
+      const isOwn = connection === this.#connection && user === ownUser
       this.#unconfirmed.delete(key)
       const decoded = this.type.presence!.decode(JSON.parse(json))
       // another release may have set a value that this one cannot read

@@ -47,6 +47,13 @@ export interface Gateways {
   readonly isClosed: () => boolean
 }
 
+/** A token, or its successor after a gateway has refused it. Any other new token may belong to another user. */
+export interface Credential {
+  token: string | undefined
+  /** What a gateway has said of it. */
+  user?: Effect.Effect<string, Setback> | undefined
+}
+
 /** Waits longer after each failure in a row, and at least as long as the gateway has asked. */
 export const backOff = (failures: number, setback?: Setback, most = 5_000): Effect.Effect<void> =>
   Effect.flatMap(Random.next, (random) => {
@@ -77,10 +84,16 @@ const stayMillis = 10_000
 export class Dialer {
   /** Calls that have met a limit take turns. A gateway admits as many by default. */
   readonly permits = Effect.unsafeMakeSemaphore(64)
+  readonly #identifying = Effect.unsafeMakeSemaphore(1)
   readonly #closed = Effect.unsafeMakeLatch()
   /** Waits until the client has closed. */
   readonly closed: Effect.Effect<void> = this.#closed.await
+  /** The user of the latest session. */
+  user: string | undefined
+  /** That of the latest attempt to open a session. */
+  credential: Credential | undefined
   #current: Session | undefined
+  #url = ""
   #opening: Deferred.Deferred<Session, Setback> | undefined
   #attempts = 0
   #failures = 0
@@ -121,6 +134,25 @@ export class Dialer {
     if (isSuspect || this.#needsFreshToken) session.retire()
   }
 
+  /** Returns the user of a credential that has been replaced. Its calls share one session, which only asks for that. */
+  userOf(credential: Credential): Effect.Effect<string, Setback> {
+    const ask = Effect.map(Effect.suspend(() => this.open(this.#url, credential.token)), (session) => {
+      session.retire()
+      if (this.#current?.isOpen()) this.report("Connected")
+      credential.user = Effect.succeed(session.user)
+      return session.user
+    })
+    const attempt = Effect.timeoutFail(ask, { duration: 15_000, onTimeout: () => late })
+    return this.#identifying.withPermits(1)(
+      Effect.suspend(() =>
+        credential.user ?? Effect.tapError(attempt, (setback) =>
+          Effect.sync(() => {
+            if (isUnauthenticated(setback)) credential.user = Effect.fail(setback)
+          }))
+      )
+    )
+  }
+
   /** Like `backOff`, but it ends when the client closes. */
   pause(failures: number, setback?: Setback, most?: number): Effect.Effect<void> {
     return Effect.raceFirst(Effect.interruptible(backOff(failures, setback, most)), Effect.interruptible(this.closed))
@@ -146,6 +178,7 @@ export class Dialer {
       Effect.flatMap((exit) => {
         this.#opening = undefined
         this.#current = exit._tag === "Success" ? exit.value : undefined
+        this.user = this.#current?.user ?? this.user
         this.#failures = this.#current ? 0 : this.#failures + 1
         this.report(this.#current ? "Connected" : "Disconnected")
         return Deferred.done(opening, exit)
@@ -160,7 +193,13 @@ export class Dialer {
   #dial(url: string, duration: number): Effect.Effect<Session, Setback> {
     const refresh = this.#needsFreshToken
     this.#needsFreshToken = false
-    const open = (isFresh: boolean) => Effect.flatMap(this.gateways.token(isFresh), (token) => this.open(url, token))
+    this.#url = url
+    const open = (isFresh: boolean) =>
+      Effect.flatMap(this.gateways.token(isFresh), (token) => {
+        if (this.credential === undefined || !isFresh && token !== this.credential.token) this.credential = { token }
+        this.credential.token = token
+        return this.open(url, token)
+      })
     // `authenticate` may throw for an old token
     const isStale = (one: Setback) => isUnauthenticated(one) || one._tag === "Refused" && this.#failures % 8 === 0
     return Effect.flatten(Effect.timeoutFail(

@@ -1,13 +1,16 @@
 /**
  * Repeats a call under one key, and as one user, until it has an outcome. Once an attempt may have arrived without an
  * answer, the call is in doubt. Only a stored outcome settles that: the attempt could still run after any refusal.
+ *
+ * A call belongs to the user that its client had when it was made. Before the first session, that is the user of the token
+ * with which the client has first tried to connect for the call.
  */
 import type * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Clocks from "../../../../edition/Clocks.js"
 import * as Durations from "../../../../edition/time/Durations.js"
 import type { Payload } from "../rpc/group.js"
-import { backOff, type Dialer, type Session } from "./Dialer.js"
+import { backOff, type Credential, type Dialer, type Session } from "./Dialer.js"
 import { isFirst, type Lanes, mayLeave, predecessorOf, type Turn, waitUntil, wakeOthers } from "./Lanes.js"
 import {
   closed,
@@ -29,6 +32,8 @@ interface Call {
   readonly request: Omit<Payload<"Call">, "age" | "user" | "timeout" | "order">
   /** True if the client has drawn the key, so that an answer cannot be that of an earlier call. */
   readonly isNewKey: boolean
+  /** Undefined until the client has had a session. */
+  readonly user: string | undefined
   readonly timeout: number
   readonly declared: (json: string) => unknown
   /** The first attempt waits for this. */
@@ -42,6 +47,11 @@ const crowded: Setback = {
   _tag: "Refused",
   reason: "Overloaded",
   detail: `${maxQueued} calls already wait for the actor`
+}
+const otherUser: Setback = {
+  _tag: "GatewayRefused",
+  reason: "Forbidden",
+  detail: "the call belongs to an earlier user of this client. Create a new client when the user changes"
 }
 const overtaken = lost("the answer was lost, and the view may now show later calls of this client")
 
@@ -60,6 +70,7 @@ class Attempts {
   readonly #age: () => number
   readonly #turn: Turn
   #user: string | undefined
+  #credential: Credential | undefined
   /** The attempts that may have run. */
   #doubts = 0
   /** True if the refusals so far may have answered copies of an attempt that has run. */
@@ -76,6 +87,7 @@ class Attempts {
     clock: Clock.Clock
   ) {
     const { id, key, type } = given.request
+    this.#user = given.user
     this.#elapsed = Durations.stopwatch(clock)
     this.#age = ageOn(clock)
     this.#turn = lanes.enter(type, id, key === undefined)
@@ -86,6 +98,7 @@ class Attempts {
   run(): Effect.Effect<string, unknown> {
     const { ready, timeout } = this.given
     if (this.#turn.lane.length > maxQueued) return this.#recover(0, crowded, false)
+    const start = this.#user === undefined ? Effect.zipRight(this.#bind(), ready) : ready
     const end = Effect.map(Effect.timeoutOption(this.dialer.closed, timeout), ({ _tag }) =>
       Effect.suspend(() => {
         if (_tag === "Some") this.#last = closed
@@ -93,7 +106,7 @@ class Attempts {
       }))
     return Effect.flatMap(
       Effect.raceFirst(
-        Effect.interruptible(Effect.exit(Effect.zipRight(ready, this.#attempt(0)))),
+        Effect.interruptible(Effect.exit(Effect.zipRight(start, this.#attempt(0)))),
         Effect.interruptible(end)
       ),
       (verdict): Effect.Effect<string, unknown> => verdict
@@ -120,11 +133,32 @@ class Attempts {
     )
   }
 
+  /** Waits until a gateway has named the user of the call. */
+  #bind(): Effect.Effect<void, unknown> {
+    const { dialer } = this
+    const user = Effect.flatMap(dialer.session, (session) => {
+      const credential = this.#credential ??= dialer.credential!
+      return credential === dialer.credential ? Effect.succeed(session.user) : dialer.userOf(credential)
+    })
+    return Effect.matchEffect(user, {
+      onSuccess: (id) =>
+        Effect.sync(() => {
+          this.#user = id
+        }),
+      onFailure: (setback) => {
+        this.#credential ??= dialer.credential
+        this.#last = setback
+        return isPassing(setback) ? Effect.zipRight(backOff(0, setback), this.#bind()) : this.#giveUp("Stopped")
+      }
+    })
+  }
+
   #attempt(failures: number): Effect.Effect<string, unknown> {
     return Effect.matchEffect(Effect.zipRight(waitUntil(this.#turn, mayLeave), this.dialer.session), {
       // the dialer has its own pauses
       onFailure: (setback) => this.#recover(0, setback, isPassing(setback)),
-      onSuccess: (session) => this.#send(failures, session)
+      onSuccess: (session) =>
+        session.user === this.#user ? this.#send(failures, session) : this.#recover(0, otherUser, false)
     })
   }
 
@@ -143,7 +177,7 @@ class Attempts {
     if (this.#last === behind) this.#last = late
     const answer = session.call({
       ...request,
-      user: this.#user ??= session.user,
+      user: session.user,
       timeout: shareOf(timeout - sentAt),
       ...keyed
     }, {

@@ -117,6 +117,7 @@ export const makeClient = (options: Options, world: World = {}): Effect.Effect<C
           const json = call(calls, lanes, {
             request: isView ? request : { ...request, isTell, key: own.key ?? newKey() },
             isNewKey: !isView && own.key === undefined,
+            user: calls.user ?? streams.user,
             timeout,
             declared,
             ready: isView ? Effect.void : newReaders.wait(type.name, id, timeout, streams)
@@ -147,7 +148,7 @@ export const makeClient = (options: Options, world: World = {}): Effect.Effect<C
 
     const attendance: Client["attendance"] = (type, id) => {
       if (type.messages === undefined) throw new TypeError("a client takes the result of DurableActor.expose")
-      return new Attendance(dialers, type, id, newKey())
+      return new Attendance(dialers, type, id, newKey)
     }
 
     // the values have been decoded with the Schemas that the types of these functions name

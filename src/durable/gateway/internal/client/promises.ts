@@ -12,7 +12,7 @@ import type { Tagged } from "../../../../actor/declare/internal/messages.js"
 import { Cell, throwLater } from "./Cell.js"
 import type { Client } from "./client.js"
 import { presenceStoreOf } from "./presence.js"
-import { closed, errorOf } from "./setbacks.js"
+import { closed, errorOf, isDenial } from "./setbacks.js"
 import type { Snapshot } from "./streams.js"
 import type { PromiseClient, Store } from "./types.js"
 import { encode } from "./values.js"
@@ -67,7 +67,8 @@ export const promisesOf = (make: Effect.Effect<Client, never, Scope.Scope>): Pro
 
   const storeOf = (type: Exposed, id: string, request: Tagged) =>
     new Cell(empty, ({ getSnapshot, set }) => {
-      const show = (next: Snapshot) => set("view" in next ? next : { ...getSnapshot(), ...next })
+      const show = (next: Snapshot) =>
+        set("view" in next || isDenial(next.error) ? next : { ...getSnapshot(), ...next })
       const end = feed(client.snapshots(type, id, request), show, (error) => show({ error }))
       return () => {
         end()

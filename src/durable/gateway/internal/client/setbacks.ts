@@ -51,6 +51,10 @@ export const closed: Setback = { _tag: "Closed", detail: "the client is closed" 
 export const isUnauthenticated = (setback: Setback): boolean =>
   setback._tag === "GatewayRefused" && setback.reason === "Unauthenticated"
 
+/** Whether an error says that the user has no access. */
+export const isDenial = (error: unknown): boolean =>
+  error instanceof GatewayRefused && ["Forbidden", "Unauthenticated"].includes(error.reason)
+
 /** The client sends only what its own release accepts. During a deploy, one of the next gateways may have that release. */
 export const isOtherRelease = (setback: Setback): boolean =>
   setback._tag === "GatewayRefused" && ["NotExposed", "Invalid"].includes(setback.reason)
