@@ -36,6 +36,7 @@ export interface Surroundings {
   readonly around?: (<X>(f: () => X) => X) | undefined
   readonly gate?: Gate | undefined
   readonly tasks?: TaskCounts
+  readonly onResume?: (fiber: unknown) => void
 }
 
 const counted = (parent: Fiber.Fiber<unknown, unknown>, tasks: TaskCounts): Scheduler.Scheduler => {
@@ -80,6 +81,20 @@ const paced = (parent: Fiber.Fiber<unknown, unknown>, gate: Gate): Scheduler.Sch
   }
 }
 
+/** A fiber counts its operations anew each time that it continues after a wait. */
+const watched = (parent: Fiber.Fiber<unknown, unknown>, onResume: (fiber: unknown) => void): Scheduler.Scheduler => {
+  const inner = parent.cache.scheduler
+  const isDefault = hasDefaultScheduler(parent)
+  return {
+    executionMode: inner.executionMode,
+    shouldYield: (fiber) => {
+      if (fiber.currentOpCount <= 1) onResume(fiber)
+      return inner.shouldYield(fiber)
+    },
+    makeDispatcher: () => isDefault ? microtasks : inner.makeDispatcher()
+  }
+}
+
 const within = (tracer: Tracer.Tracer, around: NonNullable<Surroundings["around"]>): Tracer.Tracer =>
   Tracer.make({
     span: (options) => tracer.span(options),
@@ -89,7 +104,7 @@ const within = (tracer: Tracer.Tracer, around: NonNullable<Surroundings["around"
 
 export const surrounded = <A, E, R>(
   effect: Effect.Effect<A, E, R>,
-  { annotate, around, gate, services = [], tasks }: Surroundings
+  { annotate, around, gate, onResume, services = [], tasks }: Surroundings
 ): Effect.Effect<A, E, R> =>
   Effect.withFiber((fiber) => {
     let { context } = fiber
@@ -100,6 +115,7 @@ export const surrounded = <A, E, R>(
     if (around !== undefined) context = Context.add(context, Tracer.Tracer, within(fiber.getRef(Tracer.Tracer), around))
     if (gate !== undefined) context = Context.add(context, Scheduler.Scheduler, paced(fiber, gate))
     else if (tasks !== undefined) context = Context.add(context, Scheduler.Scheduler, counted(fiber, tasks))
+    else if (onResume !== undefined) context = Context.add(context, Scheduler.Scheduler, watched(fiber, onResume))
     fiber.setContext(context)
     return effect
   })

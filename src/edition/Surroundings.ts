@@ -46,6 +46,8 @@ export interface Surroundings {
   readonly gate?: Gate | undefined
   /** Counts the tasks of the fibers. Not with `gate`. */
   readonly tasks?: TaskCounts
+  /** Called when a fiber begins, or continues after a wait. A yield that its Scheduler has forced is no wait. Not with the two above. */
+  readonly onResume?: (fiber: unknown) => void
 }
 
 /** Maximum number of tasks that share one task of the inner Scheduler. */
@@ -97,6 +99,22 @@ const paced = (inner: Scheduler, gate: Gate): Scheduler => ({
     inner.scheduleTask(() => gate.isOpen() ? task() : gate.defer(task), priority, fiber)
 })
 
+const watched = (inner: Scheduler, onResume: (fiber: unknown) => void): Scheduler => {
+  let yields = 0
+  return {
+    shouldYield: (fiber) => {
+      const priority = inner.shouldYield(fiber)
+      if (priority !== false) yields++
+      return priority
+    },
+    scheduleTask: (...task) => {
+      if (yields > 0) yields--
+      else onResume(task[2])
+      inner.scheduleTask(...task)
+    }
+  }
+}
+
 const within = (tracer: Tracer.Tracer, around: NonNullable<Surroundings["around"]>): Tracer.Tracer => ({
   span: (...args) => tracer.span(...args),
   context: (operation, fiber) => around(() => tracer.context(operation, fiber)),
@@ -121,7 +139,7 @@ const copyOf = <K, V>(map: ReadonlyMap<K, V>): Map<K, V> => {
  */
 export const surrounded = <A, E, R>(
   effect: Effect.Effect<A, E, R>,
-  { annotate, around, gate, services, tasks }: Surroundings
+  { annotate, around, gate, onResume, services, tasks }: Surroundings
 ): Effect.Effect<A, E, R> =>
   Effect.withFiberRuntime((fiber) => {
     const inner = fiber as unknown as InternalFiber // `actor/internal/effectVersion` checks these parts
@@ -144,6 +162,7 @@ export const surrounded = <A, E, R>(
     }
     if (gate !== undefined) set(FiberRef.currentScheduler, paced(fiber.currentScheduler, gate))
     else if (tasks !== undefined) set(FiberRef.currentScheduler, counted(fiber.currentScheduler, tasks))
+    else if (onResume !== undefined) set(FiberRef.currentScheduler, watched(fiber.currentScheduler, onResume))
     inner.setFiberRefs(FiberRefs.unsafeMake(locals))
     return effect
   })

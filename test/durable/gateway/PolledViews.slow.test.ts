@@ -92,3 +92,42 @@ for (const [name, handler] of Object.entries(clocks)) {
     expect(stage.logged(/is polled .* reads the time/)).toHaveLength(1)
   })
 }
+
+story("a view that waits for anything but its collections is polled", function*(stage) {
+  const { map } = DurableActor
+  let outside = 0
+  const reads = {}
+  const database = Effect.map(Effect.sleep(1), () => outside)
+  const views = {
+    rows: (rows) => Effect.as(Effect.all([rows.get(1), rows.range({ limit: 9 })]), 0),
+    database: () => database,
+    promise: () => Effect.promise(async () => outside),
+    both: (rows) => Effect.zipRight(rows.get(2), database),
+    together: (rows) => Effect.zipRight(rows.get(3), database, { concurrent: true })
+  }
+  const Board = DurableActor.make("Board", {
+    ...numeric,
+    messages: [Put, Get],
+    collections: { rows: map(Schema.Int, Schema.Int) }
+  }).on((self) => ({
+    Put: (own, { n }) => (self.collections.rows.set(n, n), own),
+    Get: (own) => {
+      reads[self.id] = (reads[self.id] ?? 0) + 1
+      return Effect.map(views[self.id](self.collections.rows), (n) => Actor.reply(n, own))
+    }
+  }))
+  const host = yield* stage.host("a", [Board])
+  for (const id of Object.keys(views)) yield* host.run(tell(Board, id, new Put({ n: 1 })))
+  yield* host.restart()
+  const feeds = yield* host.run(Scope.extend(makeFeeds({}), yield* Effect.scope))
+  const seen = {}
+  for (const id of Object.keys(views)) {
+    const { next } = viewReader(yield* feeds.open({ type: Board, id }), { request: new Get(), key: "", encode: String })
+    const take = Effect.map(Effect.suspend(next), (updates) => updates.forEach(({ json }) => seen[id] = json))
+    yield* Effect.fork(Effect.forever(take))
+  }
+  yield* Effect.sleep(10_000)
+  outside = 1
+  yield* Effect.sleep(4_000)
+  expect([seen, reads.rows]).toEqual([{ rows: "0", database: "1", promise: "1", both: "1", together: "1" }, 1])
+})

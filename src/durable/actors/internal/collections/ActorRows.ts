@@ -14,6 +14,7 @@ import type { Page } from "../stores/types.js"
 import { KnownRange, KnownRanges, maxKnownKeys } from "./KnownRanges.js"
 import { type RowCache, rowOverheadBytes, type Stored } from "./RowCache.js"
 import { Stalls } from "./Stalls.js"
+import { forOwnRows } from "./ViewWaits.js"
 
 /** The first rows of an interval. If it has further ones, they lie behind `end`. */
 export interface Slice {
@@ -108,7 +109,7 @@ export class ActorRows {
   private wait<A>(begin: (reader: Reader, onValue: (value: A) => void) => void, isShort = false): Effect.Effect<A> {
     const { epoch } = this.actor
     const waitFor: typeof eagerly = isShort ? eagerly : Effect.async
-    return waitFor<A>((resume) => {
+    return forOwnRows(waitFor<A>((resume) => {
       if (!epoch.isOpen) return resume(Effect.interrupt)
       const onEnd = this.stalls.begin()
       const reader = { isOpen: true, abort: epoch.abort }
@@ -128,7 +129,7 @@ export class ActorRows {
         resume(Effect.succeed(value))
       })
       return Effect.sync(() => close())
-    })
+    }))
   }
 
   /** Repeats a call of the store until it succeeds. */
