@@ -240,7 +240,7 @@ export const Description = Struct({
   /** Why a part is missing. */
   problems: List(Text),
   state: Json,
-  /** It changes with the stored state. `setState` requires it. It is empty if the store has not answered. */
+  /** It changes with the stored state. `setState` requires it. It is empty if the store has not answered, and for the role `read`. */
   revision: Text,
   collections: List(Struct({ name: Text, size: Num })),
   /** Its unfinished sends with their receivers, and those to it with their senders. */

@@ -18,6 +18,9 @@ export const reportingOf = (node: Node): Reporting => {
     replicas,
     backupNote: backupNoteOf(node.env.store),
     backUpActors: actorSourceOf(node.env.store),
-    admin: Effect.flatMap(Effect.promise(() => import("./admin/handlers.js")), ({ adminOf }) => adminOf(node))
+    admin: Effect.flatMap(
+      Effect.promise(() => Promise.all([import("./admin/handlers.js"), import("./admin/readers.js")])),
+      ([{ adminOf }, { withReaders }]) => Effect.map(adminOf(node), withReaders)
+    )
   }
 }

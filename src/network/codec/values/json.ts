@@ -7,8 +7,12 @@ import { bare, say } from "../description/typeNames.js"
 import * as dynamic from "../schema/dynamicCodec.js"
 import { leafOf, pairsOf, parse, type Tree } from "./tree.js"
 
-const plainOf = ({ fields, head, parts, shape }: Tree): unknown => {
-  const values = parts.map(plainOf)
+/** A `Redacted` is stored as its content, in an encoding that has its name. */
+export const redactedName = "effect/Redacted"
+
+const plainOf = ({ fields, head, parts, shape }: Tree, isMasked = false): unknown => {
+  if (isMasked && shape.kind === "encoded" && shape.by.includes(redactedName)) return "<redacted>"
+  const values = parts.map((part) => plainOf(part, isMasked))
   switch (shape.kind) {
     case "padded":
     case "encoded":
@@ -25,7 +29,7 @@ const plainOf = ({ fields, head, parts, shape }: Tree): unknown => {
       return values
     case "struct":
       return Object.fromEntries([
-        ...shape.fields.map(({ name }, i) => [name, fields[i] && plainOf(fields[i])]),
+        ...shape.fields.map(({ name }, i) => [name, fields[i] && plainOf(fields[i], isMasked)]),
         ...pairsOf(values).map(([key, value]) => [String(key), value])
       ])
     case "number":
@@ -42,12 +46,15 @@ const replacer = (_: string, value: unknown): unknown =>
     ? [...value]
     : value
 
-const plainIn = (node: Described, bytes: Uint8Array): unknown =>
-  plainOf(parse(node, new Reader(new Uint8Array(bytes)), "whole", () => false))
+const plainIn = (node: Described, bytes: Uint8Array, isMasked = false): unknown =>
+  plainOf(parse(node, new Reader(new Uint8Array(bytes)), "whole", () => false), isMasked)
 
-/** Returns a value as JSON text, for people. Throws `CodecError` for a part whose codec was written by hand. */
-export const jsonOf = (node: Described, bytes: Uint8Array): string =>
-  JSON.stringify(plainIn(node, bytes), replacer) ?? "null"
+/**
+ * Returns a value as JSON text, for people. With `isMasked` it has no `Redacted` value. Throws `CodecError` for a part whose
+ * codec was written by hand.
+ */
+export const jsonOf = (node: Described, bytes: Uint8Array, isMasked = false): string =>
+  JSON.stringify(plainIn(node, bytes, isMasked), replacer) ?? "null"
 
 class Mismatch extends Error {
   /** Of the members of a union, the one that has come furthest explains a refusal. */

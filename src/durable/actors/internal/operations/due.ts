@@ -14,7 +14,7 @@ import type { Range } from "../stores/types.js"
 import { reminderIn, storedIn } from "./describe.js"
 import { dueTask } from "./dueTasks.js"
 import { allPartitions, limitOf, type Paging } from "./pages.js"
-import { invalid } from "./values.js"
+import { invalid, IsMasked, isMasked } from "./values.js"
 
 type Kind = "job" | "reminder"
 
@@ -66,8 +66,12 @@ export const due = (node: Node, paging: Paging): Effect.Effect<DuePage, ReadErro
     const listItems = [...env.types.keys()].map((type) => attachmentNamed(node, type)?.listItems).find(Boolean)
     const kind = place[1] as Kind | "item" // the pattern has these words
     if (kind === "item") {
-      const page = listItems === undefined ? { items: [], cursor: null } : yield* listItems(node, place[3]!, limit)
-      return { items: [], queueItems: page.items, cursor: page.cursor && cursorOf(kind, 0, page.cursor) }
+      // the listing needs the rows themselves, and their values have no Schema
+      const page = listItems === undefined
+        ? { items: [], cursor: null }
+        : yield* Effect.provideService(listItems(node, place[3]!, limit), IsMasked, false)
+      const queueItems = (yield* isMasked) ? page.items.map((item) => ({ ...item, json: null })) : page.items
+      return { items: [], queueItems, cursor: page.cursor && cursorOf(kind, 0, page.cursor) }
     }
 
     yield* env.store.coordinate([], [])

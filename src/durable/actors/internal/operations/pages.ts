@@ -23,8 +23,8 @@ import {
   listLength,
   maxListedBytes,
   oneOf,
-  ownJson,
   presentJson,
+  shownJson,
   storedJson,
   typeNamed,
   withPayload
@@ -142,12 +142,10 @@ export const find = (env: Environment, query: Paging & Bounds & { readonly type:
       catch: (error) => invalid(textOf(error))
     })
     const found = [
-      ...yield* Stream.runCollect(Stream.map(results, ({ cursor, id, state }) => {
+      ...yield* Stream.runCollect(Stream.mapEffect(results, ({ cursor, id, state }) => {
         const value = type.write("state", "", state)
-        return {
-          cursor,
-          item: { id, state: value.bytes.length > maxListedBytes ? null : ownJson(type, "state", value) }
-        }
+        const shown = value.bytes.length > maxListedBytes ? Effect.succeed(null) : shownJson(type, "state", value)
+        return Effect.map(shown, (json) => ({ cursor, item: { id, state: json } }))
       }))
     ]
     const items = found.slice(0, limit).map(({ item }) => item)

@@ -1,17 +1,19 @@
 /** The values of the application as JSON text, in both directions. */
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
 import { isRecord } from "effect/Predicate"
 import { Buffer } from "node:buffer"
 import { sideOf } from "../../../../network/codec/description/composition.js"
 import { bare, say } from "../../../../network/codec/description/typeNames.js"
-import { bytesOf, survivesJson } from "../../../../network/codec/values/json.js"
+import { bytesOf, jsonOf, redactedName, survivesJson } from "../../../../network/codec/values/json.js"
 import { OperationRefused, textOf } from "../errors.js"
 import type { Environment } from "../partition/Environment.js"
 import { jsonText } from "../partition/json.js"
-import type { Value } from "../rows/records.js"
+import type { Manifest, Value } from "../rows/records.js"
 import { hashed } from "../rows/rowKeys.js"
 import type { ActorType } from "../schemas/ActorType.js"
-import { jsonIn, type Kind } from "../schemas/manifests.js"
+import { isState, jsonIn, type Kind, partOf, sideOf as storedSideOf } from "../schemas/manifests.js"
 import { readable } from "../stores/listings.js"
 import type { ActorStoreError } from "../stores/types.js"
 
@@ -19,6 +21,17 @@ import type { ActorStoreError } from "../stores/types.js"
 export const listLength = 50
 /** A list shows no larger value. */
 export const maxListedBytes = 65_536
+
+/** True for an operator who must not see `Redacted` values. */
+export class IsMasked extends Context.Tag("synod/ActorAdmin/IsMasked")<IsMasked, boolean>() {}
+
+export const isMasked: Effect.Effect<boolean> = Effect.map(
+  Effect.serviceOption(IsMasked),
+  Option.getOrElse(() => false)
+)
+
+/** Whether the actors of a type keep values of the application as text, which its Schemas do not describe. */
+export const isUndescribed = (type: string): boolean => type === "WorkflowExecution" || type === "WorkflowQueue"
 
 export const invalid = (detail: string) => new OperationRefused({ reason: "Invalid", detail })
 
@@ -47,9 +60,27 @@ export const revisionOf = (state: Value | undefined): string =>
 /** Returns a value of a list as its writer has stored it. */
 export const storedJson = (env: Environment, kind: Kind, value: Value): Effect.Effect<string | null, ActorStoreError> =>
   value.format === "" || value.bytes.length > maxListedBytes ? Effect.succeed(null) : Effect.catchAllDefect(
-    Effect.map(env.formats.manifestOf(value.format), (manifest) => jsonIn(manifest, kind, value) ?? null),
+    Effect.gen(function*() {
+      const written = yield* env.formats.manifestOf(value.format)
+      if (!(yield* isMasked)) return jsonIn(written, kind, value) ?? null
+      const type = env.types.get(written.type)?.type
+      if (type === undefined || !hasRedacted(type.manifest, kind, value)) return maskedJson(written, kind, value)
+      // this release may redact what the writer has not. A state gets here only if its conversion does not show it
+      const own = isState(kind) ? undefined : yield* converted(env, type, kind, value, "")
+      return typeof own === "object" ? maskedJson(type.manifest, kind, own) : null
+    }),
     () => Effect.succeed(null)
   )
+
+const hasRedacted = ({ parts }: Manifest, kind: Kind, { tag }: Value): boolean =>
+  parts.some(([name, text]) =>
+    (isState(kind) ? isState(name) : name === partOf(kind, tag)) && text.includes(redactedName)
+  )
+
+const maskedJson = (manifest: Manifest, kind: Kind, { bytes, tag }: Value): string | null =>
+  isUndescribed(manifest.type)
+    ? null
+    : readable(() => jsonOf(storedSideOf(manifest, partOf(kind, tag))!.node, bytes, true))[0] ?? null
 
 /** The row of a task that is no job yet. It holds an encoded message. */
 interface TaskRow {
@@ -87,6 +118,10 @@ export const ownJson = (type: ActorType, kind: Kind, value: Value): string | nul
   jsonIn(type.manifest, kind, value) ??
     readable(() => jsonText(type.encoded(kind, value.tag, type.read(kind, value, undefined))))[0] ?? null
 
+/** Like `ownJson`, as the present operator may see it. */
+export const shownJson = (type: ActorType, kind: Kind, value: Value): Effect.Effect<string | null> =>
+  Effect.map(isMasked, (masks) => masks ? maskedJson(type.manifest, kind, value) : ownJson(type, kind, value))
+
 /** Returns a state or a row as a handler would get it, or else as it is stored. */
 export const presentJson = (env: Environment, type: ActorType, kind: Kind, value: Value, id: string) =>
   Effect.flatMap(
@@ -94,7 +129,7 @@ export const presentJson = (env: Environment, type: ActorType, kind: Kind, value
     (own): Effect.Effect<{ json: string | null; problem?: string }, ActorStoreError> =>
       typeof own === "string"
         ? Effect.map(storedJson(env, kind, value), (json) => ({ json, problem: own }))
-        : Effect.succeed({ json: ownJson(type, kind, own) })
+        : Effect.map(shownJson(type, kind, own), (json) => ({ json }))
   )
 
 export const isExpressible = (type: ActorType, { bytes }: Value): boolean =>
