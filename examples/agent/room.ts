@@ -1,8 +1,8 @@
 /** The rules of a room. Each handler is one step: its state, rows, events and jobs commit together. */
 import { Effect, Option, Stream } from "effect"
-import { Actor, ActorGateway, DurableActor } from "synod"
+import { Actor, DurableActor } from "synod"
 import { answer, sendEmail } from "./agent.ts"
-import { draftOf, Generate, limits, mayErase, NotAllowed, Read, Recheck, Room, Send, Sent } from "./shared.ts"
+import { draftOf, Generate, limits, mayErase, NotAllowed, Read, Room, Send, Sent } from "./shared.ts"
 import type { Ended, Line, State, Turn } from "./shared.ts"
 
 const idle: Turn = { _tag: "Idle" }
@@ -64,7 +64,6 @@ export const RoomLive = Room.on((self) => {
     },
     Remove: (state, { user }) => {
       if (!isOwner(state) || user === self.caller) return refuse("Only the owner removes, and only others.")
-      self.run(new Recheck())
       return done(change({ ...state, members: state.members.filter((member) => member !== user) }))
     },
 
@@ -118,7 +117,5 @@ export const RoomLive = Room.on((self) => {
       return answer(chat.lines.filter(({ number }) => number < chat.next))
     })),
   // the tool has a job of its own, so that a retry of the model cannot repeat it
-  Send: ({ email }, { key }) => Effect.as(sendEmail(email, key), new Sent({ isConfirmed: true })),
-  // a job starts once its step has committed, so the gateways find the member gone
-  Recheck: (_, { id }) => ActorGateway.recheck(Room, id)
+  Send: ({ email }, { key }) => Effect.as(sendEmail(email, key), new Sent({ isConfirmed: true }))
 })

@@ -66,9 +66,8 @@ export class Erase extends Actor.Request("Erase", { ...command, payload: { line:
 export class Stop extends Actor.Message("Stop", { line: Schema.Int }) {}
 export class Decide extends Actor.Message("Decide", { line: Schema.Int, isApproved: Schema.Boolean }) {}
 
-// what the gateways ask, and the job that makes them ask again
+// what the gateways ask
 export class Members extends Actor.Request("Members", { success: State.fields.members }) {}
-export class Recheck extends Actor.Message("Recheck") {}
 
 // the job that streams an answer, and its messages
 export class Generate extends Actor.Message("Generate") {}
@@ -86,7 +85,7 @@ const retry = Schedule.max([Schedule.exponential("500 millis"), Schedule.recurs(
 export const Room = DurableActor.make("Room", {
   messages: [Read, History, Members, Join, Invite, Remove, Say, Erase, Stop, Decide],
   private: [Began, Token, Ended, Asked, Sent],
-  jobs: [Generate, Send, Recheck],
+  jobs: [Generate, Send],
   jobOptions: {
     Generate: { retry, timeout: "5 minutes", onGiveUp: () => new Ended({ end: "failed" }) },
     Send: { retry, timeout: "30 seconds", onGiveUp: () => new Sent({ isConfirmed: false }) }

@@ -61,6 +61,15 @@ export type Attempt<T extends Exposed, U = User> =
   )
 
 /**
+ * The result of `authorize`. With `true`, a user gets the events of an actor from its first subscription on.
+ * `{ eventsAfter }` allows the attempt too, and names the number after which the user may read events. 0 grants all.
+ *
+ * @since 0.9.0
+ * @category models
+ */
+export type Verdict = boolean | { readonly eventsAfter: number }
+
+/**
  * The rules of a gateway. Both functions run with the services of the request. A typed failure denies. After an
  * exception or a rejected promise the gateway refuses too, but the client tries again.
  *
@@ -72,8 +81,8 @@ export interface Options<T extends Exposed, U extends User, R1 = never, R2 = nev
   readonly authenticate: (
     credentials: { readonly token: string | undefined; readonly request: HttpServerRequest }
   ) => Effect.Effect<U | undefined, unknown, R1> | U | undefined
-  /** Only `true` allows. */
-  readonly authorize: (attempt: Attempt<T, U>) => Effect.Effect<boolean, unknown, R2> | boolean
+  /** Open streams are checked again when an actor that it has read would answer differently. */
+  readonly authorize: (attempt: Attempt<T, U>) => Effect.Effect<Verdict, unknown, R2> | Verdict
   /** Origins whose pages may use the gateway, besides its own. An example is `https://shop.example`. */
   readonly origins?: ReadonlyArray<string> | undefined
   readonly limits?: Limits | undefined
@@ -128,8 +137,8 @@ export const makeListener = <const Types extends ReadonlyArray<Exposed>, U exten
 
 /**
  * Makes every gateway run `authorize` again for the open views, events and presence of an actor. Call it on any node, after
- * a user's rights have changed. It does not wait for the gateways, and is safe to repeat. If a gateway misses it,
- * `recheckAfter` still applies.
+ * rights have changed outside of actors, as in your database. It does not wait for the gateways, is safe to repeat, and
+ * survives a crash once it has returned.
  *
  * In a handler it is a defect, because the step is not committed yet. Call it from a job.
  *

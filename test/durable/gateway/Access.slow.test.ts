@@ -173,6 +173,18 @@ story("a recheck that a gateway has not fetched outlasts a clean stop of its own
   expect(brief(bob)).toEqual([0, "Forbidden"])
 })
 
+story("the first recheck of a store outlasts a crash of its owner", function*(stage) {
+  const { g1, host, rights, watch } = yield* club(stage)
+  const bob = yield* watch("bob")
+  yield* stage.cluster.cut(g1.node, host)
+  rights.members = []
+  yield* host.run(recheck)
+  yield* host.kill
+  yield* stage.host("b", [TillLive])
+  yield* Effect.sleep(9_000)
+  expect(brief(bob)).toEqual([0, "Forbidden"])
+})
+
 story("a new owner costs no checks if nobody calls recheck", function*(stage) {
   const { host, rights, watch } = yield* club(stage)
   yield* watch("bob")

@@ -42,7 +42,7 @@ export const Desks = DurableActor.expose(Desk, {
   apply: { Total: (total, event) => total + Number(event) }
 })
 
-export const rules = { authenticate: ({ token }) => token && { id: token }, authorize: () => true }
+export const rules = { authenticate: ({ token }) => token && { id: token }, authorize: () => ({ eventsAfter: 0 }) }
 
 export const desk = { type: "Desk", id: "x" }
 

@@ -44,7 +44,7 @@ export const Tills = DurableActor.expose(Till, {
   apply: { Sum: (total, by) => total + by }
 })
 
-export const rules = { authenticate: ({ token }) => token && { id: token }, authorize: () => true }
+export const rules = { authenticate: ({ token }) => token && { id: token }, authorize: () => ({ eventsAfter: 0 }) }
 
 export const transports = ["socket", "HTTP", "upgrade refused", "upgrade unanswered", "buffering proxy"]
 

@@ -1,12 +1,16 @@
 /**
  * Passes requests to check access again from any node to all gateways. They meet at the owner of one partition.
  *
- * It is soft state: nothing is stored, and a request that is lost with its owner is made up for by the periodic check of each
- * stream. The other side is `durable/gateway/internal/server/Doubts.ts`.
+ * The owner keeps them in memory, and stores only that there has been one, in the row `~rechecked` of `counters`. A later owner
+ * then lets each gateway check all its streams, so no recheck is lost. The other side is `durable/gateway/internal/server/Doubts.ts`.
  */
 import type { Feature, RequestHandlers } from "../Feature.js"
 import type { Epoch } from "../partition/Epoch.js"
+import { markRow } from "../rows/records.js"
+import { onAdmission } from "./admissions.js"
 import { Ring } from "./Ring.js"
+
+const markKey = "~rechecked"
 
 export class Rechecks implements Feature {
   private ring: Ring | undefined = undefined
@@ -14,12 +18,16 @@ export class Rechecks implements Feature {
   readonly requests: RequestHandlers = {
     Recheck: ({ epoch }, delivery, { actor }) => {
       if (epoch.status !== "serving") return
-      this.ringOf(epoch).add(actor)
-      epoch.reply(delivery, { _tag: "Done" })
+      const ring = this.ringOf(epoch)
+      const mark = { table: "counters", key: markKey, value: markRow.encode({}) } as const
+      // an owner that has been replaced cannot commit the step
+      epoch.step({ delivery, writes: ring.hasHadAny ? [] : [mark] })
+      ring.add(actor)
     },
     AwaitRechecks: ({ epoch }, delivery, body) => {
       if (epoch.status === "serving") this.ringOf(epoch).poll(delivery, body)
-    }
+    },
+    Admission: onAdmission
   }
 
   tick(): number {
@@ -32,6 +40,6 @@ export class Rechecks implements Feature {
     epoch.onClose.add(() => {
       this.ring = undefined
     })
-    return this.ring = new Ring(epoch)
+    return this.ring = new Ring(epoch, epoch.inheritance.notes.has(markKey))
   }
 }

@@ -15,6 +15,8 @@ interface Poll {
   readonly delivery: Delivery
   /** The serial of the last recheck that its gateway has. It is undefined if that gateway is new to this ring. */
   readonly after: number | undefined
+  /** True if its gateway comes from the ring of an earlier owner. */
+  readonly hasMoved: boolean
   readonly until: number
 }
 
@@ -28,8 +30,14 @@ export class Ring {
   /** The newest recheck that has left `recent`. */
   private dropped = { serial: 0, at: -Infinity }
 
-  constructor(private readonly epoch: Epoch) {
+  /** `isSuccessor` says that an earlier owner has had rechecks, which are gone. */
+  constructor(private readonly epoch: Epoch, private readonly isSuccessor: boolean) {
     this.name = epoch.env.unique()
+    if (isSuccessor) this.dropped = { serial: 0, at: epoch.openedAt }
+  }
+
+  get hasHadAny(): boolean {
+    return this.isSuccessor || this.serial > 0
   }
 
   add(actor: string): void {
@@ -41,7 +49,9 @@ export class Ring {
 
   poll(delivery: Delivery, { after, gateway, ring }: BodyOf<"AwaitRechecks">): void {
     const { epoch, polls } = this
-    const poll = { delivery, after: ring === this.name ? after : undefined, until: epoch.env.tasks.now() + pollMillis }
+    const hasMoved = ring !== undefined && ring !== this.name
+    const until = epoch.env.tasks.now() + pollMillis
+    const poll = { delivery, after: ring === this.name ? after : undefined, hasMoved, until }
     this.release(gateway)
     if (poll.after !== this.serial) this.answer(poll)
     else if (polls.size < maxPolls) polls.set(gateway, poll)
@@ -73,10 +83,11 @@ export class Ring {
     if (poll !== undefined) this.answer(poll)
   }
 
-  private answer({ after, delivery }: Poll): void {
+  private answer({ after, delivery, hasMoved }: Poll): void {
     this.trim()
     const { dropped, epoch, name: ring, recent, serial: last } = this
-    const hasGap = after === undefined ? dropped.at > epoch.env.tasks.now() - keptMillis : dropped.serial > after
+    const droppedSince = hasMoved ? -Infinity : epoch.env.tasks.now() - keptMillis
+    const hasGap = after === undefined ? dropped.at > droppedSince : dropped.serial > after
     const actors: Array<string> = []
     for (const [actor, { serial }] of recent) if (serial > (after ?? 0)) actors.push(actor)
     epoch.reply(delivery, { _tag: "Rechecks", ring, last, actors: hasGap ? undefined : actors })

@@ -31,6 +31,15 @@ interface Page {
   readonly advances: boolean
 }
 
+/** What an actor has answered, in a read that has begun at this revision. */
+interface Answer {
+  readonly answer: string | undefined
+  readonly revision: Revision | undefined
+}
+
+/** Each user may have a question of its own for `authorize`. */
+const maxQuestions = 64
+
 const retryMillis = 1_000
 const recheckMillis = 30_000
 const passing: ReadonlyArray<Refused["reason"]> = ["Unreachable", "Overloaded", "Paused"]
@@ -57,6 +66,7 @@ export class Feed {
   private readonly backlog: Backlog
   private readonly views: SharedReads<Snapshot, ViewError>
   private readonly pages: SharedReads<Page, EventsLost | Refused>
+  private answers: SharedReads<Answer, Refused> | undefined = undefined
 
   constructor(
     private readonly target: Target,
@@ -80,6 +90,7 @@ export class Feed {
     this.backlog.clear()
     this.views.end(problem)
     this.pages.end(problem)
+    this.answers?.end(problem)
     this.signal(Effect.fail(problem))
   }
 
@@ -199,6 +210,16 @@ export class Feed {
           )
       )
     )
+  }
+
+  /** Repeats a read of `authorize`, once for all who wait with the same question. */
+  answerTo(question: string, read: Effect.Effect<string | undefined>): Effect.Effect<Answer, Refused> {
+    if (this.problem !== undefined) return Effect.fail(this.problem)
+    const answered = Effect.suspend(() => {
+      const { revision } = this
+      return Effect.map(read, (answer) => ({ answer, revision }))
+    })
+    return (this.answers ??= new SharedReads(this.fork, maxQuestions)).get(question, answered)
   }
 
   /** Returns the events after a number, or undefined if only the owner has them. */

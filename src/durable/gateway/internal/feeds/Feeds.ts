@@ -22,6 +22,12 @@ interface Entry {
   readers: number
 }
 
+/** A feed that stays open until `release`. */
+export interface Hold {
+  readonly feed: Feed
+  readonly release: () => void
+}
+
 const closed = new Refused({ reason: "Unreachable", detail: "the gateway has stopped" })
 
 export class Feeds {
@@ -42,24 +48,37 @@ export class Feeds {
     return Effect.map(Effect.suspend(() => readView(targetOf(this.node, type, id), request)), ({ view }) => view)
   }
 
-  /** Holds the feed of an actor for a Scope. */
-  open(source: Source) {
-    const entry = Effect.acquireRelease(
-      Effect.suspend(() => this.join(source)),
-      (one) => Effect.sync(() => --one.readers === 0 && this.remove(one))
-    )
-    return Effect.map(entry, ({ feed }) => feed)
+  /** Returns undefined unless the gateway follows the actor with this key. */
+  revisionOf(key: string): Feed["revision"] {
+    return this.entries.get(key)?.feed.revision
   }
 
-  private join({ encodeEvent, id, type }: Source): Effect.Effect<Entry, Refused> {
+  /** Holds the feed of an actor for a Scope. */
+  open(source: Source) {
+    const acquire = Effect.suspend(() => {
+      const hold = this.hold(source)
+      return hold instanceof Refused ? Effect.fail(hold) : Effect.succeed(hold)
+    })
+    return Effect.map(Effect.acquireRelease(acquire, ({ release }) => Effect.sync(release)), ({ feed }) => feed)
+  }
+
+  hold(source: Source): Hold | Refused {
+    const entry = this.join(source)
+    if (entry instanceof Refused) return entry
+    const release = (): void => {
+      if (--entry.readers === 0) this.remove(entry)
+    }
+    return { feed: entry.feed, release }
+  }
+
+  private join({ encodeEvent, id, type }: Source): Entry | Refused {
     const { entries, limits: { maxActors }, node } = this
-    if (!this.isOpen || node.caller.problem !== undefined) return Effect.fail(node.caller.problem ?? closed)
+    if (!this.isOpen || node.caller.problem !== undefined) return node.caller.problem ?? closed
     const target = targetOf(node, type, id)
     let entry = entries.get(target.key)
     if (entry === undefined && entries.size >= maxActors) {
-      return Effect.fail(
-        new Refused({ reason: "Overloaded", detail: `the gateway follows ${maxActors} actors, which is its maximum` })
-      )
+      const detail = `the gateway follows ${maxActors} actors, which is its maximum`
+      return new Refused({ reason: "Overloaded", detail })
     }
     if (entry === undefined || entry.feed.problem !== undefined) {
       const fibers = new Set<AnyFiber>()
@@ -72,7 +91,7 @@ export class Feeds {
       entries.set(target.key, entry = { key: target.key, feed, fibers, readers: 0 })
     }
     entry.readers++
-    return Effect.succeed(entry)
+    return entry
   }
 
   private remove(entry: Entry): void {

@@ -7,7 +7,6 @@ import * as Callers from "../../../../edition/Callers.js"
 import * as Durations from "../../../../edition/time/Durations.js"
 
 const pauseMillis = 25
-const maxRunning = 4
 
 export type Fork = (effect: Effect.Effect<void>) => void
 
@@ -25,7 +24,7 @@ export class SharedReads<A, E> {
   private isDue = false
   private failure: Effect.Effect<never, E> | undefined = undefined
 
-  constructor(private readonly fork: Fork) {}
+  constructor(private readonly fork: Fork, private readonly maxRunning = 4) {}
 
   get(key: string, effect: Effect.Effect<A, E>): Effect.Effect<A, E> {
     return Callers.callback((resume) => {
@@ -56,7 +55,7 @@ export class SharedReads<A, E> {
     this.fork(Effect.map(Effect.yieldNow(), () => {
       this.isDue = false
       for (const [key, read] of this.waiting) {
-        if (this.running.size >= maxRunning) break
+        if (this.running.size >= this.maxRunning) break
         if (!this.busy.has(key)) this.start(key, read)
       }
     }))

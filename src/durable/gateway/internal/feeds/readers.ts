@@ -1,4 +1,4 @@
-/** The three ways to read a feed. A reader takes its next updates only when its client has room for them. */
+/** The ways to read a feed. A reader takes its next updates only when its client has room for them. */
 import * as Effect from "effect/Effect"
 import { EventsLost, type Refused } from "../../../actors/internal/errors.js"
 import type { Revision } from "../../../actors/internal/rows/records.js"
@@ -41,6 +41,27 @@ export const eventReader = (feed: Feed, after: number | undefined): Reader<Event
       return known === undefined || lossBefore(known) !== undefined ? undefined : advance(known)
     }
   }
+}
+
+/**
+ * An `eventReader` that first learns from which number on its user may read. `admit` gets the number of the last event, and
+ * returns that limit. An earlier position fails, like one whose events are gone.
+ */
+export const admittedReader = (
+  feed: Feed,
+  after: number | undefined,
+  admit: (last: number) => Effect.Effect<number, Refused>
+): Reader<EventsLost | Refused, Events> => {
+  let events: Reader<EventsLost | Refused, Events> | undefined
+  const begin = Effect.gen(function*() {
+    const { update } = yield* feed.page(undefined)
+    const last = update.after
+    const limit = yield* admit(last)
+    if (after !== undefined && after < limit) return yield* new EventsLost({ after, first: limit + 1, last })
+    events = eventReader(feed, after ?? last)
+    return after === undefined ? [update] : []
+  })
+  return { next: () => events?.next() ?? begin, poll: () => events?.poll() }
 }
 
 /** Reads the view again after each change, and leaves it out if it is the same. */

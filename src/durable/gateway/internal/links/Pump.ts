@@ -73,9 +73,20 @@ export class Pump implements Writer {
 
   /** Writes updates until the client has all of them, or has no room. */
   advance(): void {
+    if (this.sink.link.isClosed) this.stop()
+    else if (this.follower.isInDoubt) this.confirm()
+    else this.write()
+  }
+
+  sweep(): void {
+    const { link } = this.sink
+    this.review()
+    // a read can wait through a pause of its actor, so it keeps the turn only until the next sweep
+    if (link.writers.values().next().value === this) link.wakeStarved()
+  }
+
+  private write(): void {
     const { follower, sink: { link, window } } = this
-    if (link.isClosed) return this.stop()
-    if (follower.isInDoubt) return this.confirm()
     if (this.isReading || link.starved.includes(this)) return
     while (!this.isStopped && !link.isBehind && this.unacknowledged < window) {
       const updates = follower.poll()
@@ -84,13 +95,6 @@ export class Pump implements Writer {
       if (updates.length === 0) return follower.feed.listen(this.wake)
       this.offer(updates)
     }
-  }
-
-  sweep(): void {
-    const { link } = this.sink
-    this.review()
-    // a read can wait through a pause of its actor, so it keeps the turn only until the next sweep
-    if (link.writers.values().next().value === this) link.wakeStarved()
   }
 
   private read(): void {
@@ -118,12 +122,14 @@ export class Pump implements Writer {
     }
   }
 
-  /** Checks access after a recheck. The pump sends nothing meanwhile, and all rechecks of that time share the next check. */
+  /** Checks access after a doubt. The pump sends nothing meanwhile, and all doubts of that time share the next check. */
   private confirm(): void {
     if (this.isConfirming || this.isStopped) return
     this.isConfirming = true
     this.run(this.follower.confirm(), () => {
       this.isConfirming = false
+      // the next doubt may have been raised already
+      this.write()
       this.wake()
     })
   }

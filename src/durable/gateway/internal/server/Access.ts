@@ -6,6 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Durations from "../../../../edition/time/Durations.js"
 import { textOf } from "../../../actors/internal/errors.js"
+import { Witness } from "../../../actors/internal/rechecks/Witness.js"
 import type { Tasks } from "../../../actors/internal/runtime/Tasks.js"
 import { maxNameLength } from "../../../actors/internal/settings.js"
 import { type Failures, overLimit, refusal } from "./failures.js"
@@ -30,6 +31,15 @@ export interface Claim {
   readonly attempt: Attempt
   /** True for a watcher who can apply events to its view. Without the right to them it gets whole views. */
   readonly wantsEvents?: boolean
+  /** Called when `authorize` denies the stream. */
+  readonly onDenial?: () => void
+}
+
+/** What `authorize` allows a stream of the events of its actor. */
+export interface Rights {
+  readonly hasEvents: boolean
+  /** Set if `authorize` has named the number after which they begin. */
+  readonly eventsAfter?: number | undefined
 }
 
 export interface Rules {
@@ -38,6 +48,18 @@ export interface Rules {
 }
 
 const allowed = Effect.succeed(true)
+
+const withoutEvents: Rights = { hasEvents: false }
+const withEvents: Rights = { hasEvents: true }
+
+/** Returns undefined unless a result of `authorize` is a clear yes. */
+const rightsIn = (verdict: unknown): Rights | undefined => {
+  if (verdict === true) return withEvents
+  const { eventsAfter } = Object(verdict)
+  return Number.isSafeInteger(eventsAfter) && eventsAfter >= 0 ? { hasEvents: true, eventsAfter } : undefined
+}
+
+const wrongVerdict = "must return a boolean or { eventsAfter: number }, or an Effect of one"
 
 const denials = {
   authenticate: refusal("Unauthenticated", "the credentials are missing or not valid"),
@@ -175,25 +197,36 @@ export class Access {
     )
   }
 
-  authorize(session: Session, attempt: Attempt): Effect.Effect<void, Failure> {
+  authorize(session: Session, attempt: Attempt): Effect.Effect<Rights, Failure> {
     const check = session.check()
     return check === undefined
       ? this.permit(session, attempt)
       : Effect.flatMap(check, () => this.permit(session, attempt))
   }
 
-  /** Fails unless the stream is allowed, and returns whether it may carry events. */
-  authorizeStream(session: Session, { attempt, wantsEvents = false }: Claim): Effect.Effect<boolean, Failure> {
-    return Effect.flatMap(
-      Effect.suspend(() => this.authorize(session, attempt)),
-      () => wantsEvents ? this.allowsEvents(session, attempt) : Effect.succeed(attempt.action === "events")
+  /** Fails unless the stream is allowed. The witness sees what `authorize` reads. */
+  authorizeStream(
+    session: Session,
+    { attempt, wantsEvents = false }: Claim,
+    witness: Context.Tag.Service<Witness>
+  ): Effect.Effect<Rights, Failure> {
+    const rules = Effect.flatMap(
+      Effect.suspend(() => this.permit(session, attempt)),
+      (rights) =>
+        wantsEvents
+          ? this.rightsToEvents(session, attempt)
+          : Effect.succeed(attempt.action === "events" ? rights : withoutEvents)
+    )
+    return Effect.zipRight(
+      Effect.suspend(() => session.check() ?? Effect.void),
+      Effect.provideService(rules, Witness, witness)
     )
   }
 
   /** Checks an open stream again. A check that takes long does not extend the credentials. */
-  confirm(session: Session, claim: Claim): Effect.Effect<boolean, Failure> {
+  confirm(session: Session, claim: Claim, witness: Context.Tag.Service<Witness>): Effect.Effect<Rights, Failure> {
     return Effect.suspend(() => {
-      const check = Effect.catchAllDefect(this.authorizeStream(session, claim), this.failures.broken)
+      const check = Effect.catchAllDefect(this.authorizeStream(session, claim, witness), this.failures.broken)
       const rules = claim.wantsEvents === true ? 3 : 2
       const isSafe = session.expiresIn() > rules * this.limits.accessTimeout
       return isSafe ? check : Effect.flatten(Effect.raceFirst(Effect.exit(check), Effect.exit(expiryOf(session))))
@@ -232,23 +265,24 @@ export class Access {
     return isSeconds ? this.failures.hide(expired, "expiresAt takes milliseconds, not seconds") : Effect.fail(expired)
   }
 
-  private permit(session: Session, attempt: Attempt): Effect.Effect<void, Failure> {
+  private permit(session: Session, attempt: Attempt): Effect.Effect<Rights, Failure> {
     const asked = this.verdictOn(session, attempt)
-    if (asked === allowed) return Effect.void
-    return Effect.flatMap(asked, (verdict) =>
-      verdict === true
-        ? Effect.void
-        : Effect.zipRight(
-          this.noteDenial(session, attempt),
-          this.deny("authorize", verdict ? "must return a boolean, or an Effect of one" : undefined)
-        ))
+    if (asked === allowed) return Effect.succeed(withEvents)
+    return Effect.flatMap(asked, (verdict) => {
+      const rights = rightsIn(verdict)
+      if (rights !== undefined) return Effect.succeed(rights)
+      return Effect.zipRight(
+        this.noteDenial(session, attempt),
+        this.deny("authorize", verdict ? wrongVerdict : undefined)
+      )
+    })
   }
 
   /** A no refuses no request, so it is neither logged nor counted. A rule that cannot decide allows nothing. */
-  private allowsEvents(session: Session, { id, type }: Attempt): Effect.Effect<boolean> {
+  private rightsToEvents(session: Session, { id, type }: Attempt): Effect.Effect<Rights> {
     return Effect.match(this.verdictOn(session, { type, id, action: "events", message: undefined }), {
-      onSuccess: (verdict) => verdict === true,
-      onFailure: () => false
+      onSuccess: (verdict) => rightsIn(verdict) ?? withoutEvents,
+      onFailure: () => withoutEvents
     })
   }
 

@@ -15,6 +15,11 @@ export interface Doubt {
   onRaise: (() => void) | undefined
 }
 
+export const raise = (doubt: Doubt): void => {
+  doubt.count++
+  doubt.onRaise?.()
+}
+
 export class Doubts {
   /** By the digests of their actors. The quotas for streams bound them. */
   private readonly all = new Map<string, Set<Doubt>>()
@@ -62,22 +67,11 @@ export class Doubts {
     const { node } = this
     return Effect.matchEffect(awaitRechecks(node, this.name ??= node.env.unique(), this.known), {
       onSuccess: (news) => {
-        const { known } = this
-        // the former owner may have got a recheck between two polls. One that has never had any costs no checks
-        const mayHaveMissed = known !== undefined && known.ring !== news.ring && known.last > 0
-        const actors = mayHaveMissed ? undefined : news.actors
         this.known = news
-        for (const actor of actors ?? [...this.all.keys()]) this.raise(actor)
+        for (const actor of news.actors ?? [...this.all.keys()]) this.all.get(actor)?.forEach(raise)
         return Effect.void
       },
       onFailure: () => Durations.sleep(retryMillis)
     })
-  }
-
-  private raise(actor: string): void {
-    for (const doubt of this.all.get(actor) ?? []) {
-      doubt.count++
-      doubt.onRaise?.()
-    }
   }
 }

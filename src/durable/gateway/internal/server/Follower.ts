@@ -1,10 +1,16 @@
-/** An open stream of a client: its position in a feed, and its right to read it. */
+/**
+ * An open stream of a client: its position in a feed, and its right to read it.
+ *
+ * A view or an event leaves only if the premises of the latest check still held after it was read, or if `authorize` has
+ * allowed the stream again since then.
+ */
 import * as Effect from "effect/Effect"
 import * as Durations from "../../../../edition/time/Durations.js"
 import type { Reader } from "../feeds/readers.js"
 import type { Update } from "../feeds/types.js"
-import type { Access, Claim } from "./Access.js"
+import type { Rights } from "./Access.js"
 import type { Doubt } from "./Doubts.js"
+import type { Grounds } from "./Premises.js"
 import type { Failure, Session } from "./types.js"
 
 /** A feed, or the seat of a client in a room. */
@@ -18,95 +24,112 @@ export interface Followed {
   unlisten(listener: () => void): void
 }
 
-/** What the first check of a stream has found. */
+/** What the first check of a stream has found, and how to repeat it. */
 export interface Admission {
   readonly session: Session
-  readonly claim: Claim
   readonly doubt: Doubt
-  readonly hasEvents: boolean
+  readonly grounds: Grounds
+  readonly rights: Rights
+  readonly check: Effect.Effect<Rights, Failure>
 }
 
 export class Follower<F extends Followed = Followed> {
   /** When its access must be checked again. */
   dueAt: number
   readonly doubt: Doubt
-  private readonly session: Session
-  private readonly claim: Claim
-  /** Whether its user may read the events of the actor. */
-  private hasEvents: boolean
+  private rights: Rights
   private reader: Reader<unknown>
-  /** The count of its doubt when the last successful `confirm` began. */
+  /** What `poll` has taken from the reader, and has left to `next`. */
+  private held: ReadonlyArray<Update> | undefined = undefined
+  /** The count of its doubt when the last successful check began. */
   private confirmed = 0
-  /** The number of checks that have begun, and the number of the one that has decided `hasEvents`. */
-  private checks = 0
-  private decisive = 0
+  private lock: Effect.Semaphore | undefined = undefined
 
   constructor(
     readonly feed: F,
-    private readonly readerOf: (hasEvents: boolean, after?: number) => Reader<unknown>,
+    private readonly readerOf: (rights: Rights, after?: number) => Reader<unknown>,
     /** Turns the errors of a read into failures that a client may see. */
     private readonly hide: <A>(read: Effect.Effect<A, unknown>) => Effect.Effect<A, Failure>,
-    private readonly access: Access,
-    { claim, doubt, hasEvents, session }: Admission
+    private readonly now: () => number,
+    private readonly admission: Admission
   ) {
-    this.dueAt = session.dueAt()
-    this.doubt = doubt
-    this.session = session
-    this.claim = claim
-    this.hasEvents = hasEvents
-    this.reader = readerOf(hasEvents)
+    this.dueAt = admission.session.dueAt()
+    this.doubt = admission.doubt
+    this.rights = admission.rights
+    this.reader = readerOf(this.rights)
   }
 
-  /** True from a recheck of its actor until a check that has begun after it succeeds. */
+  /** True from a recheck or a broken premise until a check that has begun after it succeeds. */
   get isInDoubt(): boolean {
     return this.doubt.count > this.confirmed
   }
 
-  /** Access can change while `next` waits for an update. */
+  /** The rights can change while `next` waits for an update. */
   maySend(update: Update): boolean {
-    return !this.isInDoubt && (update._tag !== "Events" || this.hasEvents)
+    const { eventsAfter = 0, hasEvents } = this.rights
+    return update._tag !== "Events" || hasEvents && update.after >= eventsAfter
   }
 
-  /** See `Reader.poll`. Only `next` can tell why a feed has ended. */
+  /** See `Reader.poll`. Only `next` can tell why a feed has ended, and can wait for a check. */
   poll(): ReadonlyArray<Update> | undefined {
-    return this.feed.problem === undefined ? this.reader.poll() : undefined
+    const updates = this.feed.problem === undefined ? this.reader.poll() : undefined
+    const first = updates?.[0]
+    // presence is not ordered with the steps of its actor, and its updates cannot be read again
+    if (first?._tag !== "Events") return updates
+    if (!this.isInDoubt && this.admission.grounds.areCurrent && this.maySend(first)) return updates
+    this.held = updates
+    return undefined
   }
 
   /** Returns the next updates, which may be none. */
   next(): Effect.Effect<ReadonlyArray<Update>, Failure> {
-    return this.hide(Effect.suspend(this.reader.next))
+    const { held } = this
+    this.held = undefined
+    const read = held === undefined ? this.hide(Effect.suspend(this.reader.next)) : Effect.succeed(held)
+    return Effect.tap(read, (updates) => updates.length === 0 ? Effect.void : this.clear(held === undefined))
   }
 
   /** Goes back before an update that was not sent. A watcher gets a fresh view. */
   rewind(update: Update): void {
-    this.reader = this.readerOf(this.hasEvents, update._tag === "Events" ? update.after : undefined)
+    this.reader = this.readerOf(this.rights, update._tag === "Events" ? update.after : undefined)
   }
 
-  /** Checks its access now, and fails if that has ended. */
+  /** Settles the doubts that have been raised so far, and fails if access has ended. */
   confirm(): Effect.Effect<void, Failure> {
     const { count } = this.doubt
-    return Effect.map(this.check(), () => {
-      this.confirmed = count
-    })
+    return this.isInDoubt ? this.inTurn(() => count > this.confirmed ? this.check() : Effect.void) : Effect.void
   }
 
   /** Waits until `dueAt`, and fails if access has ended. */
   review(): Effect.Effect<void, Failure> {
-    const wait = Durations.sleep(Math.max(1, Math.ceil(this.dueAt - this.access.clocks.now())))
-    return Effect.map(Effect.flatMap(wait, () => this.check()), () => {
-      this.dueAt = this.session.dueAt()
+    const wait = Durations.sleep(Math.max(1, Math.ceil(this.dueAt - this.now())))
+    return Effect.map(Effect.flatMap(wait, () => this.inTurn(() => this.check())), () => {
+      this.dueAt = this.admission.session.dueAt()
     })
   }
 
-  /** A watcher who gains or loses the events continues with a fresh view. Of two checks, the one that began later counts. */
+  /**
+   * Waits until the updates that have just been read may leave. A check that is running may be older than they are, so its
+   * premises are verified too. Later doubts concern later updates, so a busy actor cannot hold the stream up for good.
+   */
+  private clear(isAheadOfFeed: boolean): Effect.Effect<void, Failure> {
+    return this.confirm().pipe(
+      Effect.flatMap(() => this.admission.grounds.verify(isAheadOfFeed)),
+      Effect.flatMap(() => this.confirm())
+    )
+  }
+
+  private inTurn(check: () => Effect.Effect<void, Failure>): Effect.Effect<void, Failure> {
+    return (this.lock ??= Effect.unsafeMakeSemaphore(1)).withPermits(1)(Effect.suspend(check))
+  }
+
+  /** A watcher who gains or loses the events continues with a fresh view. */
   private check(): Effect.Effect<void, Failure> {
-    const number = ++this.checks
-    return Effect.map(this.access.confirm(this.session, this.claim), (hasEvents) => {
-      if (number < this.decisive) return
-      this.decisive = number
-      if (hasEvents === this.hasEvents) return
-      this.hasEvents = hasEvents
-      this.reader = this.readerOf(hasEvents)
+    const { count } = this.doubt
+    return Effect.map(this.admission.check, (rights) => {
+      if (rights.hasEvents !== this.rights.hasEvents) this.reader = this.readerOf(rights)
+      this.rights = rights
+      this.confirmed = count
     })
   }
 }

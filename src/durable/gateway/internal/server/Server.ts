@@ -10,17 +10,18 @@ import * as Durations from "../../../../edition/time/Durations.js"
 import * as calls from "../../../actors/internal/calls/calls.js"
 import { isKeyUsed } from "../../../actors/internal/keys/lookup.js"
 import { DurableActors, type Node } from "../../../actors/internal/node.js"
+import * as admissions from "../../../actors/internal/rechecks/admissions.js"
 import { originOfOrdered } from "../../../actors/internal/rows/origins.js"
 import type { Feed } from "../feeds/Feed.js"
 import { type Feeds, makeFeeds } from "../feeds/Feeds.js"
-import { eventReader, incrementalReader, type Reader, viewReader } from "../feeds/readers.js"
+import { admittedReader, eventReader, incrementalReader, type Reader, viewReader } from "../feeds/readers.js"
 import type { Declared, Source } from "../feeds/types.js"
 import { Holdings } from "../links/Holdings.js"
 import { Pumps, sweepMillis } from "../links/Pump.js"
 import { Rooms } from "../presence/Rooms.js"
 import { isVersion } from "../rpc/frames.js"
 import type { Payload } from "../rpc/group.js"
-import { Access, type Claim, type Rules } from "./Access.js"
+import { Access, type Claim, type Rights, type Rules } from "./Access.js"
 import { Doubts } from "./Doubts.js"
 import { Failures, refusal } from "./failures.js"
 import { type Admission, Follower } from "./Follower.js"
@@ -28,6 +29,7 @@ import { byName, decode, type Fields, notExposed } from "./input.js"
 import { type Limits, type Settings, settingsOf } from "./limits.js"
 import { type Counts, reporter } from "./metrics.js"
 import { Place } from "./Place.js"
+import { Premises } from "./Premises.js"
 import { Quotas } from "./Quotas.js"
 import type { Failure, Session } from "./types.js"
 
@@ -47,9 +49,11 @@ const mayHaveRun: Failure = { _tag: "OutcomeUnknown", reason: "Unsupported" }
 const mayBeCopy = ({ upload }: Session, { order }: Payload<"Call">): boolean =>
   upload !== undefined && order !== undefined
 
+const isForbidden = (failure: Failure): boolean => failure._tag === "GatewayRefused" && failure.reason === "Forbidden"
+
 type ListedCall = Payload<"Call"> & { readonly nextKey?: string | undefined }
 
-type ReaderOf = (feed: Feed, hasEvents: boolean, after?: number) => Reader<unknown>
+type ReaderOf = (feed: Feed, rights: Rights, after?: number) => Reader<unknown>
 
 const sourceOf = ({ appliedEvent, type }: Exposed, id: string): Source => ({
   type,
@@ -73,6 +77,7 @@ export class Gateway {
   readonly access: Access
   readonly rooms: Rooms
   readonly doubts: Doubts
+  readonly premises: Premises
 
   constructor(
     private readonly node: Node,
@@ -88,6 +93,10 @@ export class Gateway {
     this.pumps = new Pumps(this.now)
     this.rooms = new Rooms(node)
     this.doubts = new Doubts(node)
+    this.premises = new Premises(node.env.tasks, feeds, ({ id, type }) => {
+      const exposed = types.get(type.name)
+      return exposed === undefined ? { type, id } : sourceOf(exposed, id)
+    })
     this.access = new Access(rules, limits, node.env.tasks, this.failures, this.counts)
   }
 
@@ -135,8 +144,24 @@ export class Gateway {
       const { after, id, type } = request
       if (exposed?.event === undefined) return notExposed("events")
       const attempt = { type, id, action: "events", message: undefined } as const
-      const readerOf: ReaderOf = (feed, _, from) => eventReader(feed, from ?? after)
-      return this.follow(session, { attempt }, sourceOf(exposed, id), readerOf)
+      const target = calls.targetOf(this.node, exposed.type, id)
+      const user = session.user.id
+      const readerOf: ReaderOf = (feed, { eventsAfter }, from = after) => {
+        if (eventsAfter === undefined) {
+          return admittedReader(feed, from, (last) => this.limitOf(target, user, from, last))
+        }
+        return (from ?? eventsAfter) >= eventsAfter
+          ? eventReader(feed, from)
+          : admittedReader(feed, from, () => Effect.succeed(eventsAfter))
+      }
+      let isDenied = false
+      const onDenial = (): void => {
+        isDenied = true
+      }
+      return Effect.zipRight(
+        Effect.addFinalizer(() => isDenied ? admissions.dismiss(target, user) : Effect.void),
+        this.follow(session, { attempt, onDenial }, sourceOf(exposed, id), readerOf)
+      )
     })
 
   readonly watch = (session: Session, request: Payload<"Watch">) =>
@@ -149,7 +174,7 @@ export class Gateway {
         const wantsEvents = request.isIncremental === true && codecs.apply !== undefined
         const key = JSON.stringify(tag) + codecs.message.encode(message)
         const watched = { request: message, key, encode: codecs.success.encode }
-        const readerOf = (feed: Feed, hasEvents: boolean) => (hasEvents ? incrementalReader : viewReader)(feed, watched)
+        const readerOf: ReaderOf = (feed, { hasEvents }) => (hasEvents ? incrementalReader : viewReader)(feed, watched)
         return this.follow(session, { attempt, wantsEvents }, sourceOf(exposed, id), readerOf, codecs)
       })
     })
@@ -174,7 +199,7 @@ export class Gateway {
             seat,
             () => seat,
             (read) => read as Effect.Effect<never, Failure>,
-            this.access,
+            this.now,
             admission
           )
         })
@@ -222,15 +247,15 @@ export class Gateway {
 
   /** The user may have lost a right since the original of a copy, perhaps by that very call. The actor's owner knows. */
   private unlessExecuted(
-    verdict: Effect.Effect<void, Failure>,
+    verdict: Effect.Effect<unknown, Failure>,
     session: Session,
     { type }: Exposed,
     call: Payload<"Call">
-  ): Effect.Effect<void, Failure> {
+  ): Effect.Effect<unknown, Failure> {
     if (!mayBeCopy(session, call)) return verdict
     const { id, key = "", timeout = maxCallMillis } = call
     return Effect.catchAll(verdict, (denial) => {
-      if (denial._tag !== "GatewayRefused" || denial.reason !== "Forbidden") return Effect.fail(denial)
+      if (!isForbidden(denial)) return Effect.fail(denial)
       const target = calls.targetOf(this.node, type, id)
       return Effect.flip(Effect.match(isKeyUsed(target, session.user.id, key, Math.min(timeout, maxCallMillis)), {
         onSuccess: (isUsed): Failure => isUsed ? mayHaveRun : denial,
@@ -335,17 +360,36 @@ export class Gateway {
     return this.admit(session, claim, source).pipe(
       Effect.zip(hide(this.feeds.open(source))),
       Effect.map(([admission, feed]) =>
-        new Follower(feed, (hasEvents, after) => readerOf(feed, hasEvents, after), hide, this.access, admission)
+        new Follower(feed, (rights, after) => readerOf(feed, rights, after), hide, this.now, admission)
       )
     )
   }
 
   /** Authorizes a stream, and counts the rechecks of its actor from before that on. */
   private admit(session: Session, claim: Claim, source: Source): Effect.Effect<Admission, Failure, Scope> {
-    return Effect.zipWith(
-      this.doubts.track(source),
-      this.access.authorizeStream(session, claim),
-      (doubt, hasEvents) => ({ session, claim, doubt, hasEvents })
+    return Effect.gen(this, function*() {
+      const { access } = this
+      const doubt = yield* this.doubts.track(source)
+      const grounds = yield* this.premises.open(doubt, source)
+      const checkBy = (rule: Access["confirm"]) =>
+        Effect.tapError(
+          grounds.record((witness) => rule.call(access, session, claim, witness)),
+          (failure) => Effect.sync(() => isForbidden(failure) && claim.onDenial?.())
+        )
+      const rights = yield* checkBy(access.authorizeStream)
+      return { session, doubt, grounds, rights, check: checkBy(access.confirm) }
+    })
+  }
+
+  /** Returns the number after which a user may read the events, if `authorize` names none. */
+  private limitOf(target: calls.Target, user: string, after: number | undefined, last: number) {
+    const { name } = target.type
+    const remedy =
+      `the user ${JSON.stringify(user)} has asked for events of ${name} from before its access, and gets ` +
+      "EventsLost. To grant the past, let authorize return { eventsAfter: 0 } instead of true"
+    return Effect.tap(
+      admissions.admit(target, user, last),
+      (limit) => (after ?? limit) < limit ? this.failures.note(`past of ${name}`, remedy) : Effect.void
     )
   }
 
@@ -369,7 +413,8 @@ export const makeServer = (
     }
     const [node, types, limits] = [yield* DurableActors, byName(exposed), settingsOf(options.limits)]
     for (const { type } of exposed) calls.targetOf(node, type, "") // throws unless the node has the type
-    const feeds = yield* makeFeeds({ maxActors: limits.maxTotalSubscriptions, maxBytes: limits.maxBufferedBytes })
+    // the other half is for the actors that `authorize` reads
+    const feeds = yield* makeFeeds({ maxActors: 2 * limits.maxTotalSubscriptions, maxBytes: limits.maxBufferedBytes })
     const gateway = new Gateway(node, types, feeds, limits, options)
     const report = reporter(node.env.store.node, gateway.counts)
     const tick = Effect.map(Durations.sleep(1_000), () => {

@@ -1,0 +1,89 @@
+/**
+ * Remembers from which event on a user may read an actor, so that each gateway can tell a client that reconnects from one
+ * that asks for the past.
+ *
+ * An admission is the row `%a/hash` of `events`, in the partition of its actor. The first subscription of the user writes it,
+ * and a denial deletes it. Each new row also deletes the rows next to it that have expired, which keeps their share small.
+ */
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import { hash } from "node:crypto"
+import type { Target } from "../calls/calls.js"
+import { Refused } from "../errors.js"
+import type { Partition } from "../Feature.js"
+import { type Delivery, removal } from "../partition/Epoch.js"
+import { layoutOf } from "../rows/layouts.js"
+import * as records from "../rows/records.js"
+import { afterAllKeys } from "../stores/types.js"
+import { pollMillis } from "./Ring.js"
+
+const table = "events"
+const prefix = "%a/"
+
+/** The user may read the events `after` this number. `usedAt` is the time of day of a recent subscription. */
+const admissionRow = layoutOf(Schema.Struct({ after: Schema.Number, usedAt: Schema.Number }))
+
+const dayMillis = 86_400_000
+const lifetimeMillis = 90 * dayMillis
+const sweptAtOnce = 4
+
+/** Returns the number after which a user may read. For a user without an admission that is `last`, from now on. */
+export const admit = (target: Target, user: string, last: number): Effect.Effect<number, Refused> =>
+  Effect.map(request(target, user, last), (outcome) => outcome._tag === "Events" ? outcome.after : last)
+
+/** Ends the admission of a user, so that a later one does not open the time in between. */
+export const dismiss = (target: Target, user: string): Effect.Effect<void> =>
+  Effect.ignore(request(target, user, undefined))
+
+const request = ({ key, node: { caller, env }, partition }: Target, user: string, last: number | undefined) => {
+  const name = hash("sha256", JSON.stringify([key, user]), "base64url")
+  const body = records.body.encode({ _tag: "Admission", name, last })
+  return Effect.mapError(
+    caller.call({ partition, body, timeout: pollMillis + 3 * env.settings.lostAfter }),
+    (error) => error._tag === "Refused" ? error : new Refused({ reason: "Unreachable", detail: error.message })
+  )
+}
+
+/** The side of the owner. */
+export const onAdmission = (site: Partition, delivery: Delivery, { last, name }: records.BodyOf<"Admission">): void => {
+  const { epoch, epoch: { env: { tasks, time } }, locks } = site
+  if (epoch.status !== "serving") return
+  const key = prefix + name
+  const expiry = {
+    at: tasks.now() + (delivery.call.timeout ?? 0),
+    onExpired: () => epoch.decline(delivery, "Overloaded", "the admission could not be read before the deadline")
+  }
+  locks.hold({ table, name: key, keys: () => [key], expiry }, ([value], onCommitted) => {
+    if (last === undefined) {
+      epoch.step({ delivery, writes: value === undefined ? [] : [removal(table, key)], onCommitted })
+      return
+    }
+
+    const stored = value && admissionRow.decode(value)
+    // two first subscriptions can arrive in either order
+    const after = Math.min(last, stored?.after ?? last)
+    const isCurrent = stored?.after === after && time.now() - stored.usedAt < dayMillis
+    const writes = isCurrent ? [] : [{ table, key, value: admissionRow.encode({ after, usedAt: time.now() }) } as const]
+    epoch.step({
+      delivery,
+      writes,
+      outcome: records.outcome.encode({ _tag: "Events", after, values: [] }),
+      onCommitted
+    })
+    if (stored === undefined) sweep(site, key)
+  })
+}
+
+const sweep = ({ epoch, locks }: Partition, after: string): void => {
+  const { env: { reads, store, time }, partition } = epoch
+  const isExpired = (value: Uint8Array | undefined) =>
+    value !== undefined && time.now() - admissionRow.decode(value).usedAt > lifetimeMillis
+  const range = { table, partition, after, before: prefix + afterAllKeys, limit: sweptAtOnce } as const
+  reads.insist(epoch, Effect.suspend(() => store.scan([range])), ([page]) => {
+    for (const [key] of page!.rows.filter(([, value]) => isExpired(value))) {
+      locks.hold({ table, name: key, keys: () => [key] }, ([value], onCommitted) => {
+        epoch.step({ writes: isExpired(value) ? [removal(table, key)] : [], onCommitted })
+      })
+    }
+  })
+}
