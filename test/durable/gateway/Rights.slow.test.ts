@@ -2,7 +2,7 @@
 import { Effect, Option, Schema } from "effect"
 import { Actor, ActorGateway, DurableActor, DurableActors } from "synod"
 import { targetOf } from "synod/durable/actors/internal/calls/calls"
-import { admit } from "synod/durable/actors/internal/rechecks/admissions"
+import { admit } from "synod/durable/actors/internal/rechecks/calls"
 import { expect } from "vitest"
 import { range, story } from "../actors/stage.js"
 import { begin, collect, transports } from "./pages.js"

@@ -10,11 +10,11 @@ import type { Epoch, Row } from "../partition/Epoch.js"
 import { behind, beyondAll, contains, type Interval, orderOf } from "../rows/sortKeys.js"
 import type { Reader } from "../runtime/Reads.js"
 import type { ActorType } from "../schemas/ActorType.js"
+import { forOwnRows } from "../step/ViewWaits.js"
 import type { Page } from "../stores/types.js"
 import { KnownRange, KnownRanges, maxKnownKeys } from "./KnownRanges.js"
 import { type RowCache, rowOverheadBytes, type Stored } from "./RowCache.js"
 import { Stalls } from "./Stalls.js"
-import { forOwnRows } from "./ViewWaits.js"
 
 /** The first rows of an interval. If it has further ones, they lie behind `end`. */
 export interface Slice {

@@ -7,15 +7,11 @@
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import { hash } from "node:crypto"
-import type { Target } from "../calls/calls.js"
-import { Refused } from "../errors.js"
 import type { Partition } from "../Feature.js"
 import { type Delivery, removal } from "../partition/Epoch.js"
 import { layoutOf } from "../rows/layouts.js"
 import * as records from "../rows/records.js"
 import { afterAllKeys } from "../stores/types.js"
-import { pollMillis } from "./Ring.js"
 
 const table = "events"
 const prefix = "%a/"
@@ -27,24 +23,6 @@ const dayMillis = 86_400_000
 const lifetimeMillis = 90 * dayMillis
 const sweptAtOnce = 4
 
-/** Returns the number after which a user may read. For a user without an admission that is `last`, from now on. */
-export const admit = (target: Target, user: string, last: number): Effect.Effect<number, Refused> =>
-  Effect.map(request(target, user, last), (outcome) => outcome._tag === "Events" ? outcome.after : last)
-
-/** Ends the admission of a user, so that a later one does not open the time in between. */
-export const dismiss = (target: Target, user: string): Effect.Effect<void> =>
-  Effect.ignore(request(target, user, undefined))
-
-const request = ({ key, node: { caller, env }, partition }: Target, user: string, last: number | undefined) => {
-  const name = hash("sha256", JSON.stringify([key, user]), "base64url")
-  const body = records.body.encode({ _tag: "Admission", name, last })
-  return Effect.mapError(
-    caller.call({ partition, body, timeout: pollMillis + 3 * env.settings.lostAfter }),
-    (error) => error._tag === "Refused" ? error : new Refused({ reason: "Unreachable", detail: error.message })
-  )
-}
-
-/** The side of the owner. */
 export const onAdmission = (site: Partition, delivery: Delivery, { last, name }: records.BodyOf<"Admission">): void => {
   const { epoch, epoch: { env: { tasks, time } }, locks } = site
   if (epoch.status !== "serving") return

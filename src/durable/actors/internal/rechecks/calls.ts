@@ -1,8 +1,10 @@
-/** The two calls to the owner that keeps the rechecks: one adds a recheck, and one waits for them. */
+/** The calls to the owners that keep the rechecks and the admissions. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import { hash } from "node:crypto"
 import type { OutcomeUnknown } from "../../../../services/consensus/ReplicatedStateMachine.js"
-import type { Refused } from "../errors.js"
+import type { Target } from "../calls/calls.js"
+import { Refused } from "../errors.js"
 import type { Node } from "../node.js"
 import * as records from "../rows/records.js"
 import { actorKey, hashed } from "../rows/rowKeys.js"
@@ -41,4 +43,21 @@ export const awaitRechecks = (
   const body = records.body.encode({ _tag: "AwaitRechecks", gateway, ring: known?.ring, after: known?.last ?? 0 })
   const outcome = caller.call({ partition, body, timeout: pollMillis + 3 * settings.lostAfter })
   return Effect.map(outcome, (news) => news as News) // such a poll has no other outcome
+}
+
+/** Returns the number after which a user may read. For a user without an admission that is `last`, from now on. */
+export const admit = (target: Target, user: string, last: number): Effect.Effect<number, Refused> =>
+  Effect.map(askAdmission(target, user, last), (outcome) => outcome._tag === "Events" ? outcome.after : last)
+
+/** Ends the admission of a user, so that a later one does not open the time in between. */
+export const dismiss = (target: Target, user: string): Effect.Effect<void> =>
+  Effect.ignore(askAdmission(target, user, undefined))
+
+const askAdmission = ({ key, node: { caller, env }, partition }: Target, user: string, last: number | undefined) => {
+  const name = hash("sha256", JSON.stringify([key, user]), "base64url")
+  const body = records.body.encode({ _tag: "Admission", name, last })
+  return Effect.mapError(
+    caller.call({ partition, body, timeout: pollMillis + 3 * env.settings.lostAfter }),
+    (error) => error._tag === "Refused" ? error : new Refused({ reason: "Unreachable", detail: error.message })
+  )
 }
