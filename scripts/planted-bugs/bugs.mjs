@@ -1011,7 +1011,7 @@ export const bugs = [
   {
     name: "recheck-ends-the-streams-of-all",
     file: "src/durable/gateway/internal/server/Follower.ts",
-    at: "Effect.map(«this.check()», ",
+    at: "this.confirmed ? «this.check()» : Effect.void",
     bug: "Effect.fail({ _tag: 'GatewayRefused', reason: 'Forbidden', detail: '' })",
     scenario: "presence",
     law: "a page's stream lasts"

@@ -96,7 +96,11 @@ export class Gateways {
         return perhapsLate({ id, expiresAt: clock.timeOfDay + Number(end) - now() })
       },
       authorize: ({ message, user }) =>
-        perhapsLate(message instanceof Post ? boards.calls[message.call]!.kind !== "forbidden" : !removed.has(user.id))
+        perhapsLate(
+          message instanceof Post
+            ? boards.calls[message.call]!.kind !== "forbidden"
+            : !removed.has(user.id) && { eventsAfter: 0 }
+        )
     }
   }
 

@@ -22,6 +22,7 @@ import { CurrentOrigin } from "../step/Origin.js"
 import type { Type } from "../types.js"
 import type { OutgoingCall } from "./Caller.js"
 import { warnInTransaction } from "./openTransactions.js"
+import { Witness, witnessAsk } from "./Witness.js"
 
 /** An actor, as a node reaches it. */
 export interface Target {
@@ -169,6 +170,25 @@ const resultOf = (
   return Effect.fail(new Refused({ reason: "KeyReused", detail: deadLetterOf(tag) }))
 }
 
+/** Returns `resultOf` for a call. A gateway may want to see the answer of an ask. */
+const witnessed = (
+  context: Context.Context<never>,
+  target: Target,
+  request: Tagged,
+  message: records.Value,
+  mode: Mode,
+  caller: string | undefined
+): (outcome: records.Outcome) => Effect.Effect<unknown, unknown> => {
+  const witness = Option.getOrUndefined(Context.getOption(context, Witness))
+  const onOutcome = witness !== undefined && (mode === "ask" || mode === "view")
+    ? witnessAsk(witness, target, message, caller, call(target, request, "view", { caller }))
+    : undefined
+  return (outcome) => {
+    onOutcome?.(outcome)
+    return resultOf(target, request._tag, mode, outcome)
+  }
+}
+
 /** A message outside of its Schema is a defect of the caller. A gateway gives the `origin` of its client's message. */
 export const call = (
   target: Target,
@@ -242,7 +262,7 @@ export const call = (
       isView: mode === "view" || undefined
     })
     const blocked = current?.blockedBy(fiber, isAsk)
-    const result = (outcome: records.Outcome) => resultOf(target, tag, mode, outcome)
+    const result = witnessed(context, target, request, message, mode, caller)
     if (origin === undefined || derived === undefined) {
       return Effect.flatMap(exchange(target, mode, { partition, callee: target.key, body, timeout, blocked }), result)
     }

@@ -22,6 +22,7 @@ import { hasExpiredKeys } from "../step/UsedKeys.js"
 import { readable, rowsOf } from "../stores/listings.js"
 import { ActorStoreError } from "../stores/types.js"
 import { readValue, type Target } from "./calls.js"
+import { Witness } from "./Witness.js"
 
 /**
  * A reminder that waits. `message` is undefined if this node cannot read it. If it cannot read the whole row, the names
@@ -198,7 +199,13 @@ export const removeDeadLetter = (
   return Effect.map(outcome, ({ _tag }) => _tag === "Done")
 }
 
-export const stateJson = (
+export const stateJson = (target: Target): Effect.Effect<Option.Option<string>, ActorStoreError> =>
+  Effect.flatMap(Effect.serviceOption(Witness), (witness) => {
+    const onAnswer = Option.getOrUndefined(witness)?.({ target, tag: "", question: "", again: stateJson(target) })
+    return Effect.tap(readState(target), (json) => Effect.sync(() => onAnswer?.(Option.getOrElse(json, () => "none"))))
+  })
+
+const readState = (
   { id, key, node, partition, type }: Target
 ): Effect.Effect<Option.Option<string>, ActorStoreError> =>
   Effect.gen(function*() {

@@ -119,7 +119,9 @@ const LaterBody = Union(
   /** Asks all gateways to check the access to the actor with this digest again. It gets `Done`. */
   TaggedStruct("Recheck", { actor: Text }),
   /** Waits while the owner has this `ring`, and no recheck `after` this serial. It gets `Rechecks`. */
-  TaggedStruct("AwaitRechecks", { gateway: Text, ring: UndefinedOr(Text), after: Num })
+  TaggedStruct("AwaitRechecks", { gateway: Text, ring: UndefinedOr(Text), after: Num }),
+  /** Admits a user to the events after `last` at the latest, and gets `Events`. Without `last` it ends the admission. */
+  TaggedStruct("Admission", { name: Text, last: UndefinedOr(Num) })
 )
 export type Body =
   | Exclude<typeof Body.Type, { readonly _tag: "Message" }>

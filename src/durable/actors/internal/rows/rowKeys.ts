@@ -37,6 +37,7 @@
  * ~paused/type/id          one actor is paused
  * ~position/key            how many elements have been handled of a job's Stream that runs at a former owner
  * ~purged                  a new actor must look for the event numbers of a deleted one
+ * ~rechecked               `ActorGateway.recheck` has been called: see `rechecks/Rechecks.ts`
  * ~retry/hash              a dead letter is being retried
  * ~suspect/name            a stored message has begun after an unclean takeover
  * ~swept                   how far `events/Sweep.ts` has come

@@ -27,6 +27,7 @@ import { crashed, type Result, type Running, succeeded } from "./Result.js"
 import { selfOf } from "./self.js"
 import { isAbandoned, TimedOut } from "./timeouts.js"
 import { labelsOf, traced } from "./tracing.js"
+import { ViewWaits } from "./ViewWaits.js"
 
 export class Attempts {
   /** The draft of the handler that runs. `self` writes to it. */
@@ -123,8 +124,9 @@ export class Attempts {
       ticket: this.actor.memory.ticket,
       minKeyLifetime: this.minKeyLifetimeOf(draft)
     })
-    const isView = draft.input.call?.body.isView === true
-    return surrounded(origin.enter(isView ? onClockRead(handler, () => draft.readsTime = true) : handler), {
+    if (draft.input.call?.body.isView === true) draft.waits = new ViewWaits()
+    const watched = draft.waits?.watch(onClockRead(handler, () => draft.readsTime = true))
+    return surrounded(origin.enter(watched ?? handler), {
       services: [[CurrentOrigin, origin], [StartedIn, origin], [Scope.Scope, scope]],
       annotate: this.annotate ??= annotating(labelsOf(type.name, id)),
       around,

@@ -15,6 +15,7 @@ import type { Recording } from "./Recording.js"
 import type { Refused } from "./Result.js"
 import { type Change, type State, unchanged } from "./State.js"
 import type { Subject } from "./Subject.js"
+import type { ViewWaits } from "./ViewWaits.js"
 
 /** The share of one feature in one step. Each method belongs to a stage of the commit, and they are called in this order. */
 export interface StepPart {
@@ -95,6 +96,8 @@ export class Draft {
   isDeadLetter = false
   /** True if the step is that of a view whose handler reads the time. */
   readsTime = false
+  /** Only the step of a view whose handler returns an Effect has them. */
+  waits: ViewWaits | undefined = undefined
   /** The context of the handler's calls. Only a handler that returns an Effect has one. */
   origin: Origin | undefined = undefined
   /** Stands for this step in promises and timers. */
