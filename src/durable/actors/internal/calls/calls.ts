@@ -24,6 +24,7 @@ import { CurrentOrigin, type DerivedKey, type Origin } from "../step/Origin.js"
 import type { Type } from "../types.js"
 import type { OutgoingCall } from "./Caller.js"
 import { warnInTransaction } from "./openTransactions.js"
+import { Witness, witnessAsk } from "./Witness.js"
 
 /** An actor, as a node reaches it. */
 export interface Target {
@@ -181,6 +182,25 @@ const engineTypes: ReadonlySet<string> = new Set(["WorkflowExecution", "Workflow
 const namesItself = ({ node: { env }, type: { name } }: Target, request: Tagged): boolean =>
   engineTypes.has(name) || ("key" in request && request.key !== "" && isTaskType(env, name))
 
+/** Returns `resultOf` for a call. A gateway may want to see the answer of an ask. */
+const witnessed = (
+  context: Context.Context<never>,
+  target: Target,
+  request: Tagged,
+  message: records.Value,
+  mode: Mode,
+  caller: string | undefined
+): (outcome: records.Outcome) => Effect.Effect<unknown, unknown> => {
+  const witness = Option.getOrUndefined(Context.getOption(context, Witness))
+  const onOutcome = witness !== undefined && (mode === "ask" || mode === "view")
+    ? witnessAsk(witness, target, message, caller, call(target, request, "view", { caller }))
+    : undefined
+  return (outcome) => {
+    onOutcome?.(outcome)
+    return resultOf(target, request._tag, mode, outcome)
+  }
+}
+
 /** A message outside of its Schema is a defect of the caller. A gateway gives the `origin` of its client's message. */
 export const call = (
   target: Target,
@@ -256,7 +276,7 @@ export const call = (
         isView: mode === "view" || undefined
       })
     const blocked = current?.blockedBy(fiber, isAsk)
-    const result = (outcome: records.Outcome) => resultOf(target, tag, mode, outcome)
+    const result = witnessed(context, target, request, message, mode, caller)
     if (origin === undefined || derived === undefined) {
       const body = bodyWith(key)
       return Effect.flatMap(exchange(target, mode, { partition, callee: target.key, body, timeout, blocked }), result)

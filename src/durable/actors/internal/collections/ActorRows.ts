@@ -10,6 +10,7 @@ import type { Epoch, Row } from "../partition/Epoch.js"
 import { behind, beyondAll, contains, type Interval, orderOf } from "../rows/sortKeys.js"
 import type { Reader } from "../runtime/Reads.js"
 import type { ActorType } from "../schemas/ActorType.js"
+import { forOwnRows } from "../step/ViewWaits.js"
 import type { Page } from "../stores/types.js"
 import { KnownRange, KnownRanges, maxKnownKeys } from "./KnownRanges.js"
 import { type RowCache, rowOverheadBytes, type Stored } from "./RowCache.js"
@@ -108,7 +109,7 @@ export class ActorRows {
   private wait<A>(begin: (reader: Reader, onValue: (value: A) => void) => void, isShort = false): Effect.Effect<A> {
     const { epoch } = this.actor
     const waitFor: typeof eagerly = isShort ? eagerly : Effect.async
-    return waitFor<A>((resume) => {
+    return forOwnRows(waitFor<A>((resume) => {
       if (!epoch.isOpen) return resume(Effect.interrupt)
       const onEnd = this.stalls.begin()
       const reader = { isOpen: true, abort: epoch.abort }
@@ -128,7 +129,7 @@ export class ActorRows {
         resume(Effect.succeed(value))
       })
       return Effect.sync(() => close())
-    })
+    }))
   }
 
   /** Repeats a call of the store until it succeeds. */
