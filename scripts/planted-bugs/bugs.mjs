@@ -895,8 +895,8 @@ export const bugs = [
   {
     name: "keys-outlast-the-retention",
     file: "src/durable/workflows/internal/execution/handlers.ts",
-    at: "step.set({ incarnation: «`${circumstances.now}/${env.unique()}`» })",
-    bug: "\"first\"",
+    at: "step.set({ incarnation: «`${circumstances.now}/${env.unique()}${countedSuffix}`» })",
+    bug: "`first${countedSuffix}`",
     feature: "workflows"
   },
   {

@@ -5,7 +5,7 @@ import { deadLetters, story } from "../stage.js"
 import { booksOf, run, shelf, step } from "./shelf.js"
 
 describe("the timeout of a step that reads rows", () => {
-  const Shelf = shelf({ stepTimeout: 500 })
+  const Shelf = shelf({ stepTimeout: 500, order: "relaxed" })
   const down = Effect.fail(new ActorStore.ActorStoreError({ detail: "down" }))
   const withoutCache = { maxAwakeBytes: 1 }
   const healthy = Effect.sleep(20)

@@ -20,6 +20,7 @@ describe("a row that one step removes and sets", () => {
       books.remove(2)
       for (const key of [1, 2, 2, 3, 3]) books.set(key, { title: "second" })
     }
+    yield* alone("first", Old, Effect.void)
     yield* alone("a", New, step(New, "s", fill))
     yield* alone("b", Old, step(Old, "s", replace))
     const books = yield* alone("c", New, booksOf(New, "s"))

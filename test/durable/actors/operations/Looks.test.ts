@@ -90,7 +90,7 @@ describe("an operator", () => {
       set: (self) => (self.remind("r", { after: 1 }, message("fail")), self.run(work("job"))),
       job: () => message("fail"),
       fail: () => Effect.die("down")
-    })
+    }, { order: "relaxed" })
     const a = yield* host("a", [Timer])
     yield* Effect.zipRight(a.run(call(Timer, "x", "set")), Effect.sleep(5_000))
     const { cursor } = yield* operatorAt(a).due({})
