@@ -34,23 +34,23 @@ const candidatesOf = <V>({ id, members, phase }: State<V>): ReadonlyArray<string
     .map((member) => member.id)
 
 /** Returns the member at which a partition belongs, or "". */
-const homeOf = (candidates: ReadonlyArray<string>, partition: number): string => {
+const homeOf = <V>({ affinity }: Config<V>, candidates: ReadonlyArray<string>, partition: number): string => {
   let home = ""
   let highest = -1
   for (const id of candidates) {
-    const weight = hash(nodeOf(id), partition)
+    const weight = 2 ** 32 * (affinity?.(id, partition) ?? 0) + hash(nodeOf(id), partition)
     if (weight > highest || (weight === highest && id < home)) [home, highest] = [id, weight]
   }
   return home
 }
 
-const claimsOf = <V>(state: State<V>): ReadonlyArray<Claim> => {
+const claimsOf = <V>(config: Config<V>, state: State<V>): ReadonlyArray<Claim> => {
   const candidates = candidatesOf(state)
   const members = new Set(Array.from(state.members, ([, member]) => member.id))
   return state.routes.flatMap(({ epoch, owner }, partition): ReadonlyArray<Claim> => {
     if (owner === state.id ? state.owned[partition]?.phase !== "closed" : members.has(owner)) return []
     if (isImporter(owner)) return []
-    const home = homeOf(candidates, partition)
+    const home = homeOf(config, candidates, partition)
     return owner === state.id || home === state.id ? [{ partition, epoch, owner: home }] : []
   })
 }
@@ -63,7 +63,7 @@ export const coordinate = <V>(config: Config<V>, state: State<V>, isBeat: boolea
   const writes: Array<Write<V>> = []
   let claims: ReadonlyArray<Claim> = []
   if (config.isHost && phase !== "left") {
-    claims = claimsOf(state)
+    claims = claimsOf(config, state)
     const isGone = phase === "leaving" && state.routes.filter(({ owner }) => owner === id).length === claims.length
     const value = isGone ? undefined : config.encode({ _tag: "Member", id, beat, isLeaving: phase === "leaving" })
     writes.push({ table: "members", key: keyOf(id), value })
@@ -98,7 +98,7 @@ export const follow = <V>(config: Config<V>, before: State<V>, out: Out<V>): Sta
       owned = undefined
     }
     if (owner !== state.id) continue
-    const isHome = homeOf(candidates, partition) === state.id
+    const isHome = homeOf(config, candidates, partition) === state.id
     if (owned === undefined) {
       state = withOwned(state, Commits.blank(partition, epoch, isHome ? "loading" : "closed"))
       if (isHome) out.send(config.store, { _tag: "Load", partition, epoch })
@@ -124,6 +124,6 @@ export const observe = <V>(config: Config<V>, before: State<V>, view: View<V>, o
     return { ...next, phase: "left" }
   }
   const isLost = [...members].some(([, { id, silence }]) => id !== state.id && silence >= config.lostAfterRounds)
-  const hasWork = isLost || claimsOf(next).length > 0 || (next.phase === "leaving" && !isOwner)
+  const hasWork = isLost || claimsOf(config, next).length > 0 || (next.phase === "leaving" && !isOwner)
   return hasWork ? coordinate(config, next, false, out) : next
 }

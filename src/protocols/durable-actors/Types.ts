@@ -23,6 +23,8 @@ export interface Config<V> {
   readonly isHost: boolean
   /** Follows the incarnation in the id of the node. The protocol does not read it. */
   readonly idSuffix?: string
+  /** A partition belongs at one of the members with the highest affinity for it. All hosts must come to agree on these numbers. */
+  readonly affinity?: (member: string, partition: number) => number
   /** A lane reports its answered calls when this many lie above its floor. By default it reports only the floor. */
   readonly maxAnswered?: number
   /** A member is expelled when this node has seen the same heartbeat of it in this many further rounds. */

@@ -53,48 +53,42 @@ describe("a cron task", () => {
     expect(begun).toEqual([10, 30, 40])
   })
 
-  story("runs or is reported while only one host has it", function*({ layerOf, warnings }) {
-    const [names, ran] = [["report", "carts", "digest", "sweep"], new Set()]
+  story("runs while only one host has it", function*({ layerOf }) {
+    const names = ["report", "carts", "digest", "sweep"]
+    const runs = []
     const Other = DurableActor.cron("other", "0 3 * * *", Effect.void)
-    const tasks = names.map((name) => DurableActor.cron(name, everyTen, Effect.sync(() => ran.add(name))))
+    const tasks = names.map((name) =>
+      DurableActor.cron(name, everyTen, (time) => Effect.sync(() => runs.push(`${name} ${time.getTime()}`)))
+    )
     const later = () => layerOf([Other, ...tasks], { partitions: 6 })
     const { nodes } = yield* TestCluster.make(layerOf([Other], { partitions: 6 }), { nodes: ["a", "b", "c"] })
     const deploy = (node) => Effect.all([Effect.sleep("5 seconds"), node.stop, node.restart({ layer: later() })])
-    const reported = Effect.map(
-      nodes.b.run(Effect.flatMap(operator, (one) => one.overview())),
-      ({ hosts }) => hosts.flatMap(({ report }) => report?.unserved ?? []).toSorted()
-    )
-    yield* Effect.zipRight(deploy(nodes.a), Effect.sleep("20 seconds"))
-    expect(yield* reported).toEqual([])
-
-    yield* Effect.sleep("60 seconds")
-    // the layers of the tasks are built concurrently, so the problems have no fixed order
-    const idle = names.filter((name) => !ran.has(name)).toSorted()
-    const texts = idle.map((name) => expect.stringContaining(`the cron task "${name}" does not run`))
-    expect(idle).not.toEqual([])
-    expect(yield* reported).toEqual(texts)
-    const { isReady, problems } = yield* nodes.a.run(DurableActors.health)
-    expect([isReady, problems.toSorted()]).toEqual([true, texts])
-    expect(warnings.filter((line) => line.includes("does not run")).toSorted()).toEqual(texts)
+    yield* Effect.zipRight(deploy(nodes.a), Effect.sleep("60 seconds"))
+    expect(distinct(runs.map((run) => run.split(" ")[0])).toSorted()).toEqual(names.toSorted())
+    expect((yield* nodes.a.run(DurableActors.health)).problems).toEqual([])
 
     yield* Effect.all([deploy(nodes.b), deploy(nodes.c), Effect.sleep("30 seconds")])
-    expect([ran.size, yield* reported]).toEqual([names.length, []])
+    expect(distinct(runs)).toEqual(runs)
   })
 
-  story("follows a new schedule, and its rollback", function*({ alone, begun, layerOf, task, until }) {
+  story("runs once in each period when its schedule changes", function*({ alone, begun, layerOf, task, until }) {
     const release = (expression: string) => [DurableActor.cron("report", expression, task())]
     const node = yield* alone(release("20 * * * * *"))
     yield* until(25)
     yield* node.restart({ layer: layerOf(release("50 * * * * *")) })
-    yield* until(115)
+    // its new time has passed, and its old one has not
+    yield* until(150)
     yield* node.restart({ layer: layerOf(release("20 * * * * *")) })
     yield* until(180)
     // a time that was due before the deploy keeps its name
     yield* node.kill
     yield* until(205)
     yield* node.restart({ layer: layerOf(release("50 * * * * *")) })
-    yield* until(235)
-    expect(begun).toEqual([20, 50, 110, 140, 200, 230])
+    yield* until(295)
+    yield* node.restart({ layer: layerOf(release("0 7 * * * *")) })
+    yield* until(425)
+    expect(begun).toEqual([20, 110, 140, 200, 290, 420])
+    expect(yield* node.run(all(DurableActors.deadLetters))).toEqual([])
   })
 
   story("follows a new time zone, and its rollback", function*({ alone, layerOf, secondsOf }) {
@@ -162,7 +156,7 @@ describe("a cron task", () => {
     expect((yield* node.run(stuck)).stuck).toEqual([])
   })
 
-  story("leaves one dead letter at most, and no other rows", function*({ alone, begun, task, until }) {
+  story("leaves a dead letter for each failed run, and no other rows", function*({ alone, begun, task, until }) {
     const failing = task(() => Effect.fail("no"))
     const node = yield* alone([DurableActor.cron("report", "*/2 * * * * *", failing, { retry: Schedule.recurs(0) })])
     const rows = node.run(
@@ -175,9 +169,9 @@ describe("a cron task", () => {
     )
     yield* until(21)
     const early = yield* rows
-    expect(early).toContain("dead_letters 1")
+    expect(early).toContain(`dead_letters ${begun.length}`)
     yield* until(61)
-    expect(yield* rows).toEqual(early)
+    expect(yield* rows).toEqual(early.map((line) => line.replace(/^dead_letters .*/, `dead_letters ${begun.length}`)))
     expect(begun.at(-1)).toBe(60)
   })
 

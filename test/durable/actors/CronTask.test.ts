@@ -5,6 +5,12 @@ import { describe, expect } from "vitest"
 import { it } from "../../simulated.js"
 import { all, story } from "./cronTasks.js"
 
+/** Retries the dead letters, and returns their causes. */
+const retryAll = Effect.flatMap(
+  all(DurableActors.deadLetters),
+  (letters) => Effect.forEach(letters, ({ cause, key }) => Effect.as(DurableActors.resend(key), cause))
+)
+
 describe("a cron task", () => {
   story("starts by itself, and runs once in the cluster at each time", function*({ begun, layerOf, task, until }) {
     const Report = DurableActor.cron("report", "*/5 * * * * *", task())
@@ -14,38 +20,53 @@ describe("a cron task", () => {
     expect(new Set(begun).size).toBe(begun.length)
   })
 
-  story("runs only the latest time that an outage has missed", function*({ alone, begun, task, until }) {
+  story("runs the latest time of an outage, and the others when their dead letter is retried", function*(world) {
+    const { alone, begun, task, until } = world
     const node = yield* alone([DurableActor.cron("report", "0 3 * * *", task())])
+    const timeOf = (day) => day * 86_400 + 3 * 3_600
     yield* until(10)
     yield* node.kill
-    yield* until(400 * 86_400 + 3_600)
+    yield* until(40 * 86_400 + 3_600)
     yield* node.restart()
     yield* Effect.sleep("20 seconds")
-    expect(begun).toEqual([399 * 86_400 + 3 * 3_600])
+    expect(begun).toEqual([timeOf(39)])
+    expect(yield* node.run(retryAll)).toEqual([expect.stringContaining("has skipped its times")])
+    yield* Effect.sleep("20 seconds")
+    expect(begun).toEqual([39, ...Array(39).keys()].map(timeOf))
+    expect(yield* node.run(retryAll)).toEqual([])
   })
 
   story("never overlaps itself, and then runs the latest time", function*({ alone, begun, task, until, warnings }) {
     const slowAtFirst = task((time) => Effect.sleep(time === 10 ? 25_000 : 0))
-    yield* alone([DurableActor.cron("report", "*/10 * * * * *", slowAtFirst)])
+    const node = yield* alone([DurableActor.cron("report", "*/10 * * * * *", slowAtFirst)])
     yield* until(34)
     expect(begun).toEqual([10])
     yield* until(52)
     expect(begun).toEqual([10, 30, 40, 50])
     expect(warnings.join()).toContain(`the cron task "report" has not ended its last run`)
+    yield* Effect.zipRight(node.run(retryAll), until(55))
+    expect(begun).toEqual([10, 30, 40, 50, 20])
   })
 
-  story("retries a run that throws until its next time", function*({ alone, begun, ended, task, until, warnings }) {
-    const buggy = task((time) => {
-      if (time === 10) throw new TypeError("no such column")
-      return Effect.void
-    })
-    yield* alone([DurableActor.cron("report", "*/10 * * * * *", buggy)])
-    yield* until(32)
-    expect(begun).toEqual([10, 10, 10, 10, 10, 10, 20, 30])
-    expect(ended).toEqual([20, 30])
-    expect(warnings.join("\n")).toMatch(/attempt 1 of .*report.*no such column/)
-    expect(warnings.join("\n")).toMatch(/"report" gives its last run up .*no such column/)
-  })
+  story(
+    "retries a run that throws until its next time, and then keeps its dead letter",
+    function*({ alone, begun, ended, task, until, warnings }) {
+      const buggy = task((time) => {
+        if (time === 10 && ended.length < 2) throw new TypeError("no such column")
+        return Effect.void
+      })
+      const node = yield* alone([DurableActor.cron("report", "*/10 * * * * *", buggy)])
+      yield* until(32)
+      expect(begun).toEqual([10, 10, 10, 10, 10, 10, 20, 30])
+      expect(ended).toEqual([20, 30])
+      expect(warnings.join("\n")).toMatch(/attempt 1 of .*report.*no such column/)
+      expect(yield* node.run(retryAll)).toEqual([
+        expect.stringMatching(/"report" has given this run up .*no such column/)
+      ])
+      yield* until(35)
+      expect(ended).toEqual([20, 30, 10])
+    }
+  )
 
   it.effect("may be a plain Effect, which gets the services of the layer", () => {
     class Mails extends Context.Tag("Mails")<Mails, Array<string>>() {}

@@ -10,6 +10,7 @@ import * as Host from "../../../../protocols/durable-actors/Host.js"
 import * as Protocol from "../../../../protocols/durable-actors/Types.js"
 import { type CallWithTerms, stored, type Terms } from "../rows/records.js"
 import { Gathering } from "../runtime/Gathering.js"
+import { CronHosts } from "./CronHosts.js"
 import { idSuffixOf } from "./Membership.js"
 import { Peers } from "./Peers.js"
 import { Progress } from "./Progress.js"
@@ -84,6 +85,7 @@ export class Driver {
       partitions: store.partitions,
       isHost: start.isHost,
       idSuffix: idSuffixOf(start.release),
+      affinity: new CronHosts(env.releases, store.partitions).affinity,
       maxAnswered: 32,
       lostAfterRounds,
       beats: 2 ** 30,

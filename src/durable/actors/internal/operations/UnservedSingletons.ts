@@ -1,7 +1,7 @@
 /**
- * Finds the singletons of this host, such as cron tasks, that cannot start. Only the owner of a partition starts its singletons,
- * and partitions are placed without regard to types. So one that only some hosts have may belong to a host that has never heard
- * of it. Nothing is stored of it then, and only the hosts that have it can tell.
+ * Finds the singletons of this host that cannot start. Only the owner of a partition starts its singletons, so one that only some
+ * hosts have may belong to a host that has never heard of it. A cron task attracts its partition, but may lose it to other tasks.
+ * Nothing is stored of such a singleton, and only the hosts that have it can tell.
  */
 import { isHost } from "../../../../protocols/durable-actors/Imports.js"
 import { nodeOf } from "../../../../protocols/durable-actors/Types.js"

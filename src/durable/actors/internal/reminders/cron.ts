@@ -65,6 +65,25 @@ export const lastMatch = (fields: Fields, since: number, now: number): number =>
   return low
 }
 
+const yearOf = (wall: number): number => new Date(wall).getUTCFullYear()
+
+/** The units of the calendar, from the year to the second. Each numbers wall times. A week begins on Monday. */
+const units: ReadonlyArray<(wall: number) => number> = [
+  yearOf,
+  (wall) => 12 * yearOf(wall) + new Date(wall).getUTCMonth(),
+  (wall) => Math.floor((wall + 3 * day) / (7 * day)),
+  ...[day, hour, minute, second].map((length) => (wall: number) => Math.floor(wall / length))
+]
+
+/** Returns whether `other` lies in the period of a time of a Cron: the largest unit of the calendar in which it is the only one. */
+export const isInPeriodOf = (fields: Fields, time: number, other: number): boolean => {
+  const offsetAt = offsetsOf(fields.zone)
+  const wallOf = (one: number) => one + offsetAt(one)
+  const neighbours = [lastMatch(fields, time - 367 * day, time - 1), nextMatch(fields, time)].map(wallOf)
+  const unit = units.find((numberOf) => neighbours.every((one) => numberOf(one) !== numberOf(wallOf(time))))
+  return unit !== undefined && unit(wallOf(other)) === unit(wallOf(time))
+}
+
 const offsetsOf = (name: string | undefined): Offsets => {
   if (name === undefined || name === "UTC") return () => 0
   const zone = Option.getOrThrowWith(
