@@ -5,6 +5,7 @@ import { Effect, Layer, Schedule, Schema, Stream } from "effect"
 import { isDeepStrictEqual } from "node:util"
 import { Actor, ActorArchive, DurableActor, DurableActors, Network } from "synod"
 import * as PostgresActorStore from "synod/durable/PostgresActorStore"
+import { reasonOf } from "synod/postgres/sql"
 import { binaries, type Server, start } from "../../../../benchmarks/suites/commit/postgres.js"
 import { client } from "../../../services/consensus/shared-log/postgres.js"
 import { quiet } from "../../../services/support.js"
@@ -54,10 +55,10 @@ const query = (text: string) =>
   Effect.flatMap(PgClient, (sql) => Effect.map(sql.unsafe(text), (rows) => rows.map(Object.values)))
 
 /** The states, and then the seats. */
-const seen = (schema: string) =>
+const seen = (schema: string, suffix = "") =>
   Effect.zipWith(
-    query(`SELECT id, state FROM ${schema}.actor_states ORDER BY 1`),
-    query(`SELECT id, key, value FROM ${schema}.actor_rows ORDER BY 1, 2`),
+    query(`SELECT id, state FROM ${schema}.actor_states${suffix} ORDER BY 1`),
+    query(`SELECT id, key, value FROM ${schema}.actor_rows${suffix} ORDER BY 1, 2`),
     (states, seats) => [...states, ...seats]
   )
 
@@ -104,9 +105,28 @@ describe.skipIf(binaries() === undefined)("the option sql", { concurrent: false 
       yield* query("CREATE INDEX ON rules.json_states ((state::int))")
       yield* query("CREATE INDEX ON rules.json_rows ((value::int)) WHERE key = '2'")
       yield* Effect.all([hold("a", 1, "ann"), hold("a", 2, "bob")])
-      expect(yield* seen("rules")).toEqual([["a", null], ["a", 1, "ann"], ["a", 2, null]])
+      expect(yield* seen("rules", "_exact")).toEqual([["a", null], ["a", 1, "ann"], ["a", 2, null]])
       expect(yield* query("SELECT id, key FROM rules.actor_errors ORDER BY 2")).toEqual([["a", 2], ["a", null]])
     }).pipe(on("rules", true), quiet))
+
+  it.live("fails each query of a type whose copy is incomplete, and no other", () =>
+    Effect.gen(function*() {
+      yield* complete("gaps")
+      yield* query("ALTER TABLE gaps.json_states ADD CHECK (id <> 'b')")
+      yield* Effect.all([hold("a", 1, "ann"), hold("b", 1, "bob")])
+      const sources = [
+        "actor_states WHERE true",
+        "actor_states WHERE id = 'b'",
+        "actor_states WHERE state->>'last' = 'bob'",
+        "actor_rows WHERE collection = 'seats' AND key = '1'",
+        "actor_states JOIN gaps.actor_rows USING (type, id) WHERE true"
+      ]
+      for (const source of sources) {
+        const count = (type: string) => query(`SELECT count(*)::int FROM gaps.${source} AND type = '${type}'`)
+        expect(reasonOf(yield* Effect.flip(count("Show")))).toMatch("the type Show is incomplete")
+        expect(yield* count("Other")).toEqual([[0]])
+      }
+    }).pipe(on("gaps", true), quiet))
 
   it.live("is turned on for existing actors, and off again", () =>
     quiet(Effect.gen(function*() {
@@ -164,7 +184,11 @@ describe.skipIf(binaries() === undefined)("the option sql", { concurrent: false 
       yield* step(Shelf, "a", ({ books }) => books.set(1, "\n".repeat(8_000)))
       yield* settle(Shelf, "a", "x".repeat(15_000))
       const errors = query("SELECT id, key FROM large.actor_errors WHERE error LIKE '%too large%' ORDER BY 2")
-      expect([yield* errors, yield* seen("large")]).toEqual([[["a", 1], ["a", null]], [["a", null], ["a", 1, null]]])
+      expect([yield* errors, yield* seen("large", "_exact")]).toEqual([[["a", 1], ["a", null]], [["a", null], [
+        "a",
+        1,
+        null
+      ]]])
       yield* settle(Shelf, "a", "lyon")
       expect(yield* errors).toEqual([["a", 1]])
     }).pipe(under("large", Shelf), quiet)

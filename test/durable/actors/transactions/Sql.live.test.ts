@@ -36,11 +36,28 @@ describe.skipIf(binaries() === undefined)("the exact views", { concurrent: false
       schedule: Schedule.spaced(10)
     }).pipe(Effect.timeout("30 seconds"))
 
+  const complete = (schema: string) =>
+    Effect.repeat(query(`SELECT bool_and(is_complete) FROM ${schema}.actor_types`), {
+      until: ([row]) => row![0] === true,
+      schedule: Schedule.spaced(10)
+    })
+
+  /** The tables of the copy, which can have half a transaction. */
+  const tablesOf = (schema: string) => ({
+    states: `${schema}.json_states`,
+    rows: `(SELECT r.* FROM ${schema}.json_rows AS r JOIN ${schema}.json_states AS s
+      ON s.type = r.type AND s.id = r.id AND r.generation = ANY(s.generations)) AS r`
+  })
+  const viewsOf = (schema: string, suffix = "") => ({
+    states: `${schema}.actor_states${suffix}`,
+    rows: `${schema}.actor_rows${suffix}`
+  })
+
   /** The states, and then the rows. */
-  const seen = (schema: string, suffix: string) =>
+  const seen = (from: ReturnType<typeof viewsOf>) =>
     Effect.zipWith(
-      query(`SELECT id, coalesce(state->'city', state) FROM ${schema}.actor_states${suffix} ORDER BY 1`),
-      query(`SELECT id, key, value FROM ${schema}.actor_rows${suffix} ORDER BY 1, 2`),
+      query(`SELECT id, coalesce(state->'city', state) FROM ${from.states} ORDER BY 1`),
+      query(`SELECT id, key, value FROM ${from.rows} ORDER BY 1, 2`),
       (states, rows) => [...states, ...rows]
     )
 
@@ -100,7 +117,7 @@ describe.skipIf(binaries() === undefined)("the exact views", { concurrent: false
         ["read", 1, "one"],
         ["read", 2, "two"]
       ]
-      const both = Effect.all([seen(verdict, ""), seen(verdict, "_exact")])
+      const both = Effect.all([seen(tablesOf(verdict)), seen(viewsOf(verdict, "_exact"))])
       return Effect.gen(function*() {
         for (const id of old) yield* step(Shelf, id, write("Lyon"))
         const parts = Object.entries(changes).map(([id, body]) => part(Shelf, id, run(body)))
@@ -120,13 +137,17 @@ describe.skipIf(binaries() === undefined)("the exact views", { concurrent: false
   )
 
   const sums = (schema: string) =>
-    query(`SELECT ${["", "_exact"].map((view) => `(SELECT sum(state::int)::int FROM ${schema}.actor_states${view})`)}`)
+    query(
+      `SELECT ${
+        [tablesOf(schema), viewsOf(schema)].map(({ states }) => `(SELECT sum(state::int)::int FROM ${states})`)
+      }`
+    )
 
-  it.live("have the whole of a transfer of which the plain view has half", () => {
+  it.live("have the whole of a transfer of which the table has half", () => {
     const gate = Deferred.unsafeMake<void>(undefined)
     return Effect.gen(function*() {
       for (const id of ["ann", "bob"]) yield* transaction([credit(id, 1, Wallet)])
-      yield* until("half", "!verdict", 0)
+      yield* Effect.zipRight(complete("half"), until("half", "!verdict", 0))
       const running = yield* Effect.fork(transaction([debit("ann", 30, Wallet), credit("bob", 30, Wallet)]))
       yield* Effect.zipRight(until("half", "!lock", 1), until("half", "!verdict", 1))
       expect(yield* sums("half")).toEqual([[232, 202]])
@@ -166,9 +187,10 @@ describe.skipIf(binaries() === undefined)("the exact views", { concurrent: false
         await Effect.runPromise(
           Effect.repeat(owners, { until: (all) => all.length === 2, schedule: Schedule.spaced(50) })
         )
-        const all = ["", "_exact"].map((view) =>
-          `(SELECT sum(state::int) FROM synod_actors.actor_states${view} WHERE type = 'Wallet') || ' ' ||
-          (SELECT coalesce(sum((value #>> '{}')::int), 0) FROM synod_actors.actor_rows${view})`
+        await Effect.runPromise(complete("synod_actors"))
+        const all = [tablesOf("synod_actors"), viewsOf("synod_actors")].map(({ rows, states }) =>
+          `(SELECT sum(state::int) FROM ${states} WHERE type = 'Wallet') || ' ' ||
+          (SELECT coalesce(sum((value #>> '{}')::int), 0) FROM ${rows})`
         )
         const audit = Effect.map(query(`SELECT ${all}`), ([[plain, exact]]) => {
           found.add(`exact ${exact}`)

@@ -35,15 +35,18 @@ const drafts = (schema: string): string =>
     ) AS c
   )`
 
-/** A table of the copy as it will be when the decided steps have been applied. `own` has further columns, with their sources. */
-const overlaid = (schema: string, table: string, condition: string, own: Record<string, string>): string => {
+/**
+ * A table of the copy as it will be when the decided steps have been applied, as two queries: its rows that stay, and the new ones.
+ * `own` has further columns, with their sources.
+ */
+const overlaid = (schema: string, table: string, condition: string, own: Record<string, string>) => {
   const columns = { type: "doc->>'type'", id: "doc->>'id'", ...own }
-  return `(
-    SELECT partition, ${Object.keys(columns).join(", ")} FROM ${schema}.${table} AS t WHERE ${isCurrent(schema, "t")}
-      AND NOT EXISTS (SELECT FROM drafts AS c WHERE c.partition = t.partition AND c.row_key = t.row_key)
-    UNION ALL SELECT partition, ${Object.values(columns).join(", ")} FROM drafts AS c
-    WHERE doc IS NOT NULL AND ${condition}
-  )`
+  return [
+    `(SELECT partition, ${Object.keys(columns).join(", ")} FROM ${schema}.${table} AS t WHERE ${isCurrent(schema, "t")}
+      AND NOT EXISTS (SELECT FROM drafts AS c WHERE c.partition = t.partition AND c.row_key = t.row_key))`,
+    `(SELECT partition, ${Object.entries(columns).map(([name, source]) => `${source} AS ${name}`).join(", ")}
+      FROM drafts AS c WHERE doc IS NOT NULL AND ${condition})`
+  ]
 }
 
 /** The queries by the names of their views. */
@@ -58,12 +61,46 @@ const viewsOf = (schema: string): Readonly<Record<string, string>> => {
     key: "doc->'key'",
     value: "doc->'value'"
   })
-  return {
-    actor_states_exact: `${drafts(schema)} SELECT type, id, state FROM ${states} AS s`,
-    actor_rows_exact: `${drafts(schema)}
-      SELECT s.type, s.id, r.collection, r.key, r.value FROM ${states} AS s JOIN ${rows} AS r
+  // a join of two unions could not use the index on the generations
+  const joins = states.flatMap((s) =>
+    rows.map((r) =>
+      `SELECT s.type, s.id, r.collection, r.key, r.value FROM ${s} AS s JOIN ${r} AS r
         ON r.partition = s.partition AND r.generation = ANY(s.generations) AND r.type = s.type AND r.id = s.id`
+    )
+  )
+  return {
+    actor_states_exact: `${drafts(schema)} SELECT type, id, state FROM (${states.join(" UNION ALL ")}) AS s`,
+    actor_rows_exact: `${drafts(schema)} ${joins.join(" UNION ALL ")}`
   }
+}
+
+/** Its cost lets a condition on the type come first, so a query fails only for the types that it reads. */
+const refuseIncomplete = (schema: string): string =>
+  `CREATE OR REPLACE FUNCTION ${schema}.refuse_incomplete(type text) RETURNS text STABLE COST 1000 LANGUAGE plpgsql AS ${
+    quoted(`BEGIN
+      RAISE 'the SQL copy of the actors of the type % is incomplete', type USING ERRCODE = 'object_not_in_prerequisite_state',
+        HINT = 'Repeat the query when actor_types has is_complete. actor_errors names what holds the copy up. '
+          'The views actor_states_exact and actor_rows_exact show what has been copied so far.';
+    END`)
+  }`
+
+/**
+ * The statements that make the plain views exact. Each also has a row for each incomplete type, which fails when it is read. All its
+ * other columns fail too, so that no condition on them can hide it.
+ */
+export const replacePlainViews = (schema: string): ReadonlyArray<string> => {
+  const refusal = `${schema}.refuse_incomplete(type)`
+  const columns = {
+    actor_states: `${refusal} AS id, ${refusal}::jsonb AS state`,
+    actor_rows: `${refusal} AS id, ${refusal} AS collection, ${refusal}::jsonb AS key, ${refusal}::jsonb AS value`
+  }
+  const replacements = Object.entries(columns).map(([name, failing]) =>
+    `CREATE OR REPLACE VIEW ${schema}.${name} AS
+      SELECT type, ${failing} FROM unnest(ARRAY(SELECT type FROM ${schema}.actor_types WHERE NOT is_complete)) AS t(type)
+      WHERE ${refusal} IS NULL
+      UNION ALL (${viewsOf(schema)[`${name}_exact`]})`
+  )
+  return [refuseIncomplete(schema), ...replacements]
 }
 
 /**

@@ -21,7 +21,7 @@ import * as Schema from "../../../../../postgres/schema.js"
 import { codeOf, identifier, quoted, reasonOf } from "../../../../../postgres/sql.js"
 import { ActorStoreError } from "../types.js"
 import { hasEnvelope, isCurrent, isNoteIn, isOfCollection, lastField, utf8 } from "./envelopes.js"
-import { addExactViews } from "./exact.js"
+import { addExactViews, replacePlainViews } from "./exact.js"
 import { excludeForeignWrites } from "./routines.js"
 import { failure } from "./store.js"
 
@@ -85,6 +85,9 @@ export const layoutOf = (name: string): Schema.Layout => {
       backfill(schema),
       retry(schema),
       ...addExactViews(schema)
+    ], [
+      lockTimeout,
+      ...replacePlainViews(schema)
     ]]
   }
 }
