@@ -7,7 +7,7 @@ import { isOpenOn } from "../../../edition/OpenTransactions.js"
 import { codeOf } from "../../../postgres/sql.js"
 import { cached } from "../../actors/internal/schemas/manifests.js"
 import { PoolShare } from "./PoolShare.js"
-import { query, readCommitted } from "./schema.js"
+import { durably, query, readCommitted } from "./schema.js"
 
 export const isolationLevels = ["read committed", "repeatable read", "serializable"] as const
 export type Isolation = typeof isolationLevels[number]
@@ -80,7 +80,7 @@ const abortedTransaction = "25P02"
  */
 const complete = Effect.fnUntraced(function*(sql: SqlClient, key: string, role: string, result: string) {
   // this fails in an aborted transaction, so it is also needed without a result
-  const [row] = yield* query<[string]>(sql, "SELECT current_setting('role')")
+  const [row] = yield* query<[string, string]>(sql, `SELECT current_setting('role'), ${durably}`)
   if (result === "") return
   const [roleOfChange] = row!
   if (roleOfChange !== role) yield* query(sql, setRole, [role])

@@ -5,7 +5,7 @@ import * as Effect from "effect/Effect"
 import { Buffer } from "node:buffer"
 import { sqlError } from "../../../edition/Postgres.js"
 import { server } from "../../../postgres/sql.js"
-import { query, readCommitted } from "./schema.js"
+import { durably, inSchema, query, readCommitted, schemaName } from "./schema.js"
 
 /** Rows are named by their random `id` too, because a table that is created again repeats each `seq`. */
 export interface Taken {
@@ -38,10 +38,18 @@ export type Range = readonly [first: string, last: string]
 
 export const maxSeq = String(2n ** 63n - 1n)
 
+/** `number` is the OID of the table `owner`, which a failover and `pg_upgrade` keep, and a dump does not. */
+export interface Identity {
+  readonly number: number
+  /** The comment on that table. */
+  readonly comment: string | null
+}
+
 /** Each read fails on a standby, which may show a row that has been removed. */
 export interface Table {
   /** The token of the cluster that takes the rows, if one has claimed them. */
   readonly owner: Effect.Effect<string | undefined, SqlError>
+  readonly identity: Effect.Effect<Identity, SqlError>
   /** Does nothing if the table has an owner. */
   readonly claim: (token: string) => Effect.Effect<void, SqlError>
   readonly backlog: Effect.Effect<Backlog, SqlError>
@@ -55,7 +63,8 @@ export interface Table {
   readonly remove: (rows: ReadonlyArray<Taken>) => Effect.Effect<void, SqlError>
 }
 
-export const insertion = ["INSERT INTO synod_inbox.messages (body) VALUES (", "::text)"] as const
+/** The relay may see the row as soon as it has committed, so a crash must not lose its transaction. */
+export const insertion = ["INSERT INTO synod_inbox.messages (body) SELECT ", `::text FROM ${durably}`] as const
 
 /** Counting more rows would cost more than relaying them. */
 const maxCounted = 100_000
@@ -92,12 +101,16 @@ const hasAny = `SELECT m.seq::text FROM synod_inbox.messages m JOIN ${listed} US
 
 /** A dead letter cannot hold a row of any size, so a rejected row moves to another table. */
 const remove = `WITH removed AS (
-    DELETE FROM synod_inbox.messages m USING ${listed} WHERE m.seq = t.seq AND m.id = t.id RETURNING m.*, t."isRejected"
+    DELETE FROM synod_inbox.messages m USING ${listed}, ${durably}
+    WHERE m.seq = t.seq AND m.id = t.id RETURNING m.*, t."isRejected"
   )
   INSERT INTO synod_inbox.rejected (seq, id, created_at, body)
   SELECT seq, id, created_at, body FROM removed WHERE "isRejected"`
 
-const claim = "INSERT INTO synod_inbox.owner (token) VALUES ($1::text) ON CONFLICT DO NOTHING"
+const claim = `INSERT INTO synod_inbox.owner (token) SELECT $1::text FROM ${durably} ON CONFLICT DO NOTHING`
+
+const identity =
+  `SELECT oid::text, obj_description(oid, 'pg_class') FROM pg_catalog.pg_class WHERE oid = $1::text::regclass`
 
 /** The default isolation level of each client, as its last read has found it. */
 const levels = new WeakMap<SqlClient, string>()
@@ -133,6 +146,11 @@ const bySeq = (a: Row, b: Row): number => Number(BigInt(a.seq) - BigInt(b.seq))
 
 export const tableOf = (sql: SqlClient): Table => ({
   owner: Effect.map(read<[string]>(sql, "SELECT token FROM synod_inbox.owner"), ([row]) => row?.[0]),
+  identity: Effect.flatMap(schemaName, (name) =>
+    Effect.map(
+      read<[string, string | null]>(sql, identity, [inSchema(name, "synod_inbox.owner")]),
+      ([row]) => ({ number: Number(row![0]), comment: row![1] })
+    )),
   claim: (token) => Effect.asVoid(execute(sql, claim, [token])),
   backlog: Effect.map(
     read<[string, string]>(sql, backlog),

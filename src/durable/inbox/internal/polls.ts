@@ -11,8 +11,8 @@ import type { Node } from "../../actors/internal/node.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
 import { cached } from "../../actors/internal/schemas/manifests.js"
 import { Frontier } from "./Frontier.js"
+import { claim, foreignInbox } from "./ownership.js"
 import { Identify, Relay, relayId, Take } from "./relay.js"
-import { schemaName, schemaVariable, spelled } from "./schema.js"
 import type { Table, Taken } from "./Table.js"
 
 /** A statement that takes longer has probably lost its connection. */
@@ -36,20 +36,10 @@ const idleMillis = 500
 /** An empty table is read in full this often, in case a row has come outside of the `Frontier`. */
 const fullReadMillis = 10_000
 
-export const foreignInbox = Effect.map(schemaName, (name) =>
-  new Error(
-    `the inbox in the schema ${spelled(name)} belongs to another cluster. Give this process the settings of that ` +
-      `cluster, or an inbox of its own with ${schemaVariable}. If that cluster is gone for good, as after a reset ` +
-      `of its store, run DELETE FROM ${spelled(name)}.owner`
-  ))
-
-/**
- * Fails if the table belongs to another cluster, whose rows this one would take, and whose receipts it would delete. A script
- * that has the application's URL and none of Synod's settings is such a cluster.
- */
+/** Fails if the table belongs to another cluster. */
 export const checkOwner = Effect.fnUntraced(function*(node: Node, table: Table, claims: boolean) {
   const token = (yield* call(targetOf(node, Relay, relayId), new Identify(), "ask", undefined)) as string // see `Identify`
-  if (claims) yield* answered(table.claim(token))
+  if (claims) return yield* answered(claim(node.env.store, table, token))
   if (((yield* answered(table.owner)) ?? token) !== token) yield* Effect.flatMap(foreignInbox, Effect.fail)
 })
 

@@ -102,7 +102,11 @@ export const lacksTables = (name: string): string =>
   `the database lacks the tables of the SQL inbox in the schema ${spelled(name)}: ` +
   "run SqlInbox.migrate with your migrations"
 
-const undefinedTable = "42P01"
+/** An expression that makes the commit of its transaction wait for the disk and the synchronous standbys, whatever the client has set. */
+export const durably =
+  "set_config('synchronous_commit', regexp_replace(current_setting('synchronous_commit'), 'off|local', 'on'), true)"
+
+export const undefinedTable = "42P01"
 
 /** All parameters and columns are texts, and columns are read by their position. So no setting of the client can change them. */
 export const query = <Row extends ReadonlyArray<string | null>>(

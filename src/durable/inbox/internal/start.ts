@@ -1,18 +1,20 @@
 /** The checks at the start of a host. They come before it joins its cluster, so a host that is refused has taken no row. */
 import type { SqlClient } from "@effect/sql/SqlClient"
 import * as Effect from "effect/Effect"
-import { identifier } from "../../../postgres/sql.js"
+import * as Durations from "../../../edition/time/Durations.js"
+import { codeOf, identifier } from "../../../postgres/sql.js"
 import { isImporter } from "../../../protocols/durable-actors/Imports.js"
 import { relayId, relayType } from "../../actors/internal/calls/Inbox.js"
+import { briefOf } from "../../actors/internal/errors.js"
 import { inTime } from "../../actors/internal/operations/overview.js"
 import { actorRow } from "../../actors/internal/rows/records.js"
 import { actorKey, partitionOf } from "../../actors/internal/rows/rowKeys.js"
 import { typeOf } from "../../actors/internal/schemas/ActorType.js"
 import { Formats } from "../../actors/internal/schemas/Formats.js"
 import type { ActorStoreService } from "../../actors/internal/stores/types.js"
-import { foreignInbox } from "./polls.js"
+import { checkIdentity, foreignInbox, ownStore, recordedIn } from "./ownership.js"
 import { Relay } from "./relay.js"
-import { defaultSchema, lacksTables, query, schemaName, spelled } from "./schema.js"
+import { defaultSchema, lacksTables, query, schemaName, spelled, undefinedTable } from "./schema.js"
 import type { Table } from "./Table.js"
 
 /** The rights that a host needs, by table. Whoever adds messages also needs INSERT on `messages`. */
@@ -66,8 +68,24 @@ const isForeign = Effect.fnUntraced(function*(store: ActorStoreService, owner: s
   return token !== owner
 })
 
-/** A database that is down, or a store that still lacks its majority, delays a start by at most this time. */
+/** A database that is down, or a store that still lacks its majority, delays a start by this time. */
 const patienceMillis = 5_000
+
+/** A host whose store has an inbox tries to read its own this often, with pauses of a second, and then gives up. */
+const maxReads = 10
+
+/** Dies unless the table is the inbox that the store has recorded. */
+const checkRecorded = (recorded: number, table: Table, reads = 1): Effect.Effect<void> =>
+  Effect.matchEffect(inTime(Effect.zip(table.identity, table.owner), patienceMillis), {
+    onSuccess: ([identity, owner]) => Effect.orDie(checkIdentity(recorded, identity, owner)),
+    onFailure: (error) => {
+      if (reads < maxReads && codeOf(error) !== undefinedTable) {
+        return Effect.zipRight(Durations.sleep(1_000), checkRecorded(recorded, table, reads + 1))
+      }
+      const text = `the store of this host has a SQL inbox, and the host cannot read its own: ${briefOf(error)}`
+      return Effect.die(new Error(`${text}. ${ownStore}`))
+    }
+  })
 
 /** Dies with the remedy if the host could not use the inbox. What it cannot find out in time is left to the polls, which warn. */
 export const checkStart = (
@@ -80,5 +98,11 @@ export const checkStart = (
     const owner = yield* table.owner
     if (owner !== undefined && (yield* isForeign(store, owner))) yield* Effect.flatMap(foreignInbox, Effect.die)
   })
-  return Effect.catchAll(Effect.interruptible(inTime(checks, patienceMillis)), () => Effect.void)
+  const view = inTime(Effect.suspend(() => store.coordinate([], [])), patienceMillis)
+  const recorded = Effect.match(view, { onSuccess: recordedIn, onFailure: () => 0 })
+  const checked = Effect.catchAll(inTime(checks, patienceMillis), () => Effect.void)
+  return Effect.all([recorded, checked], { concurrency: 2 }).pipe(
+    Effect.flatMap(([identity]) => identity === 0 ? Effect.void : checkRecorded(identity, table)),
+    Effect.interruptible
+  )
 }
