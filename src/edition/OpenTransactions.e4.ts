@@ -2,7 +2,7 @@
 import * as Context from "effect/Context"
 import type { SqlClient } from "effect/sql/SqlClient"
 
-/** Names the key of the innermost transaction. It is private to Effect, so only a warning depends on it. */
+/** Names the key of the innermost transaction. It is private to Effect, and the only way to see that of any client. */
 const Innermost = Context.Service<Context.Key<unknown, unknown>>("effect/sql/CurrentTransactionService")
 
 /** It is named by its key, because its module loads much of Effect Cluster. */

@@ -40,8 +40,8 @@ export interface Options {
 
 /**
  * Add this to the actors of a node. It delivers the messages of committed transactions, and deletes the receipts of `once`.
- * `execute` of a workflow with `discard: true` then joins an open transaction. A host that lacks a right on the inbox, or finds that
- * it belongs to another cluster, dies at its start. Throws a `RangeError` for an invalid option.
+ * Calls without an answer, such as `tell` and `Task.add`, then join an open transaction. A host dies at its start if it lacks a right
+ * on the inbox, or if that is not the inbox of its store. Throws a `RangeError` for an invalid option.
  *
  * @since 0.7.0
  * @category constructors
@@ -254,8 +254,8 @@ export const interruptStatement = (workflow: AnyWorkflow, executionId: string): 
 
 /**
  * Runs `change` in a transaction, unless an earlier attempt of this job, activity or queue item has committed it. `name` tells
- * the changes of one such piece of work apart. If `change` fails, it is rolled back, and the next attempt runs it again. After a lost
- * connection, a deadlock or a serialization failure, the transaction is repeated.
+ * the changes of one such piece of work apart, so it dies if its attempt has committed that name before. If `change` fails, it is
+ * rolled back, and a retry runs it again. After a lost connection, a deadlock or a serialization failure, the transaction is repeated.
  *
  * These transactions use about half of the pool, and leave the rest to your application.
  *

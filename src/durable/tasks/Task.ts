@@ -165,7 +165,7 @@ export const make: {
 type CallError = Refused | StepFailed | OutcomeUnknown
 
 /**
- * Adds a task, and returns when it is stored. Inside a SQL transaction it joins that transaction, if the node has
+ * Adds a task, and returns when it is stored. Inside a SQL transaction it joins that transaction, which needs
  * `SqlInbox.actor()`. A job or an activity that is retried adds it only once. It dies with a `RangeError` for an invalid option.
  *
  * With a key or a serial key, it takes effect after all additions and cancellations that have committed in SQL.
@@ -179,21 +179,15 @@ export const add = <A>(
   options: AddOptions = {}
 ): Effect.Effect<void, CallError, DurableActors> => calls.add(task.definition, payload, options) as Effect.Effect<never> // `Add` declares no failure
 
-const ask = ({ definition }: Pick<Task<never>, "definition">, request: "Cancel" | "Describe", address: Address) =>
-  Effect.flatMap(DurableActors, (node) => {
-    const message = new definition.messages[request](keysOf(definition, address))
-    return calls.callInTurn(node, definition, message, "ask") as Effect.Effect<never> // its Schemas have decoded the outcome
-  })
-
 /**
- * Removes the task with this key, or its dead letter, and interrupts a running attempt. Returns false if it has found neither. It takes
- * effect at once, so inside a SQL transaction use `SqlInbox.cancelTask`.
+ * Removes the task with this key, or its dead letter, and interrupts a running attempt. Returns false if it has found neither. Inside a
+ * SQL transaction it joins that transaction, and returns whether the task exists now.
  *
  * @since 0.8.0
  * @category calls
  */
 export const cancel = <A>(task: Task<A>, address: Address): Effect.Effect<boolean, CallError, DurableActors> =>
-  ask(task, "Cancel", address)
+  calls.cancel(task.definition, address) as Effect.Effect<never> // its Schemas have decoded the outcome
 
 /**
  * Returns the status of the task with this key. It sees each addition that has committed.
@@ -202,4 +196,7 @@ export const cancel = <A>(task: Task<A>, address: Address): Effect.Effect<boolea
  * @category calls
  */
 export const describe = <A>(task: Task<A>, address: Address): Effect.Effect<Status, CallError, DurableActors> =>
-  ask(task, "Describe", address)
+  Effect.flatMap(DurableActors, (node) => {
+    const message = new task.definition.messages.Describe(keysOf(task.definition, address))
+    return calls.callInTurn(node, task.definition, message, "ask") as Effect.Effect<never> // as for `cancel`
+  })

@@ -49,8 +49,8 @@ describe.skipIf(binaries() === undefined)("a call inside a transaction", () => {
     const { client, run } = await shop(1)
     const statement = await run(SqlInbox.startStatement(Job, { id: "a" }))
     // the row has a later transaction id than the caller
-    const call = transaction(increment, Effect.promise(() => client.query(statement)), interrupt())
-    await expect(run(call)).rejects.toThrow(/maxConnections.*SqlInbox\.interrupt/)
+    const call = transaction(increment, Effect.promise(() => client.query(statement)), poll())
+    await expect(run(call)).rejects.toThrow(/raise maxConnections/)
     expect(await run(finish())).toBe("shipped")
   })
 
@@ -72,8 +72,8 @@ describe.skipIf(binaries() === undefined)("a call inside a transaction", () => {
   it("goes on with a warning if it may not read the inbox, and aborts nothing", async () => {
     const { client, counter, logged, name, run } = await shop(1)
     await client.query(`CREATE ROLE ${name}; GRANT ALL ON counter TO ${name}`)
-    await run(transaction(withSql((sql) => sql.unsafe(`SET LOCAL ROLE ${name}`)), interrupt("never"), increment))
+    await run(transaction(withSql((sql) => sql.unsafe(`SET LOCAL ROLE ${name}`)), poll("never"), increment))
     expect(await counter()).toBe(1)
-    expect(logged(/may overtake.*SqlInbox\.interrupt/)).toHaveLength(1)
+    expect(logged(/may overtake.*raise maxConnections/)).toHaveLength(1)
   })
 })

@@ -3,20 +3,25 @@ import { DurableDeferred } from "@effect/workflow"
 import { sql as drizzleSql } from "drizzle-orm"
 import { drizzle } from "drizzle-orm/node-postgres"
 import { Effect, Exit, Layer } from "effect"
-import { ActorStore, DurableActors } from "synod"
+import { ActorStore, DurableActor, DurableActors, Task } from "synod"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import * as SqlInbox from "synod/durable/SqlInbox"
 import { DurableActorTest, it as effectIt } from "synod/testing"
 import { describe, expect, it } from "vitest"
 import { binaries } from "../../../benchmarks/suites/commit/postgres.js"
-import { call, deadLetters, message, notes, puppet, range, work } from "../actors/stage.js"
-import { body, finish, Job, signal, signalOf, start, stateOf, wait } from "../workflows/office.js"
+import { call, deadLetters, message, notes, post, puppet, range, work } from "../actors/stage.js"
+import { body, finish, interrupt, Job, poll, signal, signalOf, start, stateOf, wait } from "../workflows/office.js"
 import { databases, increment, rolledBack, transaction, until, withSql } from "./live.js"
 
 const Ledger = puppet("Ledger", {
   count: () => withSql((sql) => Effect.orDie(Effect.map(sql`SELECT n FROM counter`, ([{ n }]) => `${n}`))),
-  trace: () => Effect.map(Effect.orDie(Effect.currentSpan), ({ traceId }) => traceId)
+  trace: () => Effect.map(Effect.orDie(Effect.currentSpan), ({ traceId }) => traceId),
+  send: (self) => self.send(Ledger, "ann", message("note sent")),
+  relay: (_, script) => Effect.asVoid(call(Ledger, "ann", `${script} relayed`)),
+  tell: () => post(Ledger, "ann", "note told")
 })
+const Later = Task.make("Later", { payload: {} })
+const refused = /is refused inside a SQL transaction.*Move the call out/
 const send = (words, id = "ann") => SqlInbox.send(Ledger, id, message(words))
 const delivered = (id = "ann") => Effect.zipRight(SqlInbox.flush, notes(Ledger, id))
 const memory = ActorStore.layerMemoryWith({ partitions: 2 })
@@ -130,15 +135,133 @@ describe.skipIf(binaries() === undefined)("the SQL inbox", () => {
     expect(logged(/transaction/)).toEqual([])
   })
 
-  it("warns once of each type that is called inside a transaction, and makes the calls", async () => {
-    const { host, logged } = await open()
-    const run = host([Ledger, ActorWorkflows.engine()], approval)
+  it("lets each call without an answer join the transaction", async () => {
+    const { host } = await open()
+    const run = host([...types, Later.on(() => Effect.void)], approval)
+    const addition = (key) => Task.add(Later, {}, { key, after: "1 hour" })
+    await run(Effect.all([start("a"), start("b"), addition("old")]))
+    const calls = (text) => [
+      post(Ledger, "ann", `note ${text}`),
+      addition(text),
+      Task.cancel(Later, { key: "old" }),
+      signal("approval", text),
+      interrupt("b")
+    ]
+    const tasks = Effect.forEach(
+      ["old", "lost", "kept"],
+      (key) => Effect.map(Task.describe(Later, { key }), ({ _tag }) => _tag)
+    )
+
+    await run(rolledBack(...calls("lost")))
+    expect([await run(delivered()), await run(tasks)]).toEqual([[], ["Delayed", "Unknown", "Unknown"]])
+    expect(await run(stateOf("b"))).toMatchObject({ isInterrupted: false })
+
+    expect((await run(transaction(...calls("kept"))))[2]).toBe(true)
+    expect([await run(delivered()), await run(tasks)]).toEqual([["kept"], ["Unknown", "Unknown", "Delayed"]])
+    expect([await run(finish("a")), await run(finish("b"))]).toEqual(["a kept", "interrupted"])
+  })
+
+  it("lets a call read inside a transaction, and refuses each other before it has an effect", async () => {
+    const { host } = await open()
+    const run = host(types, approval)
     await run(call(Ledger, "ann", "note outside"))
-    expect(logged(/transaction/)).toEqual([])
-    await run(rolledBack(call(Ledger, "ann", "note 1"), call(Ledger, "ann", "note 2"), start(), signal("approval")))
-    expect(await run(notes(Ledger, "ann"))).toEqual(["outside", "1", "2"])
-    expect(await run(finish())).toBe("a approval")
-    expect(logged(/inside an open SQL transaction.*SqlInbox\.send/)).toHaveLength(2)
+    const reads = [notes(Ledger, "ann"), call(Ledger, "bob", "relay pass"), poll("a")]
+    expect(await run(transaction(...reads))).toEqual([["outside"], "", undefined])
+
+    const writes = [
+      call(Ledger, "ann", "note asked"),
+      call(Ledger, "bob", "send"),
+      call(Ledger, "bob", "relay note"),
+      call(Ledger, "bob", "tell"),
+      post(Ledger, "ann", "note keyed", { key: "k" }),
+      DurableActor.transaction([DurableActor.part(Ledger, "ann", message("note part"))]),
+      Effect.flatMap(DurableActor.ref(Ledger, "ann"), DurableActors.purge),
+      Job.execute({ id: "a" })
+    ]
+    for (const write of writes) await expect(run(transaction(write))).rejects.toThrow(refused)
+    expect([await run(delivered()), await run(stateOf("a")), await run(deadLetters)]).toEqual([
+      ["outside"],
+      undefined,
+      []
+    ])
+    await run(post(Ledger, "ann", "note keyed", { key: "k" }))
+    expect(await run(notes(Ledger, "ann"))).toEqual(["outside", "keyed"])
+  })
+
+  it("is named to a node that lacks it, whose calls cannot join", async () => {
+    const { host } = await open()
+    const run = host([Ledger, ActorWorkflows.engine(), Later.on(() => Effect.void)], approval)
+    const calls = [
+      post(Ledger, "ann", "note"),
+      Task.add(Later, {}),
+      Task.cancel(Later, { key: "a" }),
+      start(),
+      signal("approval"),
+      interrupt()
+    ]
+    for (const one of calls) await expect(run(transaction(one))).rejects.toThrow(/add SqlInbox\.actor\(\)/)
+    expect([await run(notes(Ledger, "ann")), await run(stateOf())]).toEqual([[], undefined])
+  })
+
+  it("lets the tell of a retried task join only a transaction with a receipt", async () => {
+    const { host } = await open()
+    const refusals = []
+    const code = Effect.gen(function*() {
+      yield* SqlInbox.once("charge", post(Ledger, "ann", "note charged"))
+      const again = transaction(post(Ledger, "ann", "note again"))
+      refusals.push(yield* Effect.catchAllDefect(again, ({ message }) => Effect.succeed(message)))
+      if (refusals.length === 1) yield* Effect.fail("flaky")
+    })
+    const run = host([...types, Later.on(() => code)])
+    await run(Task.add(Later, {}))
+    await until(() => expect(refusals).toEqual(range(2).map(() => expect.stringContaining("with SqlInbox.once"))))
+    expect(await run(delivered())).toEqual(["charged"])
+  })
+
+  it("refuses the start of a host with another inbox than that of its store, until an operator moves it", async () => {
+    const [production, preview, bare] = [await open(), await open(), await open({ isMigrated: false })]
+    const store = await production.start(memory)(ActorStore.ActorStore)
+    const lasting = Layer.succeed(ActorStore.ActorStore, { ...store, isExclusive: false })
+    const serve = ({ sql, start }, text) => {
+      const arrived = Effect.repeat(Effect.delay(notes(Ledger, text), 20), { until: (all) => all.length > 0 })
+      const node = Layer.provide(DurableActors.layer(types), lasting)
+      return start(sql())(Effect.provide(Effect.zipRight(send("note sent", text), arrived), node))
+    }
+    await serve(production, "first")
+    await expect(serve(bare, "bare")).rejects.toThrow(/cannot read its own.*SYNOD_POSTGRES_SCHEMA/)
+    const remedies = /another SQL inbox.*SYNOD_POSTGRES_SCHEMA.*(COMMENT ON TABLE .*')/
+    await expect(serve(preview, "empty")).rejects.toThrow(remedies)
+
+    // a dump brings the token of its source along
+    const { rows: [{ token }] } = await production.client.query("SELECT token FROM synod_inbox.owner")
+    await preview.client.query("INSERT INTO synod_inbox.owner (token) VALUES ($1)", [token])
+    const refusal = await serve(preview, "copied").catch(({ message }) => message)
+    await serve(production, "second")
+
+    await preview.client.query(remedies.exec(refusal)[1])
+    await serve(preview, "moved")
+    await expect(serve(production, "former")).rejects.toThrow(remedies)
+  })
+
+  it("commits durably, whatever the client has set", async () => {
+    const { client, host, name } = await open()
+    await client.query(
+      `ALTER DATABASE ${name} SET synchronous_commit = off; CREATE TABLE levels (what text, level text);
+      CREATE FUNCTION note_level() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+        INSERT INTO levels VALUES (TG_OP || ' ' || TG_TABLE_NAME, current_setting('synchronous_commit')); RETURN NULL;
+      END $$`
+    )
+    for (const table of ["messages", "receipts"]) {
+      await client.query(`CREATE CONSTRAINT TRIGGER note_level AFTER INSERT OR DELETE ON synod_inbox.${table}
+        INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION note_level()`)
+    }
+    await host([...types, Later.on(() => SqlInbox.once("count", increment))])(SqlInbox.addTask(Later, {}))
+    await until(async () =>
+      expect(
+        (await client.query("SELECT what || ' ' || level AS line FROM levels ORDER BY 1")).rows.map(({ line }) => line)
+      )
+        .toEqual(["DELETE messages on", "INSERT messages on", "INSERT receipts on"])
+    )
   })
 
   it("keeps a refused row in another table, and makes a refused signal a dead letter", async () => {
@@ -174,6 +297,23 @@ describe.skipIf(binaries() === undefined)("the SQL inbox", () => {
     await run(send("note"))
     expect(await rows("messages")).toBe(1)
   })
+
+  effectIt.effect(
+    "lets a task with a key run under a TestClock, unless its cancellation has committed",
+    () =>
+      Effect.gen(function*() {
+        const { layerOf } = yield* Effect.promise(() => open())
+        const keys = []
+        const story = Effect.gen(function*() {
+          for (const key of ["kept", "cancelled"]) yield* Task.add(Later, {}, { key, after: "1 hour" })
+          yield* SqlInbox.cancelTask(Later, { key: "cancelled" })
+          yield* DurableActorTest.advance("1 hour")
+          expect(keys).toHaveLength(1)
+        })
+        const task = Later.on((_, { key }) => Effect.sync(() => keys.push(key)))
+        yield* Effect.provide(story, DurableActorTest.layer(layerOf([task, SqlInbox.actor()])))
+      })
+  )
 
   effectIt.effect("is tested under a TestClock without sleeping", () =>
     Effect.gen(function*() {

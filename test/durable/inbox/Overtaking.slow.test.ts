@@ -1,12 +1,12 @@
 /** Direct calls about executions whose rows still wait in the inbox. */
-import { Workflow } from "@effect/workflow"
+import { Activity, Workflow } from "@effect/workflow"
 import { Effect, Fiber, Schema } from "effect"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { inTurn } from "synod/durable/inbox/internal/polls"
 import { interruptBody, startBody } from "synod/durable/inbox/internal/workflows"
 import { expect } from "vitest"
 import { notes, range, together } from "../actors/stage.js"
-import { body, finish, interrupt, Job, story } from "../workflows/office.js"
+import { body, finish, interrupt, Job, sleep, start, story } from "../workflows/office.js"
 import { Ledger, notesAfterDelivery, relayOf, row } from "./relay.js"
 import { makeTable } from "./table.js"
 
@@ -17,7 +17,7 @@ const shipping = (step) =>
     return yield* step("ship")
   })
 
-const commitStart = (database, id) => Effect.map(startBody(Job, { id }), (start) => database.add(start.body))
+const commitStart = (database, id) => Effect.map(startBody(Job, { id }), (one) => database.add(one.body))
 
 /** Gives the table a `rangesOf` whose answer takes this long, and notes the reads that are open. */
 const withSlowLookups = ({ table }, millis) => {
@@ -87,17 +87,42 @@ story("a direct execute follows the committed start and interruption", function*
   const workflows = [shipping(step), Pay.toLayer(({ cents }) => Effect.succeed(cents))]
   const a = yield* host("a", workflows, { actors: [relayOf(database, never)] })
   yield* Effect.sleep(2_000)
-  const start = yield* startBody(Job, { id: "a" })
-  database.add(start.body, yield* interruptBody(Job, "a"), (yield* startBody(Pay, { cents: 1 })).body)
+  const first = yield* startBody(Job, { id: "a" })
+  database.add(first.body, yield* interruptBody(Job, "a"), (yield* startBody(Pay, { cents: 1 })).body)
   expect([yield* a.run(finish()), log]).toEqual(["interrupted", []])
   expect(yield* a.run(Pay.execute({ cents: 2 }))).toBe(1)
 })
 
-story("a direct execute works while the inbox does not answer", function*({ host, step }) {
-  const table = { ...makeTable().table, rangesOf: () => Effect.never }
-  const a = yield* host("a", shipping(step), { actors: [relayOf({ table })] })
-  expect(yield* Effect.timeout(Effect.delay(a.run(finish()), 2_000), 3_500)).toBe("ship")
+story("a direct start works while the inbox does not answer, and its activity waits", function*({ host, log, step }) {
+  const { table } = makeTable()
+  let isDown = true
+  const rangesOf = (prefixes) => Effect.suspend(() => isDown ? Effect.never : table.rangesOf(prefixes))
+  const a = yield* host("a", shipping(step), { actors: [relayOf({ table: { ...table, rangesOf } })] })
+  yield* Effect.timeout(Effect.delay(a.run(start()), 2_000), 3_500)
+  yield* Effect.sleep(60_000)
+  expect(log).toEqual([])
+  isDown = false
+  expect(yield* a.run(finish())).toBe("ship")
 })
+
+story("no activity begins after an interruption has committed", function*({ host, log, step }) {
+  const database = makeTable()
+  const interrupting = Effect.map(interruptBody(Job, "working"), database.add)
+  const order = body(function*(id) {
+    if (id === "asleep") yield* sleep("grace", 10_000)
+    else yield* Activity.make({ name: "pack", execute: interrupting })
+    return yield* step("ship")
+  })
+  const a = yield* host("a", order, { actors: [relayOf(database, never)] })
+  yield* Effect.delay(a.run(start("asleep")), 2_000)
+  database.add(yield* Effect.delay(interruptBody(Job, "asleep"), 9_000))
+  yield* Effect.sleep(5_000)
+  expect([yield* a.run(finish("working")), yield* a.run(finish("asleep")), log]).toEqual([
+    "interrupted",
+    "interrupted",
+    []
+  ])
+}, { seeds: 3 })
 
 story("a list by workflow and key has a committed start", function*({ host, step }) {
   const database = makeTable()

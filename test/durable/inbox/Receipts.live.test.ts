@@ -2,11 +2,13 @@
 import * as PersistedQueue from "@effect/experimental/PersistedQueue"
 import { Activity, Workflow } from "@effect/workflow"
 import { Context, Effect, Layer, Schedule, Schema, Stream } from "effect"
-import { ActorStore, DurableActor, DurableActors } from "synod"
+import { ActorStore, DurableActor, DurableActors, Task } from "synod"
+import { withFiber } from "synod/actor/internal/fiber"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
-import { sweep } from "synod/durable/inbox/internal/receipts"
+import { exactlyOnceOn, sweep } from "synod/durable/inbox/internal/receipts"
 import { receiptTableOf } from "synod/durable/inbox/internal/ReceiptTable"
+import { runningIn } from "synod/durable/inbox/internal/work"
 import * as SqlInbox from "synod/durable/SqlInbox"
 import * as Metrics from "synod/edition/Metrics"
 import { edition } from "synod/edition/Workflows"
@@ -17,6 +19,12 @@ import { body, declare, finish, Job, signal, start, stateOf, wait } from "../wor
 import { databases, increment, transaction, until, withSql } from "./live.js"
 
 const count = SqlInbox.once("count", increment)
+
+/** Makes the change "count" as another attempt of the running work would. */
+const asRival = (change) =>
+  withSql((sql) =>
+    withFiber((fiber) => exactlyOnceOn(receiptTableOf(sql), runningIn(fiber), "count", Effect.as(change, "")))
+  )
 const statement = (text) => withSql((sql) => sql.unsafe(text))
 const add = (name, n) => Effect.orDie(SqlInbox.once(name, statement(`UPDATE counter SET n = n + ${n}`)))
 const step = (name, execute, options = {}) =>
@@ -155,7 +163,7 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
     const limits = []
     const show = statement("SELECT current_setting('idle_in_transaction_session_timeout') AS value")
     const noteLimit = Effect.map(show, ([{ value }]) => limits.push(value))
-    const attempt = SqlInbox.once("count", Effect.all([increment, noteLimit, frozen.pass]))
+    const attempt = asRival(Effect.all([increment, noteLimit, frozen.pass]))
     const run = host(all, only(Effect.all([attempt, attempt], { concurrency: 2 })), { maxConnections: 4 })
     const result = run(finish())
     await until(() => expect(logged(/another attempt at the same work is still open/)).toHaveLength(1))
@@ -294,16 +302,59 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
     expect(await counter()).toBe(2)
   })
 
-  it("is refused in a handler and without the inbox, and warns of a name that a loop repeats", async () => {
+  it("refuses a name that an attempt has committed, and takes one again that was rolled back", async () => {
+    const { counter, host } = await open()
+    const [inner, outer] = [flaky(1), flaky(1)]
+    const changes = {
+      loop: Effect.all([count, count]),
+      concurrent: Effect.all([count, count], { concurrency: 2 }),
+      retried: Effect.retry(SqlInbox.once("count", Effect.zipRight(increment, inner)), { times: 1 }),
+      nested: Effect.retry(transaction(count, outer), { times: 1 })
+    }
+    const run = host(
+      all,
+      body(function*(id) {
+        return yield* step("ship", Effect.catchAllCause(changes[id], (cause) => Effect.fail(String(cause))))
+      })
+    )
+    const refusal = expect.stringMatching(/is used twice.*Give each change its own name/)
+    expect(await run(Effect.forEach(Object.keys(changes), (id) => finish(id)))).toEqual([
+      refusal,
+      refusal,
+      "ship",
+      "ship"
+    ])
+    expect(await counter()).toBe(4)
+  })
+
+  it.each(["read committed", "serializable"])(
+    "makes no change of a task whose cancellation has committed, at %s",
+    async (isolation) => {
+      const { counter, host } = await open()
+      const begun = gate()
+      const Ship = Task.make("Ship", { payload: {} })
+      let ends = 0
+      const change = Effect.zipRight(begun.pass, SqlInbox.once("ship", increment, { isolation }))
+      const ship = Effect.uninterruptible(Effect.ensuring(change, Effect.sync(() => ends++)))
+      const run = host([Ship.on(() => ship), SqlInbox.actor({ pollInterval: "1 hour" })])
+      await run(Effect.forEach(["kept", "cancelled"], (key) => Task.add(Ship, {}, { key, serialKey: key })))
+      await until(() => expect(begun.waiting).toBe(2))
+      await run(SqlInbox.cancelTask(Ship, { key: "other", serialKey: "kept" }))
+      await run(SqlInbox.cancelTask(Ship, { key: "cancelled", serialKey: "cancelled" }))
+      begun.open()
+      await until(() => expect(ends).toBe(2))
+      expect(await counter()).toBe(1)
+    }
+  )
+
+  it("is refused in a handler and without the inbox", async () => {
     const { counter, host, logged } = await open()
-    const Worker = workerOf(Effect.all([count, count]))
+    const Worker = workerOf(count)
     const run = host([Worker, ...all])
     await expect(run(call(Worker, "ann", "direct"))).rejects.toThrow(/works only in a job/)
-    await run(call(Worker, "ann", "begin"))
-    await until(() => expect(logged(/has skipped "count"/)).toHaveLength(1))
     await host([Worker])(call(Worker, "ann", "begin"))
     await until(() => expect(logged(/needs SqlInbox\.actor\(\)/)).not.toEqual([]))
-    expect(await counter()).toBe(1)
+    expect(await counter()).toBe(0)
   })
 
   it.each([[3, 1], [4, 2], [undefined, 5]])(
@@ -407,7 +458,7 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
         AS 'BEGIN LOCK held IN ACCESS SHARE MODE; RETURN NULL; END';
       CREATE TRIGGER hold BEFORE INSERT ON synod_inbox.receipts FOR EACH STATEMENT EXECUTE FUNCTION hold()`)
       const [winner, loser] = [gate(), gate()]
-      const winning = SqlInbox.once("count", Effect.all([statement("LOCK held"), increment, winner.pass]))
+      const winning = asRival(Effect.all([statement("LOCK held"), increment, winner.pass]))
       const run = host(all, only(Effect.all([winning, Effect.zipRight(loser.pass, count)], { concurrency: 2 })))
       const result = run(finish())
       await until(() => expect(winner.waiting).toBe(1))
@@ -529,8 +580,10 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
         return yield* ship
       })
     )
-    expect(await without(finish())).toBe("run 3")
-    expect(logged(/runs without a transaction/)).toHaveLength(1)
+    await without(start())
+    const detail = expect.stringContaining("Add SqlInbox.actor()")
+    await until(async () => expect(await without(stateOf())).toMatchObject({ status: "blocked", detail }))
+    expect(runs).toBe(2)
   })
 })
 

@@ -215,6 +215,32 @@ story("law 7: additions and cancellations in SQL apply in order, and only after 
   expect(p.begun).toEqual(["kept"])
 })
 
+story("law 7: a task does not begin after SQL has cancelled or postponed it", function*({ host }) {
+  const p = probe()
+  const { added, cancelled, database, types } = withInbox(p, 3_600_000)
+  const [a] = [yield* host("a", types), yield* host("b", types)]
+  const keys = range(6).map((n) => `k${n}`)
+  yield* sleep(5_000)
+  yield* a.run(Effect.forEach([...keys, "moved", "kept"], (key) => p.add(key, { key, after: 5_000 })))
+  database.add(...yield* Effect.forEach(keys, cancelled), yield* added("later", { key: "moved", after: 20_000 }))
+  yield* sleep(40_000)
+  expect(p.begun).toEqual(["kept", "later"])
+})
+
+story("law 7: a task waits without a failure while the inbox cannot be read", function*({ host }) {
+  const p = probe({ atMostOnce: true, timeout: 1_000 })
+  const { database, types } = withInbox(p, 3_600_000)
+  const a = yield* host("a", types)
+  yield* a.run(p.add("ship", { key: "a", after: 5_000 }))
+  yield* sleep(2_000)
+  database.faults.rate = 1
+  yield* sleep(30_000)
+  expect(p.begun).toEqual([])
+  database.faults.rate = 0
+  yield* sleep(20_000)
+  expect([p.begun, yield* a.run(deadLetters)]).toEqual([["ship"], []])
+})
+
 story("law 8: a shard starts its waiting tasks by priority", function*({ host }) {
   const p = probe({ concurrency: 1 }, slow("first"))
   const a = yield* host("a", p.types)

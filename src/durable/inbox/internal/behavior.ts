@@ -118,11 +118,11 @@ const join: Inbox["join"] = (env, type, id, message) =>
     return true
   })
 
-const peek: Inbox["peek"] = (env, type, id) =>
+const peek: Inbox["peek"] = (env, type, id, only) =>
   Effect.gen(function*() {
     const sql = yield* clientOf(env)
     if (sql === undefined || !isOpenOn(sql, yield* Effect.context<never>())) return undefined
-    return yield* inSchemaOf(env, peekAt(sql, prefixOf(type, id)))
+    return yield* inSchemaOf(env, peekAt(sql, prefixOf(type, id, only)))
   })
 
 const transact: Inbox["transact"] = (env, activity) =>
@@ -130,5 +130,8 @@ const transact: Inbox["transact"] = (env, activity) =>
     clientOf(env),
     // only a host runs activities, and its layer requires the client
     (sql) =>
-      withFiber((fiber) => inSchemaOf(env, exactlyOnceOn(receiptTableOf(sql!), runningIn(fiber)!, null, activity)))
+      withFiber((fiber) => {
+        const outcome = exactlyOnceOn(receiptTableOf(sql!), runningIn(fiber)!, null, activity)
+        return Effect.map(inSchemaOf(env, outcome), ({ result }) => result)
+      })
   )

@@ -70,8 +70,14 @@ export const bodyOf = ({ declared }: Type<never>, id: string, message: Tagged): 
     return Effect.succeed(JSON.stringify(body))
   })
 
-/** The text with which each body for this actor begins. The table has no column for the actor, so its rows are found by this. */
-export const prefixOf = (type: string, id: string): string => `${JSON.stringify({ layout: 1, type, id }).slice(0, -1)},`
+/**
+ * The text with which each body for this actor begins, or each with this message. The table has no column for the actor, so its
+ * rows are found by this.
+ */
+export const prefixOf = (type: string, id: string, only?: Value): string => {
+  const message = only && { tag: only.tag, message: Buffer.from(only.bytes).toString("base64") }
+  return `${JSON.stringify({ layout: 1, type, id, ...message }).slice(0, -1)},`
+}
 
 /** Throws if the text is not a body. */
 export const contentOf = (text: string): Content => {

@@ -8,24 +8,19 @@ import { assertName } from "../../actors/internal/step/messages.js"
 import { inSchemaOf } from "./behavior.js"
 import { exactlyOnceOn } from "./receipts.js"
 import { type Isolation, isolationLevels, type ReceiptTable, receiptTableOf } from "./ReceiptTable.js"
-import { type Running, runningIn } from "./work.js"
+import { runningIn } from "./work.js"
 
-/** The names that each attempt has used. */
-const used = new WeakMap<object, Set<string>>()
-const maxUsed = 1_000
+/** How often each attempt has used each name. A use that has failed does not count. */
+const uses = new WeakMap<object, Map<string, number>>()
 
-/** A loop that gives all its changes one name makes only the first. A retry within the attempt looks the same, so this only warns. */
-const noteUse = ({ attempt, env }: Running, name: string): void => {
-  const names = cached(used, attempt, () => new Set())
-  if (names.has(name)) {
-    env.tasks.warn(
-      "name of a receipt",
-      `SqlInbox.once has skipped ${JSON.stringify(name)}, which this attempt has committed before. ` +
-        "If that is another change, as in a loop, give it another name"
-    )
-  }
-  if (names.size < maxUsed) names.add(name)
-}
+const repeatedName = (name: string): Error =>
+  new Error(
+    `SqlInbox.once(${
+      JSON.stringify(name)
+    }) is used twice by one attempt, or by the compensations of one execution, so ` +
+      "its second change has not run. Give each change its own name, as by adding the element of a loop. Put a retry " +
+      "directly around SqlInbox.once"
+  )
 
 /** Returns `once` for a table of receipts. */
 export const onceOn = <T>(receipts: Effect.Effect<ReceiptTable, never, T>) =>
@@ -49,18 +44,19 @@ export const onceOn = <T>(receipts: Effect.Effect<ReceiptTable, never, T>) =>
     if (inboxOf(running.env) === undefined) {
       throw new Error("SqlInbox.once needs SqlInbox.actor() in the list of the node, which deletes its receipts")
     }
-    if (running.isCompensation === true && used.get(running.attempt)?.has(name) === true) {
-      throw new Error(
-        `the compensations of this execution have used SqlInbox.once(${
-          JSON.stringify(name)
-        }) before. Give each change its own name`
-      )
-    }
+
+    const counts = cached(uses, running.attempt, () => new Map())
+    const count = (step: number) => counts.set(name, (counts.get(name) ?? 0) + step)
+    count(1)
     return receipts.pipe(
       Effect.flatMap((table) =>
         inSchemaOf(running.env, exactlyOnceOn(table, running, name, Effect.as(change, ""), isolation))
       ),
-      Effect.map(() => noteUse(running, name))
+      Effect.tapError(() => Effect.sync(() => count(-1))),
+      // only the receipt tells whether an earlier use has committed, because a transaction around it may have rolled back
+      Effect.flatMap(({ isSkipped }) =>
+        isSkipped && counts.get(name)! > 1 ? Effect.die(repeatedName(name)) : Effect.void
+      )
     )
   })
 

@@ -55,7 +55,11 @@ class Rollback<E> {
 }
 
 const ended = new Rollback(
-  Cause.die(new Error("its work has ended or has moved to another host, so this attempt may not change the database"))
+  Cause.die(
+    new Error(
+      "its work has ended, is cancelled or has moved to another host, so this attempt may not change the database"
+    )
+  )
 )
 
 const keyOf = (work: Work, { part }: Running, name: string | null): string =>
@@ -71,9 +75,15 @@ const changeWithReceipt = Effect.fnUntraced(function*<E, R>(
   const inserted = yield* table.insert(key, JSON.stringify(work), idleMillis)
   if (inserted === undefined) {
     const stored = yield* table.read(key)
-    if (stored !== undefined) return stored
+    if (stored !== undefined) return { result: stored, isSkipped: true }
     return yield* Effect.fail(new NotYet("the transaction of another attempt at the same work is still open"))
   }
+  // a cancellation that has left the table is handled during this read, so the store must be asked after it
+  const isCancelled = Effect.mapError(
+    running.isCancelled ?? Effect.succeed(false),
+    (error) => new NotYet(briefOf(error))
+  )
+  if (yield* isCancelled) return yield* Effect.fail(ended)
   if (!(yield* ofStore(running.isCurrent))) return yield* Effect.fail(ended)
   const result = yield* change.pipe(
     Effect.provideService(InReceipt, true),
@@ -81,11 +91,11 @@ const changeWithReceipt = Effect.fnUntraced(function*<E, R>(
     Effect.catchAllCause((cause) => Effect.zipRight(table.checkConnection, Effect.fail(new Rollback(cause))))
   )
   yield* inserted.complete(result)
-  return result
+  return { result, isSkipped: false }
 })
 
 /**
- * Runs `change` in a transaction, unless an earlier attempt has committed it. Returns the text that the committed one has
+ * Runs `change` in a transaction, unless an earlier attempt has committed it. Its `result` is the text that the committed one has
  * returned. A whole activity has no `name`. An outage repeats the transaction, because its caller could not tell whether the COMMIT has arrived.
  */
 export const exactlyOnceOn = Effect.fnUntraced(function*<E, R>(

@@ -17,6 +17,7 @@ import { CurrentOrigin, type Origin } from "../../actors/internal/step/Origin.js
 import { readable, rowsOf } from "../../actors/internal/stores/listings.js"
 import type { ActorStoreError } from "../../actors/internal/stores/types.js"
 import type { Type } from "../../actors/internal/types.js"
+import { cancellations } from "../../tasks/internal/cancellations.js"
 import { compensations, hasEnded, keys, type State } from "../../workflows/internal/execution/data.js"
 import { Execution } from "../../workflows/internal/execution/declaration.js"
 import { isSuccess } from "../../workflows/internal/exits.js"
@@ -41,7 +42,8 @@ export interface Running {
   readonly work: Read<Work | undefined>
   /** Tells the parts of one execution apart. */
   readonly part: ReadonlyArray<string | number>
-  readonly isCompensation?: boolean
+  /** Reads in the open transaction whether a cancellation of the work has committed. */
+  readonly isCancelled?: Effect.Effect<boolean, unknown> | undefined
   /** Gives false if the work has ended. A host that was paused may still be running such an attempt. */
   readonly isCurrent: Read<boolean>
 }
@@ -113,7 +115,6 @@ const ofActivity = (scene: Scene): Running => {
     attempt: within ?? run,
     work: Effect.succeed({ kind: "execution", id, incarnation }),
     part: [name, run.history.renewals.get(name) ?? 0, earlierSuccesses(scene)],
-    isCompensation: within === undefined,
     // a later run may have recorded a failure of this activity
     isCurrent: Effect.map(
       fresh(env, executionOf(env, id)),
@@ -130,6 +131,7 @@ const ofJob = (attempt: Attempt): Running => {
     attempt,
     work: Effect.succeed({ kind: "job", key: row.key }),
     part: [],
+    isCancelled: cancellations.get(attempt),
     isCurrent: Effect.map(fresh(env, stored), ([value]) => value !== undefined)
   }
 }

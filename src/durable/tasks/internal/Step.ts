@@ -15,7 +15,17 @@ import type { Draft } from "../../actors/internal/step/Draft.js"
 import { EncodedMessage, encodeMessage } from "../../actors/internal/step/messages.js"
 import { draftOf } from "../../actors/internal/step/self.js"
 import type { Definition, Of, Outcome, Self, Slot, State, Status, Stored, Ticket } from "./declaration.js"
-import { calmShardsOf, doomed, hasRun, isUnderWay, isWithdrawable, type Room, roomFor, wake } from "./memory.js"
+import {
+  awaitingRows,
+  calmShardsOf,
+  doomed,
+  hasRun,
+  isUnderWay,
+  isWithdrawable,
+  type Room,
+  roomFor,
+  wake
+} from "./memory.js"
 import { hasLane, idOf, isSameLane, jobNameOf, type Keys, laneOf, type Numbered } from "./names.js"
 
 /** How many first attempts a shard has as jobs at once. A task stays there for about three commits. */
@@ -103,8 +113,9 @@ export class Step {
       : encodeMessage(epoch, type, new Run({ ...fields, payload }))
     const task = { ...fields, run }
     yield* this.reconcile(task)
-    if (key !== "") yield* this.makeWayFor(task)
-    if (at !== null || after > 0) {
+    const isDelayed = at !== null || after > 0
+    if (key !== "") yield* this.makeWayFor(task, isDelayed)
+    if (isDelayed) {
       const id = idOf(task)
       this.rows.tasks.set(id, { ...task, isDelayed: true })
       this.self.remind(id, at === null ? { after } : { at: new Date(at) }, new this.task.messages.Due({ id }))
@@ -367,8 +378,16 @@ export class Step {
     return true
   }
 
-  /** Removes all that has the keys of a new task, apart from a running attempt. */
-  private *makeWayFor(task: Numbered): Program {
+  /**
+   * Removes all that has the keys of a new task, apart from a running attempt. A delayed task also replaces an attempt that waits
+   * for the SQL inbox. If all tasks did so, a key that is added without pause would never run.
+   */
+  private *makeWayFor(task: Numbered, isDelayed: boolean): Program {
+    const { job } = this.phaseOf(task)
+    if (isDelayed && job !== undefined && awaitingRows.has(job)) {
+      doomed.add(job)
+      yield* this.cancel(task)
+    }
     const slot = yield* this.slotWithKeys(task)
     if (slot === undefined || !this.isRunning(slot)) {
       this.cancelJob(task)

@@ -1,6 +1,6 @@
 /**
- * One attempt of a task. It takes its lane at this host, asks its shard if there is a doubt, and then runs the user's code.
- * It runs as a job, so `durable/actors/internal/jobs/JobRunner.ts` decides whether and when a failed one is retried.
+ * One attempt of a task. It waits for the SQL inbox, takes its lane at this host, asks its shard if there is a doubt, and then
+ * runs the user's code. It runs as a job, so `JobRunner` decides whether and when a failed one is retried.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -9,12 +9,14 @@ import { lifted } from "../../../actor/internal/generators.js"
 import { refusePromise } from "../../../core/internal/promises.js"
 import * as Durations from "../../../edition/time/Durations.js"
 import { call, type Target, targetOf } from "../../actors/internal/calls/calls.js"
+import { inboxOf } from "../../actors/internal/calls/Inbox.js"
 import { Attempt } from "../../actors/internal/jobs/Attempt.js"
 import { Hopeless, Parked } from "../../actors/internal/jobs/attempts.js"
 import type { Job } from "../../actors/internal/jobs/Job.js"
 import { DurableActors } from "../../actors/internal/node.js"
 import { CurrentOrigin } from "../../actors/internal/step/Origin.js"
 import type { JobContext } from "../../actors/internal/types.js"
+import { takeRows } from "./cancellations.js"
 import type { Definition, Of } from "./declaration.js"
 import { begun, calmShardsOf, doomed, hasRun, isUntouched, lockOf, locksAt } from "./memory.js"
 import { hasLane } from "./names.js"
@@ -69,6 +71,12 @@ export const attemptOf = (task: Definition, code: Code) =>
     const node = yield* DurableActors
     const attempt = running instanceof Attempt ? running : undefined
     const job = attempt?.job
+    const inbox = run.key === "" ? undefined : node.env.tasks.mode.outside(inboxOf(node.env))
+    if (attempt !== undefined && inbox !== undefined) {
+      yield* takeRows(task, inbox, targetOf(node, type, id), attempt, run)
+      // after a handover, the rows have gone to a shard whose steps this host does not see
+      if (epoch.status !== "serving") return yield* postponed(Effect.void)
+    }
     if (attempt !== undefined && hasLane(run)) yield* takeLane(task, targetOf(node, type, id), attempt, run)
     if (settings.atMostOnce || (job !== undefined && isInDoubt(job, run))) {
       const isFirst = job !== undefined && isUntouched(job)

@@ -3,18 +3,17 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type { Tagged } from "../../../actor/internal/types.js"
-import { isOpen } from "../../../edition/OpenTransactions.js"
 import { call, type Mode, targetOf } from "../../actors/internal/calls/calls.js"
 import { deliverWaiting } from "../../actors/internal/calls/deliverWaiting.js"
-import { inboxOf } from "../../actors/internal/calls/Inbox.js"
+import { joinOr, mayOnlyRead } from "../../actors/internal/calls/openTransactions.js"
 import { Refused } from "../../actors/internal/errors.js"
 import { contentOf } from "../../actors/internal/keys/digest.js"
 import { DurableActors, type Node } from "../../actors/internal/node.js"
 import { typeOf } from "../../actors/internal/schemas/ActorType.js"
 import { CurrentOrigin, type RunningJob } from "../../actors/internal/step/Origin.js"
-import type { Definition, Of } from "./declaration.js"
+import type { Definition, Of, Status } from "./declaration.js"
 import { hasLane, type Keys, shardOf, shardOfKeys } from "./names.js"
-import { addOf, type AddOptions } from "./options.js"
+import { addOf, type AddOptions, type Address, keysOf } from "./options.js"
 
 /**
  * Only its shard can recognize an addition that a job repeats. So a task without keys is placed by the name of its content from
@@ -38,14 +37,26 @@ export const callInTurn = (node: Node, { type }: Definition, message: Keys & Tag
     return yield* call(shard, message, mode, undefined)
   })
 
+export const cancel = Effect.fnUntraced(function*(task: Definition, address: Address) {
+  const keys = keysOf(task, address)
+  const node = yield* DurableActors
+  const message = new task.messages.Cancel(keys)
+  if (!mayOnlyRead(yield* Effect.context<never>())) return yield* callInTurn(node, task, message, "ask")
+
+  const { _tag } = (yield* callInTurn(node, task, new task.messages.Describe(keys), "ask")) as Status // its Schema has decoded it
+  const row = { type: task.type, id: shardOfKeys(keys), message: Effect.succeed(message) }
+  yield* joinOr(node.env, { ...row, title: `the cancellation of ${task.title}`, explicit: "cancelTask" }, Effect.void)
+  return _tag !== "Unknown" && _tag !== "Succeeded" && _tag !== "Cancelled"
+})
+
 export const add = Effect.fnUntraced(function*(task: Definition, payload: unknown, options: AddOptions) {
   const message = addOf(task, payload, options)
   const node = yield* DurableActors
   const context = yield* Effect.context<never>()
-  const inbox = isOpen(context) ? inboxOf(node.env) : undefined
-  if (inbox !== undefined) {
+  if (mayOnlyRead(context)) {
     const { id } = targetOf(node, task.type, shardOfAdd(task, message))
-    if (yield* inbox.join(node.env, task.type, id, Effect.succeed(message))) return
+    const row = { type: task.type, id, message: Effect.succeed(message), needsKey: true }
+    return yield* joinOr(node.env, { ...row, title: `the addition of ${task.title}`, explicit: "addTask" }, Effect.void)
   }
   if (hasLane(message)) return void (yield* callInTurn(node, task, message, "execute"))
   const origin = Option.getOrUndefined(Context.getOption(context, CurrentOrigin))

@@ -14,6 +14,9 @@ export const doomed = new WeakSet<Job>()
 /** The jobs for which this host has called the code of the task. */
 export const begun = new WeakSet<Job>()
 
+/** The jobs whose attempts wait for the rows of the SQL inbox, and so have not called that code yet. */
+export const awaitingRows = new WeakSet<Job>()
+
 /** True if an earlier attempt has failed, or was interrupted at this host, as by the quarantine. */
 export const hasRun = (job: Job): boolean => job.lastError !== undefined || begun.has(job)
 

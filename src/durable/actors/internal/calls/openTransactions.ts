@@ -1,22 +1,97 @@
-/** A call takes effect at once, also inside a SQL transaction of the application. Released programs do that, so it only warns. */
-import type * as Context from "effect/Context"
+/**
+ * The rules for calls inside a SQL transaction of the application, whose rollback must leave no effect. A call without an answer
+ * becomes a row of the SQL inbox. A call with an answer may only read, and so may the calls that its handler makes.
+ */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import type { Tagged } from "../../../../actor/internal/types.js"
 import { isOpen } from "../../../../edition/OpenTransactions.js"
 import type { Environment } from "../partition/Environment.js"
-import { cached } from "../schemas/manifests.js"
-import { inboxOf } from "./Inbox.js"
+import * as records from "../rows/records.js"
+import { CurrentOrigin, StartedIn } from "../step/Origin.js"
+import type { Type } from "../types.js"
+import { inboxOf, InReceipt } from "./Inbox.js"
 
-/** The names of the types that each node has warned of. */
-const warned = new WeakMap<Environment, Set<string>>()
+/** True inside a SQL transaction, and in the handler of a call that comes from one. */
+export const mayOnlyRead = (context: Context.Context<never>): boolean =>
+  isOpen(context) || Option.exists(Context.getOption(context, StartedIn), (step) => step.isReadOnly)
 
-export const warnInTransaction = (env: Environment, context: Context.Context<never>, type: string): void => {
-  if (!isOpen(context)) return
-  const types = cached(warned, env, () => new Set())
-  if (types.has(type)) return
-  types.add(type)
-  const missing = inboxOf(env) === undefined ? "Add SqlInbox.actor() to the node. " : ""
-  env.tasks.log(
-    `${type} is called inside an open SQL transaction, which the call does not join. A rollback will not undo it, and it ` +
-      `can deadlock the pool of connections. ${missing}Use SqlInbox.send, SqlInbox.start or SqlInbox.signal, ` +
-      "and make any other call outside of the transaction"
+const refusal = (what: string, remedy: string): Error =>
+  new Error(`${what} is refused inside a SQL transaction, because a rollback would not undo it. ${remedy}`)
+
+const moveOut = "Move the call out of the transaction"
+
+/** The error of a call that would change something, and that no row of the inbox can replace. */
+export const refusedWrite = (what: string): Error =>
+  refusal(what, `${moveOut}, or use SqlInbox.send, which takes effect with the commit`)
+
+export interface Joining {
+  readonly type: Type<never>
+  readonly id: string
+  readonly message: Effect.Effect<Tagged>
+  /** Names the call in a refusal. */
+  readonly title: string
+  /** The function of `SqlInbox` that adds the same row. */
+  readonly explicit: string
+  /** True if a repetition would take effect again, unless the call has a key. */
+  readonly needsKey?: boolean
+}
+
+/** Runs `direct` outside of a transaction. Inside one it adds the message to the inbox, or dies with the remedy. */
+export const joinOr = <A, E>(
+  env: Environment,
+  { explicit, id, message, needsKey = false, title, type }: Joining,
+  direct: Effect.Effect<A, E>
+): Effect.Effect<A | void, E> =>
+  Effect.flatMap(Effect.context<never>(), (context): Effect.Effect<A | void, E> => {
+    if (!mayOnlyRead(context)) return direct
+    const refuse = (remedy: string) => Effect.die(refusal(title, remedy))
+    if (!isOpen(context)) return refuse(`${moveOut} from which this handler is called`)
+
+    // a row has no idempotency key, so only a receipt keeps a retried job or step from adding it again
+    const hasAutomaticKeys = Option.exists(Context.getOption(context, CurrentOrigin), (origin) => !origin.isEnded)
+    if (needsKey && hasAutomaticKeys && Option.isNone(Context.getOption(context, InReceipt))) {
+      return refuse(
+        `This code may be retried, so make the transaction with SqlInbox.once, or use SqlInbox.${explicit}, which ` +
+          "takes effect with each commit"
+      )
+    }
+
+    const inbox = inboxOf(env)
+    if (inbox === undefined) return refuse(`${moveOut}, or add SqlInbox.actor() to the node, so that the call joins it`)
+    return Effect.flatMap(
+      inbox.join(env, type, id, message),
+      (isJoined) => isJoined ? Effect.void : refuse(`${moveOut}, or open that with the SqlClient of the node`)
+    )
+  })
+
+/** Adds a tell to the open transaction. A row could not keep the promise of a `key`. */
+export const joinTell = (
+  env: Environment,
+  type: Type<never>,
+  id: string,
+  message: Tagged,
+  key: string | undefined
+): Effect.Effect<void> => {
+  const title = `the tell of ${message._tag} to ${type.name}`
+  if (key !== undefined) return Effect.die(refusedWrite(`${title}, which has a key,`))
+  return joinOr(
+    env,
+    { type, id, message: Effect.succeed(message), title, explicit: "send", needsKey: true },
+    Effect.void
   )
+}
+
+const readingActions: ReadonlyArray<records.BodyOf<"Operate">["action"]> = ["report", "describe", "deliver"]
+
+/** Throws if a request is a transaction of actors or a change by an operator, and the running fiber may only read. */
+export const checkRequest = (context: Context.Context<never>, request: Uint8Array): void => {
+  if (!mayOnlyRead(context)) return
+  const body = records.body.decode(request)
+  if (body._tag === "Begin") throw refusal("a transaction of actors", moveOut)
+  const isChange = body._tag === "Operate"
+    ? !readingActions.includes(body.action)
+    : body._tag === "Remove" || body._tag === "Discard"
+  if (isChange) throw refusal("a change by an operator", moveOut)
 }

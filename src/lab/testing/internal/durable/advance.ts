@@ -2,6 +2,7 @@
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
+import { isDelivering } from "../../../../durable/actors/internal/calls/deliverWaiting.js"
 import { DurableActors, type Node } from "../../../../durable/actors/internal/node.js"
 import { onTestClock } from "../../../../durable/actors/internal/runtime/Mode.js"
 import { CurrentOrigin } from "../../../../durable/actors/internal/step/Origin.js"
@@ -18,7 +19,7 @@ export const millisToAdvance = (duration: Duration.DurationInput): Effect.Effect
     : Effect.die(new RangeError("`advance` needs a finite duration that is not negative"))
 
 /** Waits until nothing is left to do at this time. Returns the time until the next reminder. */
-const idle = Effect.fnUntraced(function*({ env: { tasks }, hosting }: Node, work: RealWork) {
+const idle = Effect.fnUntraced(function*({ env, env: { tasks }, hosting }: Node, work: RealWork) {
   const began = performance.now()
   let [quiet, turns, rest] = [0, 0, 0]
   while (quiet < quietTurns) {
@@ -26,7 +27,7 @@ const idle = Effect.fnUntraced(function*({ env: { tasks }, hosting }: Node, work
     rest = hosting.named.reminders.tick() // by itself the node would look only at its next tick
     yield* nextTurn
     const hasWorked = rest <= 0 || tasks.turns + work.count !== before
-    quiet = hasWorked || work.isPending ? 0 : quiet + 1
+    quiet = hasWorked || work.isPending || isDelivering(env) ? 0 : quiet + 1
     if (quiet === 0 && !hasWorked) yield* pause(1)
     if (quiet === 0 && ++turns > grantedTurns && performance.now() - began > patienceMillis) {
       const what = hasWorked ? "the actors are still busy" : "a promise or a callback has not ended"
