@@ -9,7 +9,7 @@ import type { Tasks } from "../runtime/Tasks.js"
 import type { Settings } from "../settings.js"
 import { writesOf } from "../stores/arguments.js"
 import type { ActorStoreService } from "../stores/types.js"
-import type { Manifests } from "./CronHosts.js"
+import type { Declarations } from "./CronHosts.js"
 import type { Lineage } from "./Lineage.js"
 import { Load } from "./Load.js"
 import { Losses } from "./Losses.js"
@@ -29,7 +29,7 @@ export interface Dependencies {
   readonly capacity: Capacity
   readonly lineage: Lineage
   readonly membership: Membership
-  readonly releases: Manifests & Releases
+  readonly releases: Declarations & Releases
   readonly timelines: Timelines
   readonly settings: Settings
   readonly shutdown: Shutdown

@@ -1,24 +1,8 @@
 /** Recognizes the actors of `DurableActor.cron` by their stored names, which also works at a host that lacks their type. */
 import { shellWord } from "../../../../cluster/input/shellWord.js"
-import type { Manifest, ReminderRow } from "../rows/records.js"
-import { actorKey, partitionOf } from "../rows/rowKeys.js"
-import { partOf } from "../schemas/manifests.js"
+import { cronId, dueTagOf } from "../hosts/CronHosts.js"
+import type { ReminderRow } from "../rows/records.js"
 import type { Subject } from "../step/Subject.js"
-
-/** The id of the only actor of a task. */
-export const cronId = "cron"
-
-export const dueTagOf = (task: string): string => `${task}.Due`
-
-export const waitingTagOf = (task: string): string => `${task}.Waiting`
-
-/** Returns the partitions of the cron tasks among the types of a release. */
-export const cronPartitionsOf = (manifests: ReadonlyArray<Manifest>, partitions: number): ReadonlyArray<number> =>
-  manifests
-    .filter(({ parts, type }) =>
-      [dueTagOf(type), waitingTagOf(type)].every((tag) => parts.some(([name]) => name === partOf("message", tag)))
-    )
-    .map(({ type }) => partitionOf(actorKey(type, cronId), partitions))
 
 export const isCronTask = ({ id, type }: Pick<Subject, "id" | "type">): boolean =>
   id === cronId && type.has("message", dueTagOf(type.name))
