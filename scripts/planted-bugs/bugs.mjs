@@ -1187,7 +1187,7 @@ export const bugs = [
   {
     name: "cron-replaces-a-running-attempt",
     file: "src/durable/actors/internal/cronTask.ts",
-    at: "if («earlier !== undefined && !awaitsRetry(earlier)»)",
+    at: "if («earlier !== undefined»)",
     bug: "false",
     scenario: "tasks",
     law: "runs of a cron task do not overlap"

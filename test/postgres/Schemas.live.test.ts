@@ -57,10 +57,10 @@ describe.skipIf(binaries() === undefined)("schemas in PostgreSQL", { concurrent:
       Effect.provide(Layer.provide(DurableActors.layer([Counter]), storeOf(as(user), schema))),
       quiet
     )
-  /** Both views must agree, also in a renamed or copied schema. */
+  /** The table and its view must agree, also in a renamed or copied schema. */
   const statesOf = (schema: string) =>
     query(
-      `SELECT state FROM ${identifier(schema)}.actor_states JOIN ${identifier(schema)}.actor_states_exact USING (state)`
+      `SELECT state FROM ${identifier(schema)}.json_states JOIN ${identifier(schema)}.actor_states_exact USING (state)`
     )
   const identityOf = (schema: string) =>
     Layer.build(storeOf(as("owner"), schema)).pipe(

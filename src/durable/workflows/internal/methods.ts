@@ -21,7 +21,7 @@ import {
   suspended,
   WorkflowInstance
 } from "../../../edition/Workflows.js"
-import { inboxOf } from "../../actors/internal/calls/Inbox.js"
+import { joinOr, mayOnlyRead, refusedWrite } from "../../actors/internal/calls/openTransactions.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
 import { RunningWork } from "../../actors/internal/runtime/Shutdown.js"
 import { CurrentOrigin } from "../../actors/internal/step/Origin.js"
@@ -129,16 +129,14 @@ const follow = Effect.fnUntraced(function*(engine: Engine, actorId: string, firs
   return summary
 })
 
-/** Adds a start to the SQL transaction of the running fiber, if it has one and the node has the inbox. Otherwise it runs `direct`. */
+/** Sends an execution a message that needs no answer. Inside a SQL transaction it joins that, and otherwise it runs `direct`. */
 const inTransactionOr = <A>(
-  { ground }: Engine,
   env: Environment,
-  { actorId, message }: ReturnType<typeof startOf>,
+  explicit: "interrupt" | "signal" | "start",
+  { actorId, message }: { readonly actorId: string; readonly message: Effect.Effect<Tagged> },
   direct: Effect.Effect<A>
-): Effect.Effect<A | void> => {
-  const joined = ground.mode.outside(inboxOf(env))?.join(env, Execution, actorId, message)
-  return joined === undefined ? direct : Effect.flatMap(joined, (isJoined) => isJoined ? Effect.void : direct)
-}
+): Effect.Effect<A | void> =>
+  joinOr(env, { type: Execution, id: actorId, message, title: `the ${explicit} of ${actorId}`, explicit }, direct)
 
 const execute =
   (engine: Engine): Methods["execute"] => (workflow, { detached, discard, executionId, isPatient, payload }) =>
@@ -156,10 +154,15 @@ const execute =
             isDetached: detached === true
           }
           const child = Effect.suspend(() => operations.child(scene, instance, given))
-          return discard && scene.within !== undefined ? inTransactionOr(engine, env, start, child) : child
+          if (scene.within === undefined) return child
+          if (discard) return inTransactionOr(env, "start", start, child)
+          return Effect.flatMap(
+            Effect.context<never>(),
+            (context) => mayOnlyRead(context) ? Effect.die(refusedWrite(`the start of ${actorId}`)) : child
+          )
         }
         const started = Effect.flatMap(message, (request) => ask(engine, actorId, request))
-        if (discard) return inTransactionOr(engine, env, start, Effect.asVoid(started))
+        if (discard) return inTransactionOr(env, "start", start, Effect.asVoid(started))
         return started.pipe(
           Effect.flatMap((first) => follow(engine, actorId, first, !isPatient)),
           Effect.flatMap((last) => resultOf(workflow, last))
@@ -174,9 +177,13 @@ const deferredDone = (engine: Engine, options: Parameters<Methods["deferredDone"
       const { actorId, message } = signalOf(options, deferred, maxValueBytesOf(env), detail)
       const own = scene?.run.setup.actorId === actorId ? scene : undefined
       if (own !== undefined && !operations.isResult(own.run, exit)) return Effect.void
-      if (own !== undefined) return Effect.flatMap(message, (signal) => operations.complete(own, name, signal.exit))
-      const sent = Effect.flatMap(message, (signal) => ask(engine, actorId, signal))
-      return Effect.flatMap(sent, (refusal) => refusal === null ? Effect.void : refusedSignal(actorId, name, refusal))
+      const direct = Effect.flatMap(message, (signal) => {
+        if (own !== undefined) return operations.complete(own, name, signal.exit)
+        const sent = ask(engine, actorId, signal)
+        return Effect.flatMap(sent, (refusal) => refusal === null ? Effect.void : refusedSignal(actorId, name, refusal))
+      })
+      const isOwnBody = own !== undefined && own.within === undefined
+      return isOwnBody ? direct : inTransactionOr(env, "signal", { actorId, message }, direct)
     }))
 
 export const workflowEngineOf = (engine: Engine): WorkflowEngine => {
@@ -202,7 +209,11 @@ export const workflowEngineOf = (engine: Engine): WorkflowEngine => {
         const history = scene?.run.history
         // Effect interrupts the children of an interrupted body, also those that a compensation starts. The actor has done it
         const isLinked = history?.ending?.isInterrupted === true && history.started.get(keys.child(actorId)) === true
-        return isLinked && !isUnsafe ? Effect.void : Effect.asVoid(ask(engine, actorId, new Interrupt({ isUnsafe })))
+        if (isLinked && !isUnsafe) return Effect.void
+        const request = new Interrupt({ isUnsafe })
+        const row = { actorId, message: Effect.succeed(request) }
+        const direct = Effect.asVoid(ask(engine, actorId, request))
+        return Effect.flatMap(engine.ground.node, ({ env }) => inTransactionOr(env, "interrupt", row, direct))
       }),
     resume: (workflow, id) => Effect.asVoid(askOf(workflow, id, new Resume({ force: false }))),
     activityExecute: (given, attempt) =>

@@ -1,6 +1,6 @@
 /** The inbox's table of messages in memory. A row gets its `seq` when it is inserted, and becomes visible with its commit. */
 import type { SqlError } from "@effect/sql/SqlError"
-import type * as Effect from "effect/Effect"
+import * as Effect from "effect/Effect"
 import type { Range, Selection, Table, Taken } from "../../../../src/durable/inbox/internal/Table.js"
 
 /** Runs a function as one statement at the database. It decides about delays and failures. */
@@ -72,6 +72,7 @@ export class Messages {
   tableOn(statement: Statement): Table {
     return {
       owner: statement(() => this.owner),
+      identity: Effect.succeed({ number: 1, comment: null }),
       claim: (token) => statement(() => void (this.owner ??= token)),
       backlog: statement(() => ({ rows: this.waiting.length, seconds: 0 })),
       oldest: (limit, _, only) =>

@@ -4,6 +4,7 @@ import { constVoid } from "effect/Function"
 import { onInterruption } from "../../../../actor/internal/actorFiber.js"
 import { type AnyFiber, type Asker, askerOf, awaitAnswer, withStatus } from "../../../../actor/internal/fiber.js"
 import { safe } from "../../../../core/internal/safeText.js"
+import * as Fibers from "../../../../edition/Fibers.js"
 import { isImporter, obstacleOf } from "../../../../protocols/durable-actors/Imports.js"
 import { nextSequence } from "../../../../protocols/durable-actors/Lanes.js"
 import type { Answer, Call } from "../../../../protocols/durable-actors/Types.js"
@@ -17,6 +18,7 @@ import { fullDetail } from "../runtime/Capacity.js"
 import { Histogram } from "../runtime/Histogram.js"
 import { noteFailedCall } from "../step/journal.js"
 import type { Blocked } from "../step/Origin.js"
+import { checkRequest } from "./openTransactions.js"
 import { mayHideExecution } from "./receipts.js"
 
 type Result = Effect.Effect<records.Outcome, Refused | OutcomeUnknown>
@@ -104,6 +106,7 @@ export class Caller {
   /** Like `call`, but no model check can hold it back. */
   send(outgoing: OutgoingCall): Result {
     return withStatus((fiber: AnyFiber, status?: Parameters<typeof askerOf>[1]) => {
+      checkRequest(Fibers.contextOf(fiber), outgoing.body)
       const asker = askerOf(fiber, status)
       return awaitAnswer(fiber, asker, (resume) => this.begin(outgoing, asker, resume)) as Result // `begin` resumes it with one
     })

@@ -38,7 +38,7 @@ export interface Inbox {
   /** Does the work of `deliverWaiting` at the host of the relay. */
   readonly deliver: (epoch: Epoch, request: DeliveryRequest) => Effect.Effect<void, string>
   /** Reads in the transaction of the running fiber. Returns undefined if that has none on the client of the inbox. */
-  readonly peek: (env: Environment, type: string, id: string) => Effect.Effect<Peeked | undefined>
+  readonly peek: (env: Environment, type: string, id: string, only?: Value) => Effect.Effect<Peeked | undefined>
   /** Adds a message to the transaction of the running fiber. Returns false if that has none on the client of the inbox. */
   readonly join: (
     env: Environment,

@@ -21,7 +21,7 @@ import { maxNameLength } from "../settings.js"
 import { CurrentOrigin } from "../step/Origin.js"
 import type { Type } from "../types.js"
 import type { OutgoingCall } from "./Caller.js"
-import { warnInTransaction } from "./openTransactions.js"
+import { joinTell, mayOnlyRead } from "./openTransactions.js"
 
 /** An actor, as a node reaches it. */
 export interface Target {
@@ -193,7 +193,6 @@ export const call = (
     if (oversize !== undefined) return oversize
     const timeout = options?.timeout === undefined ? settings.timeout : Duration.toMillis(options.timeout)
     const context = Fibers.contextOf(fiber)
-    warnInTransaction(target.node.env, context, type.name)
     const current = Option.getOrUndefined(Context.getOption(context, CurrentOrigin))
     if (current?.isCutOff === true) return Effect.fail(cutOff())
     const origin = current?.isEnded === false ? current : undefined
@@ -203,6 +202,7 @@ export const call = (
           "part of the transaction, or use self.send"
       )
     }
+    if (mode === "tell" && mayOnlyRead(context)) return joinTell(target.node.env, type, id, request, given)
     if (origin?.job?.around !== undefined && !isWrapped) {
       const once = call(target, request, mode, options, outsideOrigin, true)
       return origin.job.around(once, [type], options?.timeout !== undefined)
@@ -239,7 +239,8 @@ export const call = (
       trace,
       origin: isOwn ? undefined : outsideOrigin ?? origin?.ofCalls,
       caller,
-      isView: mode === "view" || undefined
+      isView: mode === "view" || undefined,
+      isReadOnly: mayOnlyRead(context) || undefined
     })
     const blocked = current?.blockedBy(fiber, isAsk)
     const result = (outcome: records.Outcome) => resultOf(target, tag, mode, outcome)

@@ -12,7 +12,7 @@ import * as records from "../rows/records.js"
 import { actorKey, partitionOf } from "../rows/rowKeys.js"
 import { nameOf } from "../runtime/Waits.js"
 import type { Caller } from "./Caller.js"
-import { inboxOf, relayId, relayType } from "./Inbox.js"
+import { inboxOf, type Peeked, relayId, relayType } from "./Inbox.js"
 
 /** A node knows the types of the hosts. It reads the store only while it knows no owner of the partition, or not its release. */
 const mayHaveInbox = (env: Environment, partition: number, timeout: number) => {
@@ -35,7 +35,7 @@ export const briefMillis = 1_000
 const inTransactionMillis = 3_000
 
 const poolAdvice = "The call is inside a SQL transaction, and the relay needs another connection of that pool. " +
-  "Call outside of the transaction, raise maxConnections, or interrupt with SqlInbox.interrupt"
+  "Call outside of the transaction, or raise maxConnections"
 
 /** Whether a delivery has failed inside a transaction, which a repetition would keep open. */
 export const holdsConnection = (error: unknown): boolean =>
@@ -50,6 +50,8 @@ export interface DeliveryOptions {
   /** A message that the relay sends in the same step as the rows, if it takes any. The caller must still send it afterwards. */
   readonly followUp?: records.Value | undefined
   readonly timeout?: number
+  /** What the caller has just seen in its transaction of the rows that matter to it. */
+  readonly peeked?: Peeked | undefined
 }
 
 /**
@@ -60,7 +62,7 @@ export const deliverWaiting = (
   { caller, env }: { readonly caller: Caller; readonly env: Environment },
   type: string,
   id: string,
-  { followUp, timeout = env.settings.timeout }: DeliveryOptions = {}
+  { followUp, peeked, timeout = env.settings.timeout }: DeliveryOptions = {}
 ): Effect.Effect<boolean, OperationRefused> =>
   Effect.gen(function*() {
     const partition = partitionOf(actorKey(relayType, relayId), env.store.partitions)
@@ -80,7 +82,7 @@ export const deliverWaiting = (
       return outcome._tag === "Conflict" ? yield* Effect.fail(outcome.detail) : outcome._tag === "Done"
     })
 
-    switch (yield* inboxOf(env)?.peek(env, type, id) ?? Effect.succeed(undefined)) {
+    switch (peeked ?? (yield* inboxOf(env)?.peek(env, type, id) ?? Effect.succeed(undefined))) {
       case undefined:
         return yield* request("", timeout)
       case "none":
@@ -102,6 +104,12 @@ export const deliverWaiting = (
 /** The host gives up a little before its caller, who then learns the reason. */
 const patienceShare = 0.9
 
+/** The number of deliveries under way at each host. */
+const deliveries = new WeakMap<Environment, number>()
+
+/** True while a host reads the inbox for a delivery. A test must not move its clock meanwhile. */
+export const isDelivering = (env: Environment): boolean => (deliveries.get(env) ?? 0) > 0
+
 /** The other side of `deliverWaiting`, at the owner of the relay's partition. */
 export const answerDelivery = (
   epoch: Epoch,
@@ -116,7 +124,8 @@ export const answerDelivery = (
     onFailure: (text) => text,
     onSuccess: () => undefined
   })
-  epoch.run(obstacle, (exit) => {
+  const count = (step: number) => Effect.sync(() => deliveries.set(epoch.env, (deliveries.get(epoch.env) ?? 0) + step))
+  epoch.run(Effect.acquireUseRelease(count(1), () => obstacle, () => count(-1)), (exit) => {
     // after a handover, the caller turns to the next owner
     if (epoch.status !== "serving") return
     const problem = exit._tag === "Failure" ? briefOf(exit.cause) : exit.value

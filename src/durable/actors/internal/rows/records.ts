@@ -77,7 +77,9 @@ const LaterBody = Union(
     key: UndefinedOr(Key),
     trace: UndefinedOr(Trace),
     caller: optional(Text),
-    isView: optional(Flag)
+    isView: optional(Flag),
+    /** The caller is inside a SQL transaction, so the step must change nothing. */
+    isReadOnly: optional(Flag)
   }),
   /** Like `Poll`. It waits only while the actor has this revision, and gets `Changes`. */
   TaggedStruct("Watch", { ...actor, after: UndefinedOr(Num), revision: UndefinedOr(Revision) }),
@@ -127,8 +129,8 @@ export type Body =
   | typeof TransactionBody.Type
   | typeof CoordinatorBody.Type
 export type BodyOf<Tag> = Extract<Body, { readonly _tag: Tag }>
-const isLaterCall = ({ caller, isView, key }: BodyOf<"Message">): boolean =>
-  (caller ?? isView ?? key?.stable ?? key?.minLifetime) !== undefined
+const isLaterCall = ({ caller, isReadOnly, isView, key }: BodyOf<"Message">): boolean =>
+  (caller ?? isReadOnly ?? isView ?? key?.stable ?? key?.minLifetime) !== undefined
 const layoutOfBody = (one: Body): number => {
   switch (one._tag) {
     case "Message":

@@ -12,7 +12,7 @@ import type { Tasks } from "../runtime/Tasks.js"
 import type { ActorStoreError } from "../stores/types.js"
 import type { ActorType } from "./ActorType.js"
 import type { Formats } from "./Formats.js"
-import { canRead, type Chain, type Kind, nameOf } from "./manifests.js"
+import { canRead, type Chain, type Kind, nameOf, partOf } from "./manifests.js"
 import type { Variant } from "./roles.js"
 
 /** The types of a release by name. */
@@ -133,6 +133,16 @@ export class Releases {
     const release = this.known.get(name)
     if (release !== undefined) return [...release.keys()]
     return this.missing.has(name) ? [] : undefined
+  }
+
+  /** Returns the names of the types of a release that have these messages, and undefined while the release is not known. */
+  typesWith(name: string, tagsOf: (type: string) => ReadonlyArray<string>): ReadonlyArray<string> | undefined {
+    const types: Iterable<{ readonly chain: Chain }> | undefined = name === this.name
+      ? Array.from(this.env.types.values(), ({ type }) => type)
+      : this.known.get(name)?.values()
+    return types && Array.from(types, ({ chain }) => chain[0]!)
+      .filter(({ parts, type }) => tagsOf(type).every((tag) => parts.some(([part]) => part === partOf("message", tag))))
+      .map(({ type }) => type)
   }
 
   /** A release that is not known may be anything. */

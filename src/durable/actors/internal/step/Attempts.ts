@@ -212,7 +212,15 @@ export class Attempts {
     const outcome = isReply && isWanted && type.has("success", tag)
       ? records.outcome.encode({ _tag: "Success", value: type.write("success", tag, returned.value) })
       : done()
-    draft.change = state.changeTo(isReply ? returned.next : returned, draft)
+    const next = isReply ? returned.next : returned
+    const isReadOnly = call?.body.isReadOnly === true
+    if (isReadOnly && (draft.hasEffects || !state.equals(next))) {
+      throw new Error(
+        `the change of ${tag} is refused inside a SQL transaction, because a rollback would not undo it. Move the call out ` +
+          "of the transaction, or use SqlInbox.send, which takes effect with the commit"
+      )
+    }
+    draft.change = isReadOnly ? state.fixed(row.state) : state.changeTo(next, draft)
     return outcome
   }
 

@@ -85,6 +85,7 @@ export interface RunningStep {
   readonly ticket: number
   readonly input: {
     readonly source: string
+    readonly call?: { readonly body: { readonly isReadOnly?: boolean | undefined } } | undefined
     readonly transactionTimeout?: number
     readonly storedAs?: { readonly dueAt: number }
     work?(partition: number): Work | undefined
@@ -193,6 +194,11 @@ export class Origin {
   /** True if its step handles a send, whose answer nobody gets. */
   get isOfSend(): boolean {
     return this.step?.input.source === "send"
+  }
+
+  /** True while its step handles a call from inside a SQL transaction. */
+  get isReadOnly(): boolean {
+    return !this.isEnded && this.step?.input.call?.body.isReadOnly === true
   }
 
   get isInTransaction(): boolean {

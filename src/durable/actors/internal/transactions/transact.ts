@@ -20,7 +20,6 @@ import {
   type Target,
   tooLarge
 } from "../calls/calls.js"
-import { warnInTransaction } from "../calls/openTransactions.js"
 import { Refused, StepFailed } from "../errors.js"
 import { digestOf, isSameMessage } from "../keys/digest.js"
 import type { Node } from "../node.js"
@@ -172,7 +171,6 @@ export const transact = (
     const { caller, key: name } = options ?? {}
     const listed = encodeParts(env, given, { caller, origin: origin?.ofCalls, trace: span && Spans.toTrace(span) })
     const parts = sorted(listed)
-    warnInTransaction(env, Fibers.contextOf(fiber), "a transaction of actors")
     const flaw = flawOf(parts.map(({ part }) => part))
     const oversize = flaw === undefined ? oversizeOf(options) : Effect.fail(new Refused(flaw))
     if (oversize !== undefined || parts.length === 0) return oversize ?? Effect.succeed([])

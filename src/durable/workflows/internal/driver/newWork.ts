@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import { describeKey, entryOf } from "../execution/data.js"
 import type { Question } from "../run/Questions.js"
 import { beforeStart, forArrivals, forRequests } from "./decisions.js"
+import { takeRowsBefore } from "./inbox.js"
 import type { Move, Moves } from "./Moves.js"
 
 /** Returns undefined if there is no new work. */
@@ -41,7 +42,8 @@ export const beginWork = (moves: Moves): Move | undefined => {
   if (choice === "block") return block()
   if (choice === "none") return undefined
   const chosen = choice === "recorded" ? recorded : starts.fitting(requests.slice(0, run.room), run.roomInBytes)
-  return start(moves, chosen, arrived.length > 0 || hasDueSleep)
+  const hasNewTurns = arrived.length > 0 || hasDueSleep
+  return (hasNewTurns ? undefined : takeRowsBefore(moves, chosen)) ?? start(moves, chosen, hasNewTurns)
 }
 
 /** Stores the starts of this work, or lets it begin if they are stored. */

@@ -54,12 +54,7 @@ const encodedOf = (run: Run, activity: AnyActivity, fiber: AnyFiber): Effect.Eff
   }
   if (!wantsTransaction(activity)) return activity.executeEncoded
   const { link, origin: { epoch: { env } } } = run.setup
-  const inbox = inboxOf(env)
-  if (inbox === undefined) {
-    const text = `the activity ${activity.name} runs without a transaction, although it has WithTransaction`
-    env.tasks.warn("WithTransaction", `${text}. Add SqlInbox.actor() to the node`)
-    return activity.executeEncoded
-  }
+  const inbox = inboxOf(env)! // without one, `activity` has blocked the execution
   const text = Effect.map(activity.executeEncoded, (value) => textOfExit(Exit.succeed(value), link.line.maxValueBytes))
   return Effect.flatMap(inbox.transact(env, text), (stored) => exitOf(stored))
 }
@@ -183,6 +178,11 @@ export const activity = (
   const occurrence = run.starts.nextOccurrence(key, turn)
   const obtain: Effect.Effect<Result> = Effect.flatMap(run.ask(key, "activity", turn, within, occurrence), (result) => {
     if (result !== undefined) return Effect.succeed(result)
+    if (wantsTransaction(given) && inboxOf(run.setup.origin.epoch.env) === undefined) {
+      const cause =
+        `the activity ${name} has WithTransaction, which needs the SQL inbox. Add SqlInbox.actor() to the node`
+      return run.halt({ _tag: "Block", cause })
+    }
     return Effect.flatMap(
       Effect.flatMap(isInterruptible, (mayBeCut) => perform(scene, given, attempt, turn, mayBeCut)),
       (stop) => {
