@@ -4,6 +4,7 @@ import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
 import { hasProperty } from "effect/Predicate"
 import { isOpenOn } from "../../../edition/OpenTransactions.js"
+import { durableCommit } from "../../../postgres/sql.js"
 import { codeOf } from "../../../postgres/sql.js"
 import { cached } from "../../actors/internal/schemas/manifests.js"
 import { PoolShare } from "./PoolShare.js"
@@ -80,7 +81,7 @@ const abortedTransaction = "25P02"
  */
 const complete = Effect.fnUntraced(function*(sql: SqlClient, key: string, role: string, result: string) {
   // this fails in an aborted transaction, so it is also needed without a result
-  const [row] = yield* query<[string]>(sql, "SELECT current_setting('role')")
+  const [row] = yield* query<[string, string]>(sql, `SELECT current_setting('role'), ${durableCommit}`)
   if (result === "") return
   const [roleOfChange] = row!
   if (roleOfChange !== role) yield* query(sql, setRole, [role])

@@ -1,14 +1,16 @@
 /**
- * Decides which store may take the rows of an inbox. The table `owner` has the claim of that store.
+ * Binds one store and one inbox to each other. The table `owner` has the claim of the store, and a note of the store has the
+ * identity of that table. A restored or copied store begins without that note.
  *
  * A restored or copied store has the token of its source. So a claim also says when the store was last copied, and where the
  * inbox and the store were. A copy takes over only an inbox that was copied too, or whose owner it has replaced.
  */
 import * as Effect from "effect/Effect"
-import { copiedAt } from "../../actors/internal/stores/lineage.js"
+import type { View } from "../../../protocols/durable-actors/Rows.js"
+import { copiedAt, note, noteIn } from "../../actors/internal/stores/lineage.js"
 import type { ActorStoreService } from "../../actors/internal/stores/types.js"
 import { schemaName, schemaVariable, spelled } from "./schema.js"
-import type { Table } from "./Table.js"
+import type { Identity, Table } from "./Table.js"
 
 /** A claim of 0.8.0 or earlier has only the token. An empty part is unknown. */
 interface Claim {
@@ -62,5 +64,48 @@ export const standingOf = Effect.fnUntraced(function*(store: ActorStoreService, 
     const refusal = found === undefined ? undefined : refusalOf(claimIn(found), own)
     return refusal && new Error(refusal(schema))
   }
-  return { claim: textOf(own), errorAt }
+  return { claim: textOf(own), errorAt, view }
+})
+
+const noteKey = (view: View<Uint8Array>): string => `#inbox/${copiedAt(view)}`
+
+/** Returns the identity of the inbox that a store has, or 0 if it has claimed none. */
+export const recordedIn = (view: View<Uint8Array>): number => noteIn(view, noteKey(view))
+
+export const ownStore = "A preview or a test needs a store of its own: set SYNOD_POSTGRES_SCHEMA or SYNOD_DATA"
+
+/**
+ * Fails if the store has recorded another inbox. A new database can repeat an identity, but it has no owner.
+ * The comment that allows a move names both inboxes, so it is void in a dump.
+ */
+export const checkIdentity = Effect.fnUntraced(function*(recorded: number, own: Identity, owner: string | undefined) {
+  const move = `inbox ${own.number} replaces ${recorded}`
+  if (recorded === 0 || own.comment === move || (own.number === recorded && owner !== undefined)) return
+  const schema = spelled(yield* schemaName)
+  const error = new Error(
+    `the store of this host has another SQL inbox than that in the schema ${schema} of its SqlClient, so this host would ` +
+      `do the work of another database. ${ownStore}. If you have moved the inbox on purpose, stop the hosts of the ` +
+      `former one, and run COMMENT ON TABLE ${schema}.owner IS '${move}'`
+  )
+  return yield* Effect.fail(error)
+})
+
+/**
+ * Claims a table, and records it in the store. Fails if the table belongs to another cluster, whose rows this one would take, and
+ * whose receipts it would delete. A script that has the application's URL and none of Synod's settings is such a cluster.
+ */
+export const claim = Effect.fnUntraced(function*(store: ActorStoreService, table: Table, token: string) {
+  const standing = yield* standingOf(store, table, token)
+  const recorded = recordedIn(standing.view)
+  const identity = yield* table.identity
+  let found = yield* table.owner
+  yield* checkIdentity(recorded, identity, found)
+
+  if (found !== standing.claim && standing.errorAt(found) === undefined) {
+    yield* table.claim(standing.claim, found)
+    found = yield* table.owner
+  }
+  const error = standing.errorAt(found)
+  if (error !== undefined) return yield* Effect.fail(error)
+  if (recorded !== identity.number) yield* store.coordinate([note(noteKey(standing.view), identity.number)], [])
 })

@@ -11,7 +11,7 @@ import type { Node } from "../../actors/internal/node.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
 import { cached } from "../../actors/internal/schemas/manifests.js"
 import { Frontier } from "./Frontier.js"
-import { standingOf } from "./ownership.js"
+import { claim, standingOf } from "./ownership.js"
 import { Identify, Relay, relayId, Take } from "./relay.js"
 import type { Table, Taken } from "./Table.js"
 
@@ -36,19 +36,12 @@ const idleMillis = 500
 /** An empty table is read in full this often, in case a row has come outside of the `Frontier`. */
 const fullReadMillis = 10_000
 
-/**
- * Fails if the table belongs to another cluster, whose rows this one would take, and whose receipts it would delete. A script
- * that has the application's URL and none of Synod's settings is such a cluster.
- */
+/** Fails if the table belongs to another cluster. */
 export const checkOwner = Effect.fnUntraced(function*(node: Node, table: Table, claims: boolean) {
   const token = (yield* call(targetOf(node, Relay, relayId), new Identify(), "ask", undefined)) as string // see `Identify`
-  const { claim, errorAt } = yield* answered(standingOf(node.env.store, table, token))
-  let found = yield* answered(table.owner)
-  if (claims && found !== claim && errorAt(found) === undefined) {
-    yield* answered(table.claim(claim, found))
-    found = yield* answered(table.owner)
-  }
-  const error = errorAt(found)
+  if (claims) return yield* answered(claim(node.env.store, table, token))
+  const { errorAt } = yield* answered(standingOf(node.env.store, table, token))
+  const error = errorAt(yield* answered(table.owner))
   if (error !== undefined) yield* Effect.fail(error)
 })
 

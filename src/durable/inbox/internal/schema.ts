@@ -102,7 +102,7 @@ export const lacksTables = (name: string): string =>
   `the database lacks the tables of the SQL inbox in the schema ${spelled(name)}: ` +
   "run SqlInbox.migrate with your migrations"
 
-const undefinedTable = "42P01"
+export const undefinedTable = "42P01"
 
 /** All parameters and columns are texts, and columns are read by their position. So no setting of the client can change them. */
 export const query = <Row extends ReadonlyArray<string | null>>(

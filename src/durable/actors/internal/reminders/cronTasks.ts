@@ -1,12 +1,8 @@
 /** Recognizes the actors of `DurableActor.cron` by their stored names, which also works at a host that lacks their type. */
 import { shellWord } from "../../../../cluster/input/shellWord.js"
+import { cronId, dueTagOf } from "../hosts/CronHosts.js"
 import type { ReminderRow } from "../rows/records.js"
 import type { Subject } from "../step/Subject.js"
-
-/** The id of the only actor of a task. */
-export const cronId = "cron"
-
-export const dueTagOf = (task: string): string => `${task}.Due`
 
 export const isCronTask = ({ id, type }: Pick<Subject, "id" | "type">): boolean =>
   id === cronId && type.has("message", dueTagOf(type.name))

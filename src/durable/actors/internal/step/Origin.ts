@@ -94,6 +94,7 @@ export interface RunningStep {
   readonly input: {
     readonly source: string
     readonly call?: {
+      readonly body: { readonly isReadOnly?: boolean | undefined }
       readonly key:
         | { readonly isDerived: boolean; readonly obstacle?: (() => string | undefined) | undefined }
         | undefined
@@ -216,6 +217,11 @@ export class Origin {
   /** True if its step handles a send, whose answer nobody gets. */
   get isOfSend(): boolean {
     return this.step?.input.source === "send"
+  }
+
+  /** True while its step handles a call from inside a SQL transaction. */
+  get isReadOnly(): boolean {
+    return !this.isEnded && this.step?.input.call?.body.isReadOnly === true
   }
 
   get isInTransaction(): boolean {
