@@ -53,7 +53,8 @@ export const excess = (
   const copiesOf = (plan: Plan) => jobs.makes(plan) ? Math.max(1, replay.successesOf(plan.parent!).length) : 1 // it has a parent
   const copies = new Map(lasting.flatMap(({ key, plan }) => key === undefined ? [] : [[key, copiesOf(plan)]]))
   const ofPages = keyLifetime > 60 * tempo ? keysOfPages : 0
-  const keys = [...copies.values()].reduce((sum, count) => sum + count, ofPages)
+  // the actor also counts the calls with an automatic key, in at most one row for each
+  const keys = [...copies].reduce((sum, [key, count]) => sum + (key.startsWith("automatic") ? 2 : 1) * count, ofPages)
   const needed: Allowance = {
     actors: cells.filter(([actor, chain]) => chain.length > 0 || sentinels.includes(actor)).length + 4,
     counters: partitions * (2 * partitions + 4),

@@ -23,7 +23,7 @@ import type { Cluster } from "../Cluster.js"
 import type { Faults } from "../Faults.js"
 import { type Call, insist } from "../insist.js"
 import { caller } from "../joints/setting.js"
-import { day, type Stage } from "../Setting.js"
+import { day, minute, type Stage } from "../Setting.js"
 import { type Load, underFaults } from "../underFaults.js"
 import * as Bank from "./application.js"
 
@@ -41,7 +41,7 @@ const events = [
 export const rareEvents = events.map((event) => `mistakes: ${event}`)
 
 /** In some seeds everything is so slow that keys and executions reach their default ages. */
-const slowTempo = day / 4
+const slowTempo = 20 * minute
 
 export const mistakes = (draws: Draws, observations: Observations): Effect.Effect<void, never, Scope.Scope> =>
   underFaults("mistakes", draws, observations, (stage, cluster, faults) => new Trial(stage, cluster, faults), {
@@ -68,7 +68,7 @@ class Trial implements Load {
 
   layerOf(process: Process) {
     const { handoverTimeout, lostAfter, timeout } = this.stage.setting.options
-    const options = { handoverTimeout, lostAfter, timeout }
+    const options = { handoverTimeout: Math.min(handoverTimeout, minute), lostAfter, timeout }
     return process.name === caller ? Bank.callerOf(options) : Bank.hostOf(options, this.worldAt(process.name))
   }
 
@@ -116,9 +116,22 @@ class Trial implements Load {
     return [next, next, next]
   }
 
-  readonly finish: Effect.Effect<void> = Effect.suspend(() =>
-    Effect.forEach(this.judges, ([law, judge]) => this.stage.eventually(law, judge), { discard: true })
-  )
+  readonly finish: Effect.Effect<void> = Effect.gen(this, function*() {
+    if (this.stage.setting.tempo === slowTempo) yield* this.passDays
+    for (const [law, judge] of this.judges) yield* this.stage.eventually(law, judge)
+  })
+
+  /** Lets answers and histories expire, while a host crashes about once a day. */
+  private readonly passDays = Effect.gen(this, function*() {
+    const { cluster, stage: { draws, now, setting: { hosts, tempo } } } = this
+    for (const end = now() + draws.pick([2, 10]) * day; now() < end;) {
+      yield* Effect.sleep(draws.between(day / 2, day))
+      const host = draws.pick(hosts)
+      cluster.machine(host).kill()
+      yield* Effect.sleep(draws.size(1, tempo))
+      cluster.revive(host)
+    }
+  })
 
   private readonly payroll = (id: string) => {
     const people = ["ann", "bob", "cat", "dan"].slice(0, this.stage.draws.between(2, 4))
@@ -148,7 +161,7 @@ class Trial implements Load {
 
   private readonly credit = (id: string) => {
     this.judge("a retried activity credits once", id, this.describe(Bank.Credit, id), (execution, entries, expect) => {
-      const isRefused = JSON.stringify(execution).includes("KeyReused")
+      const isRefused = execution.status === "blocked" && JSON.stringify(execution).includes("an earlier attempt")
       if (execution.status !== "succeeded" && !isRefused) return `is ${execution.status}`
       if (isRefused) this.count("a message with the time is refused")
       return expect(entries, ["credit"])
@@ -217,14 +230,12 @@ class Trial implements Load {
     })
     const first = Effect.flatMap(DurableActor.ref(Bank.Ledger, id), DurableActor.execute(message, { key: id }))
     this.judge("a key has one effect", id, repeat, (_, entries, expect) => expect(entries, ["payment"]))
-    return Effect.zipRight(this.insist(first), Effect.delay(repeat, this.stage.draws.between(day, 3 * day)))
+    return this.insist(first)
   }
 
   private readonly oldStart = (id: string) => {
     const start = this.insist(Bank.Charge.execute({ id, entry: "debit" }, { discard: true }))
-    const ended = this.stage.now() + 12 * day
     const repeat = Effect.gen(this, function*() {
-      yield* Effect.sleep(Math.max(0, ended - this.stage.now()))
       const isKept = yield* this.insist(Effect.isSuccess(ActorWorkflows.describe(Bank.Charge, id)))
       if (!isKept) this.count("a start is repeated after its history has expired")
       yield* start

@@ -10,7 +10,7 @@ import type { Stage } from "../Setting.js"
 import type { Account, Step } from "./Account.js"
 import type { Application } from "./Application.js"
 import { programOf } from "./program.js"
-import { hasSameNeeds, hasWrongMigration, looksRenamed, oldestOf, type Release, shapeOf } from "./Release.js"
+import { dropsOrReuses, hasSameNeeds, hasWrongMigration, oldestOf, type Release, shapeOf } from "./Release.js"
 import type { Tree } from "./Tree.js"
 
 export const rareEvents = [
@@ -26,7 +26,7 @@ export const refusalOfStart = /cannot serve the stored data/
 
 const refusalBesideHosts = /runs another release|starts at the same time/
 
-const refusalOfRename = /has a new field \S+ of the same kind/
+const refusalOfDrop = /does not say what has become of it|uses that name again/
 
 const refusalOfType = /the type may have been renamed/
 
@@ -119,8 +119,8 @@ export class Fleet {
       }
       if (refusal !== undefined && refusalBesideHosts.test(refusal.message)) {
         this.judgeBeside(release, [...neighbours, ...this.starts.slice(earlier.length)], refusal.message)
-      } else if (refusal !== undefined && refusalOfRename.test(refusal.message)) {
-        this.judgeRename(release, earlier, refusal.message)
+      } else if (refusal !== undefined && refusalOfDrop.test(refusal.message)) {
+        this.judgeDrop(release, earlier, refusal.message)
       } else if (refusal !== undefined && refusalOfType.test(refusal.message)) {
         this.judgeNewType(release, earlier, refusal.message)
       } else if (start.isHost) this.judge(release, earlier, floors, refusal?.message)
@@ -149,12 +149,12 @@ export class Fleet {
     this.stage.violation("only unreadable messages keep two releases apart", `${release.name} is refused: ${refusal}`)
   }
 
-  private judgeRename(release: Release, earlier: ReadonlyArray<Start>, refusal: string): void {
+  private judgeDrop(release: Release, earlier: ReadonlyArray<Start>, refusal: string): void {
     this.stage.count("a release is refused")
     const hasServed = earlier.some((start) => start.release === release && start.outcome === "ready")
     const writers = this.starts.filter(({ outcome }) => outcome !== "refused").map((start) => start.release)
-    if (!hasServed && looksRenamed(writers, release)) return
-    this.stage.violation("only a new release can have forgotten a rename", `${release.name} is refused: ${refusal}`)
+    if (!hasServed && dropsOrReuses(writers, release)) return
+    this.stage.violation("only a new release can drop a field, or reuse its name", `${release.name} is refused: ${refusal}`)
   }
 
   /** All types have the same Schemas, so a new one looks like any type that another branch of releases has added. */

@@ -95,23 +95,20 @@ export const shapeOf = ({ events, fields, jobs, memos, messages, needs, version 
 
 export const hasSameNeeds = (one: Release, other: Release): boolean => one.needs.join() === other.needs.join()
 
-const isNumeric = ({ kind }: Field): boolean => kind === "int" || kind === "number"
-
 /**
- * Whether a release or one of its migrations lacks a field of a writer without a declaration, and has a field of the same basic
- * kind that a writer lacks. Each field is a number or a string.
+ * Whether a release or one of its migrations lacks a field of a writer without a declaration, or has a field under a name that
+ * a writer has removed.
  */
-export const looksRenamed = (writers: ReadonlyArray<Release>, release: Release): boolean =>
-  lineOf(release).some((reader) => {
-    const added = reader.fields.filter((field) =>
-      writers.some(({ fields }) => fields.every((other) => pathOf(other) !== pathOf(field)))
+export const dropsOrReuses = (writers: ReadonlyArray<Release>, release: Release): boolean =>
+  lineOf(release).some((reader) =>
+    writers.some(({ fields, removed }) =>
+      reader.fields.some((field) => removed.includes(pathOf(field))) ||
+      fields.some((old) =>
+        fieldOf(reader, old.id)?.name !== old.name && !reader.removed.includes(pathOf(old)) &&
+        !Object.hasOwn(reader.renamed, pathOf(old))
+      )
     )
-    return writers.flatMap(({ fields }) => fields).some((old) =>
-      fieldOf(reader, old.id)?.name !== old.name && !reader.removed.includes(pathOf(old)) &&
-      !Object.hasOwn(reader.renamed, pathOf(old)) &&
-      added.some((field) => field.id !== old.id && isNumeric(field) === isNumeric(old))
-    )
-  })
+  )
 
 export const rowsOf = (state: State): ReadonlyMap<string, Row> =>
   new Map([

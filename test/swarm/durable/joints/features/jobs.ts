@@ -35,7 +35,7 @@ export interface Job {
   readonly failures: number
   /** Those of them that hang until the timeout of a guarded job. By default the second does. */
   readonly hangs?: ReadonlyArray<number>
-  /** The attempts take turns with these calls, so the next one makes another call in the same place, or repeats one. */
+  /** Each attempt makes one more of these calls. It begins with the new one, and repeats the others concurrently. */
   readonly calls: ReadonlyArray<Plan>
   /** A `large` result can never be stored. A `busy` job makes its call at its end, and must need only one attempt. */
   readonly kind?: "large" | "busy"
@@ -198,10 +198,10 @@ export class Jobs implements Part {
       history.prove(cause)
       if (id !== job.result.actor) violation("a job knows its actor", `${describe(job.result)} has the id ${id}`)
       if (history.paused.has(id)) violation("a pause holds jobs", describe(job.result))
-      const call = job.calls[(number - 1) % job.calls.length]
+      const calls = job.calls.slice(0, number).toReversed().map((call) => clients.nested(release, call))
       // a job that was a dead letter runs for long enough that a step can cancel it
       const millis = history.isDead(job.result) && !job.isGuarded ? tempo : job.millis
-      const work = [call ? clients.nested(release, call) : Effect.void, Effect.sleep(millis)]
+      const work = [Effect.all(calls, { concurrency: "unbounded", discard: true }), Effect.sleep(millis)]
       const stop = Effect.sync(() => attempt.stoppedAt = now())
       yield* Effect.ensuring(Effect.all(job.kind === "busy" ? work.toReversed() : work), stop)
       const fails = job.result.isBroken || number <= job.failures
