@@ -121,7 +121,7 @@ export class Member {
     const view = client.watch(release.exposed, board, draws.chance(0.5) ? new Loud() : new Whole())
     const reads = [this.read("the view", view, (log) => log.map(timeOf))]
     if (release.hasEvents) {
-      const events = Stream.suspend(() => client.events(release.exposed, board))
+      const events = Stream.suspend(() => client.events(release.exposed, board, { skipUnknown: release.isOld }))
       reads.push(this.read("the events", events, ({ event }) => [timeOf(event.entry)]))
     }
     if (hasSocket) {

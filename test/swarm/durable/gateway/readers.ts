@@ -75,10 +75,15 @@ export const subscriber = (stage: Stage, boards: Boards, page: Page, board: stri
   }
   return {
     board,
-    run: follow(stage, () => page.client.events(page.release.exposed, board, { after }), ({ event, number }) => {
-      moveTo(number, number)
-      seen.set(number, event.entry)
-    }, onLoss),
+    run: follow(
+      stage,
+      () => page.client.events(page.release.exposed, board, { after, skipUnknown: page.release.isOld }),
+      ({ event, number }) => {
+        moveTo(number, number)
+        seen.set(number, event.entry)
+      },
+      onLoss
+    ),
     *differences(log) {
       if (after === undefined) return
       const wanted = log.flatMap((entry) => boards.entries[entry]!.events).filter(({ _tag, number }) =>

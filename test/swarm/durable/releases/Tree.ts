@@ -12,7 +12,7 @@ const verdicts = {
   "a field with a default": "Safe",
   "another default or initial value": "Safe",
   "a declared rename": "Safe",
-  "a new event": "Safe",
+  "a new event": "OneWay",
   "a name that another branch has": "Safe",
   "a new message": "OneWay",
   "a new field of a message": "OneWay",
