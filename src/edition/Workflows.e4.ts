@@ -7,6 +7,7 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
+import * as Scheduler from "effect/Scheduler"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import * as Tracer from "effect/Tracer"
@@ -40,6 +41,8 @@ export const parseToken = (token: string): Record<"deferredName" | "executionId"
   DurableDeferred.TokenParsed.fromString(token)
 
 export const interruption: Cause.Cause<never> = Cause.interrupt()
+
+export const interruptorsOf = (cause: Cause.Cause<unknown>): ReadonlyArray<number> => [...Cause.interruptors(cause)]
 
 export const isInterruptible: Effect.Effect<boolean> = Effect.withFiber((fiber) =>
   Effect.succeed(Reflect.get(fiber, "interruptible") === true)
@@ -146,6 +149,31 @@ export const observed = <A, E, R>(effect: Effect.Effect<A, E, R>, observer: Obse
         }
       })
     ))
+
+export interface Order {
+  readonly appliesTo: (fiber: Fiber.Fiber<unknown, unknown> | undefined) => boolean
+  readonly enqueue: (task: () => void) => () => void
+}
+
+const maxOperations = 2_048
+
+export const inOrder = <A, E, R>(effect: Effect.Effect<A, E, R>, order: Order): Effect.Effect<A, E, R> =>
+  Effect.withFiber((parent) => {
+    const inner = parent.getRef(Scheduler.Scheduler)
+    return Effect.provideService(effect, Scheduler.Scheduler, {
+      executionMode: inner.executionMode,
+      shouldYield: (fiber) =>
+        inner.shouldYield(fiber) && (fiber.currentOpCount >= maxOperations || !order.appliesTo(fiber)),
+      makeDispatcher: () => {
+        const dispatcher = inner.makeDispatcher()
+        return {
+          scheduleTask: (task, ...rest) =>
+            dispatcher.scheduleTask(order.appliesTo(Fiber.getCurrent()) ? order.enqueue(task) : task, ...rest),
+          flush: () => dispatcher.flush()
+        }
+      }
+    })
+  })
 
 export const CompletedDeferred = Context.Reference<AnyDeferred | undefined>("synod/ActorWorkflows/Deferred", {
   defaultValue: () => undefined

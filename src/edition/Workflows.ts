@@ -47,6 +47,10 @@ export const parseToken = (token: string): Record<"deferredName" | "executionId"
 
 export const interruption: Cause.Cause<never> = Cause.interrupt(FiberId.none)
 
+/** Returns the ids of the fibers in whose name a fiber was interrupted. */
+export const interruptorsOf = (cause: Cause.Cause<unknown>): ReadonlyArray<number> =>
+  [...Cause.interruptors(cause)].flatMap((id) => [...FiberId.ids(id)])
+
 /** False in a finalizer, and in any other region that cannot be interrupted. */
 export const isInterruptible: Effect.Effect<boolean> = Effect.checkInterruptible(Effect.succeed)
 
@@ -154,6 +158,28 @@ export const observed = <A, E, R>(effect: Effect.Effect<A, E, R>, observer: Obse
         }
       })
     )
+  )
+
+/** Decides the order of the tasks of some fibers, whatever the Scheduler prefers. */
+export interface Order {
+  readonly appliesTo: (fiber: Fiber.RuntimeFiber<unknown, unknown> | undefined) => boolean
+  /** Takes a task, and returns what the Scheduler must run in its place. */
+  readonly enqueue: (task: () => void) => () => void
+}
+
+/** Such a fiber yields only after this number of operations, which is Effect's default. */
+const maxOperations = 2_048
+
+export const inOrder = <A, E, R>(effect: Effect.Effect<A, E, R>, order: Order): Effect.Effect<A, E, R> =>
+  Effect.withFiberRuntime(({ currentScheduler: inner }) =>
+    Effect.withScheduler(effect, {
+      shouldYield: (fiber) => {
+        const priority = inner.shouldYield(fiber)
+        return priority !== false && fiber.currentOpCount <= maxOperations && order.appliesTo(fiber) ? false : priority
+      },
+      scheduleTask: (task, priority, fiber) =>
+        inner.scheduleTask(order.appliesTo(fiber ?? Fibers.current()) ? order.enqueue(task) : task, priority, fiber)
+    })
   )
 
 const isFailure = (value: unknown): value is Exit.Failure<unknown, unknown> =>

@@ -4,9 +4,8 @@ import { Effect, Schema } from "effect"
 import { DurableActor, DurableActors } from "synod"
 import { expect } from "vitest"
 import { tell } from "../actors/bank.js"
-import { together } from "../actors/stage.js"
 import { balanceOf, Credit, Wallet } from "../actors/transactions/market.js"
-import { body, finish, Job, signal, start, stateOf, story, wait } from "./office.js"
+import { body, capturing, finish, Job, signal, start, stateOf, story, wait } from "./office.js"
 
 const pay = (amount, to = "ann") => Effect.orDie(tell(Wallet, to, new Credit({ amount })))
 
@@ -90,7 +89,7 @@ story("the body may call no actor, and a compensation's call takes effect once",
     if (id === "direct") yield* pay(1)
     yield* Workflow.withCompensation(step("hold"), () => Effect.zipRight(pay(5), Effect.sleep(1_000)))
     return yield* Effect.fail("no")
-  })
+  }, capturing(Job))
   const a = yield* host("a", layer, { actors: [Wallet] })
   expect(yield* a.run(finish("direct"))).toMatch(/died: the body of a workflow cannot call an actor/)
   yield* a.run(start())
@@ -110,7 +109,7 @@ story(
         if (id === "result") return "x".repeat(2 ** 21)
         yield* Activity.make({ name: "odd", success: Schema.Unknown, execute: Effect.succeed(1n) })
         return "done"
-      })
+      }, capturing(Job))
     )
     expect(yield* a.run(finish("large"))).toMatch(/died: the activity large has run.*the maximum is/)
     expect(yield* a.run(finish("result"))).toMatch(/died: the result of the workflow cannot be stored/)
@@ -121,29 +120,16 @@ story(
   { crashes: true }
 )
 
-story("a name that is used twice gets its first result, with a warning", function*({ host, log, logged, step }) {
-  const a = yield* host(
-    "a",
-    body(function*() {
-      const both = yield* together([1, 2], () => step("same", Effect.sleep(10)))
-      return [...both, yield* step("same", Effect.succeed("other"))].join()
-    })
-  )
-  expect(yield* a.run(finish())).toBe("same,same,same")
-  expect([log, logged(/the activity "same" a second time/).length]).toEqual([["same"], 1])
-})
-
 story(
-  "without CaptureDefects a defect repeats the activity, and undoes nothing",
+  "a defect repeats the activity, and undoes nothing",
   function*({ host, log, step, undoable }) {
     let crashes = 2
-    const workflow = Job.annotate(Workflow.CaptureDefects, false)
     const a = yield* host(
       "a",
       body(function*() {
         yield* undoable("hold")
         return yield* step("shaky", Effect.suspend(() => crashes-- > 0 ? Effect.die("boom") : Effect.void))
-      }, workflow)
+      })
     )
     expect(yield* a.run(finish())).toBe("shaky")
     expect(log).toEqual(["hold", "shaky", "shaky", "shaky"])

@@ -3,7 +3,7 @@ import { Workflow } from "@effect/workflow"
 import { Cause, Deferred, Effect } from "effect"
 import { expect } from "vitest"
 import { together } from "../actors/stage.js"
-import { body, declare, finish, interrupt, race, resume, signal, start, statusAfter, story, wait } from "./office.js"
+import { body, capturing, declare, finish, interrupt, Job, race, resume, signal, start, statusAfter, story, wait } from "./office.js"
 
 const Child = declare("Child")
 
@@ -110,29 +110,8 @@ story(
   }
 )
 
-for (const isShielded of [false, true]) {
-  story(
-    `a step beside a failure is ${isShielded ? "undone if it is uninterruptible" : "cut off, with a warning"}`,
-    function*({ host, log, logged, step, undoable }) {
-      const a = yield* host(
-        "a",
-        body(function*() {
-          const hold = undoable("hold", Effect.sleep(300))
-          const both = [
-            step("bad", Effect.delay(Effect.fail("no"), 100)),
-            isShielded ? Effect.uninterruptible(hold) : hold
-          ]
-          return yield* together(both, (one) => one)
-        })
-      )
-      expect([yield* a.run(finish()), log.includes("undo hold"), logged(/cut off the activities \["hold"\]/).length])
-        .toEqual(["failed: no", isShielded, isShielded ? 0 : 1])
-    }
-  )
-}
-
-story("without CaptureDefects a race does not keep a defect", function*({ host }) {
-  const Raw = declare("Raw").annotate(Workflow.CaptureDefects, false)
+story("a race does not keep a defect", function*({ host }) {
+  const Raw = declare("Raw")
   let runs = 0
   const a = yield* host(
     "a",
@@ -343,7 +322,7 @@ story("a handler gets the same defect of a race in a replay", function*({ host }
       const dying = race("r", [Effect.suspend(() => Effect.die(Object.assign(new Error("bug"), { code: 7 })))])
       yield* Effect.catchAllCause(dying, (cause) => Effect.sync(() => seen.push(Cause.squash(cause).code)))
       return yield* wait("go")
-    })
+    }, capturing(Job))
   )
   yield* a.run(Effect.all([start(), Effect.delay(signal("go"), 3_000), finish()]))
   expect(seen).toEqual([7, 7])

@@ -96,9 +96,9 @@ for (const isKilled of [false, true]) {
 }
 
 story(
-  "an activity that always dies can be interrupted without CaptureDefects",
+  "an activity that always dies can be interrupted",
   function*({ host, log, step, undoable }) {
-    const Raw = declare("Raw").annotate(Workflow.CaptureDefects, false)
+    const Raw = declare("Raw")
     const a = yield* host(
       "a",
       body(function*() {
@@ -126,8 +126,8 @@ story(
     ])
     yield* a.run(start())
     yield* Effect.delay(a.run(interrupt("x", Child)), 300)
-    // Effect 4 turns the child's interruption into a defect of the parent
-    expect([["interrupted", "interrupted"], ["failed", "waiting"]])
+    // Effect 4 turns the child's interruption into a defect of the parent, which holds it
+    expect([["interrupted", "interrupted"], ["running", "waiting"]])
       .toContainEqual([yield* statusAfter(a, 500), yield* statusAfter(a, 1, "y", Child)])
   },
   { crashes: true }

@@ -23,6 +23,9 @@ export const declare = (name = "Job", options = {}) =>
 
 export const Job = declare()
 
+/** A defect fails such a workflow, and runs its compensations. */
+export const capturing = (workflow) => workflow.annotate(Workflow.CaptureDefects, true)
+
 /** Returns the layer of a workflow whose body is a generator function of the id. */
 export const body = (generator, workflow = Job) => workflow.toLayer(({ id }) => Effect.gen(() => generator(id)))
 

@@ -14,7 +14,7 @@ import { Ending } from "./Ending.js"
 import { Interruption } from "./Interruption.js"
 import { idle, moveOn } from "./leaving.js"
 import { fenced, type Move, Moves } from "./Moves.js"
-import { beginAhead, beginWork } from "./newWork.js"
+import { beginAhead, beginInActivities, beginWork } from "./newWork.js"
 import { Replay } from "./Replay.js"
 
 /** An activity that computes is always ready to run. The driver lets the body go first only this often. */
@@ -54,6 +54,7 @@ export class Driver {
         if (futileYields === 0) rounds++
       }
       run.isDirty = false
+      if (tasks.pending === 0) run.bursts.begin("unknown")
       const verdict = yield* this.next()
       if (verdict !== undefined) return verdict
     }
@@ -75,11 +76,14 @@ export class Driver {
     invariant(!run.isAbandoned, "it goes on after it was abandoned")
     if (link.isFenced) return fenced
     if (phase._tag === "Ended") return ending.end(phase.outcome)
-    switch (stageOf(phase._tag, { isAhead: link.isAhead, isReplaying: turns.isReplaying, isDry })) {
+    const { hasGivenUp } = run.postponement
+    switch (stageOf(phase._tag, { hasGivenUp, isAhead: link.isAhead, isReplaying: turns.isReplaying, isDry })) {
       case "ahead":
         return beginAhead(moves) ?? ending.closeAhead() ?? moves.write()
       case "closing":
-        return moves.exchange() ?? run.nextChange
+        return moves.exchange() ?? (run.stop === undefined ? run.nextChange : ending.halt(run.stop))
+      case "finishing":
+        return this.handOut() ?? moves.exchange() ?? beginInActivities(moves) ?? this.interruption.awaitSiblings()
       case "replay":
         return this.replay.followClock() ?? this.handOut() ?? moves.exchange() ?? this.replay.wait()
       case "dry run":
@@ -114,6 +118,8 @@ export class Driver {
     switch (whenStalled(course, stop, run.isWorking)) {
       case "await activities":
         if ([...run.running.values()].every(onlyWaits)) place.releaseSlot()
+        // only the end of the run takes back the end of its retries
+        if (run.postponement.isFinishing && !run.retries.isEmpty) return Effect.sync(() => run.postponement.giveUp())
         return course === "interrupted" ? interruption.awaitActivities() : moves.pause()
       case "overrule stop":
         return interruption.overruleStop()

@@ -1,6 +1,6 @@
 /**
- * How a run waits once its execution is interrupted. Work that has begun must finish, because nothing else would register its
- * compensation. `Run.isWanted` and `Run.isAllowed` keep the body from any other work.
+ * How a run waits once its execution is interrupted, or a branch has failed. Work that has begun must finish, because nothing else
+ * would register its compensation. `Run.isWanted` and `Run.isAllowed` keep the body from any other work.
  */
 import * as Effect from "effect/Effect"
 import { forInterruption } from "./decisions.js"
@@ -33,13 +33,23 @@ export class Interruption {
   }
 
   /** Waits for working activities. A retry that succeeds soon is still compensated, and later ones are ended. */
-  awaitActivities(): Move {
+  awaitActivities(most = Infinity): Move {
     const { moves, moves: { run: { retries } } } = this
-    if (retries.isEmpty) return moves.pause()
+    if (retries.isEmpty) return moves.pause(most)
     const left = this.millisLeft()
-    if (left > 0) return moves.pause(left)
+    if (left > 0) return moves.pause(Math.min(left, most))
     retries.end()
-    return moves.pause()
+    return moves.pause(most)
+  }
+
+  /**
+   * Waits for the activities of a body that was given up, and then ends the run. Their timeouts have ended with that body, so one
+   * that outlasts them all begins again in the next run, which has them.
+   */
+  awaitSiblings(): Move {
+    const { body: { time: { lastDeadline } }, run, run: { mode, setup: { now } } } = this.moves
+    const left = lastDeadline === -Infinity ? Infinity : mode.patience(Math.max(lastDeadline - now(), this.millisLeft()))
+    return run.isWorking && left > 0 ? this.awaitActivities(left) : Effect.succeed({ _tag: "Again" })
   }
 
   /** Closes the body when none of its work can still succeed. */

@@ -49,6 +49,7 @@ export class Moves {
     engine.waiting.remove(this)
     this.quiet = undefined
     this.run.reports.onProgress()
+    this.run.bursts.begin("driver")
     return place.hasSlot ? Effect.sync(answer) : place.acquireSlot
   }
 

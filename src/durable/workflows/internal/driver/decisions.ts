@@ -4,9 +4,10 @@ import type { Course, Phase, Stop } from "../run/phases.js"
 type Facts<Names extends string> = { readonly [Name in Names]: boolean }
 
 /** Returns which list of moves applies. While the body is ahead, it has a result that is not durable yet. */
-export const stageOf = (phase: Phase["_tag"], run: Facts<"isAhead" | "isDry" | "isReplaying">) => {
+export const stageOf = (phase: Phase["_tag"], run: Facts<"hasGivenUp" | "isAhead" | "isDry" | "isReplaying">) => {
   if (run.isAhead) return "ahead"
   if (phase === "Closing") return "closing"
+  if (run.hasGivenUp) return "finishing"
   if (run.isReplaying) return "replay"
   return run.isDry ? "dry run" : "new work"
 }

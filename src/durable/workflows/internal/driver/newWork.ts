@@ -68,6 +68,14 @@ const start = (moves: Moves, chosen: ReadonlyArray<Question>, hasNewTurns: boole
   }
 }
 
+/** Lets the running activities of a body that was given up begin their own activities, clocks and children. */
+export const beginInActivities = (moves: Moves): Move | undefined => {
+  const { run, run: { questions, setup: { place } } } = moves
+  if (place.isLeaving || run.shortage !== undefined) return undefined
+  const next = [...questions.held].find(({ isInActivity, key }) => isInActivity && !run.isUnderWay(key))
+  return next && moves.progress(() => questions.answer(next, undefined))
+}
+
 /** Stores the start of an activity together with the result before it. All other work waits until that result is durable. */
 export const beginAhead = (moves: Moves): Move | undefined => {
   const { questions: { held, ofMain }, starts } = moves.run

@@ -6,9 +6,18 @@ const { Boolean: Flag, Int, Number: Num, String: Text } = Schema
 
 export const typeName = "WorkflowExecution"
 
+/**
+ * The execution id that an activity sees if it is a later use of its name, or was undone before a restart. Effect derives
+ * `Activity.idempotencyKey` from that id, and from nothing else that an engine can change.
+ */
+export const executionIdOfUse = (executionId: string, use: number, renewals: number): string =>
+  use === 1 && renewals === 0 ? executionId : `${executionId}~use~${use}.${renewals}`
+
+const useSuffix = /~use~\d+\.\d+$/
+
 /** The id of the actor. The name of a workflow may have a slash, so the execution id must not. */
 export const actorIdOf = (workflow: string, executionId: string): string =>
-  `${workflow}/${executionId.replaceAll("%", "%25").replaceAll("/", "%2F")}`
+  `${workflow}/${executionId.replace(useSuffix, "").replaceAll("%", "%25").replaceAll("/", "%2F")}`
 
 export const workflowIn = (actorId: string): string => actorId.slice(0, actorId.lastIndexOf("/"))
 
@@ -64,7 +73,9 @@ const Kind = Schema.Literal(
   "ending",
   "result",
   "begin",
-  "cut"
+  "cut",
+  "use",
+  "postpone"
 )
 
 /** A finalizer of the workflow that has run. Its first two fields name it in each replay. */
@@ -89,7 +100,7 @@ export const FailureKind = Schema.Literal("error", "defect")
 /**
  * | kind | name | number | value |
  * |---|---|---|---|
- * | `payload` | | | the JSON of the payload |
+ * | `payload` | | the version of the rules under which the execution has started | the JSON of the payload |
  * | `begin` | the key of an activity that is about to begin | | which of the body's questions for that key it is |
  * | `cut` | the key of an activity that has begun, and will have no result | | |
  * | `activity` | the activity | its attempt | an exit |
@@ -107,7 +118,9 @@ export const FailureKind = Schema.Literal("error", "defect")
  * | `skip` | a race whose branches no longer run, if any | otherwise the number of turns after which the body has left its recorded work aside | |
  * | `asked` | the key of work that was left aside, and that the body has asked for after all | | |
  * | `forget` | a plain sleep that must end anew, if any | the number of turns after which the time must be read anew | |
- * | `ending` | | 1 if it was interrupted | the exit for which compensations run |
+ * | `use` | which use of a name inside a race, an activity or a compensation it is | | the name that it has got |
+ * | `postpone` | the key whose turn is taken back, because it has made a branch fail beside running activities | | |
+ * | `ending` | `withChildren`, if its open children must end first | 1 if it was interrupted | the exit for which compensations run |
  * | `result` | | | an exit |
  *
  * A `cut` without a name does nothing in a replay. Repairs use it with `aside` or `repair`.
@@ -142,8 +155,17 @@ export const resumeMark = "many"
 /** Begins the cause of a block for code that does not follow its history. */
 export const divergence = "its history has the "
 
+/** The name of an `ending` that interrupts the children of a failed execution. */
+export const withChildren = "children"
+
+/**
+ * The version of the rules under which new executions start. Under version 0, a repeated name gets the first result, a failure
+ * cuts running activities off and leaves children alone, and a defect fails the execution.
+ */
+export const presentRules = 1
+
 export const entryOf = (kind: Entry["kind"], fields: Partial<Entry> = {}): Entry => (
-  { kind, name: "", number: 0, value: "", turn: null, at: 0, millis: 0, ...fields }
+  { kind, name: "", number: kind === "payload" ? presentRules : 0, value: "", turn: null, at: 0, millis: 0, ...fields }
 )
 
 export const sizeOf = ({ name, turn, value }: Entry): number =>
@@ -301,7 +323,7 @@ export const keepsFailing = " keeps failing: "
 
 /**
  * Returns why an operator may care for an execution. Unlike the category, it includes the running ones that get no further, as
- * with `CaptureDefects` set to false. `failed` stands for a declared error.
+ * after a defect. `failed` stands for a declared error.
  */
 export const troubleOf = (state: State) => {
   const { status, trouble } = state

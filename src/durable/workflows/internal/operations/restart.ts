@@ -14,7 +14,7 @@ import {
   quote,
   retryPrefix
 } from "../execution/data.js"
-import { isSuccess } from "../exits.js"
+import { interruptedExit, isSuccess } from "../exits.js"
 import { type Amendment, amendmentOf, type Fate } from "./amendments.js"
 import { isOutsideSignal, isWork, nestedIn } from "./retry.js"
 import { waitOf } from "./timeline.js"
@@ -76,7 +76,7 @@ const renewals = (entries: ReadonlyArray<Entry>, end: number, names: ReadonlySet
   return Array.from(generations, ([name, number]) => entryOf("calls", { name, number: number + 1, value: "[]" }))
 }
 
-const fatesFrom = (entries: ReadonlyArray<Entry>, cut: number) => {
+const fatesFrom = (entries: ReadonlyArray<Entry>, cut: number, end: number) => {
   const namesOf = (test: (entry: Entry, position: number) => boolean) =>
     new Set(entries.filter(test).map((one) => one.name))
   const keptSleeps = namesOf(({ kind }, position) => kind === "sleep" && position < cut)
@@ -84,6 +84,8 @@ const fatesFrom = (entries: ReadonlyArray<Entry>, cut: number) => {
   const keptChildren = namesOf(({ kind, value }) => kind === "child" && isSuccess(value))
   return (entry: Entry, position: number): Fate => {
     const { kind, name } = entry
+    // a step that is repeated must get the same name, from which its keys derive
+    if (kind === "use" && position < end) return "stays"
     if (position < cut || isOutsideSignal(entry) || (kind === "timer" && keptSleeps.has(name))) return "stays"
     const isKept = kind === "calls" || kind === "detach" ||
       ((kind === "start" || kind === "child") && keptChildren.has(name))
@@ -127,7 +129,8 @@ export const restartOf = (
     return `${quote(shared.name)} may belong to an undone activity or to a concurrent one. Finish its work by hand`
   }
   const child = all.find(({ isUndone, kind }) => isUndone && kind === "child") ??
-    entries.slice(end).find(({ kind }) => kind === "start" || kind === "detach")
+    entries.slice(end).find(({ kind }) => kind === "start" || kind === "detach") ??
+    entries.slice(end).find(({ kind, value }) => kind === "child" && value === interruptedExit)
   if (child !== undefined) {
     return `the child ${quote(child.name)} was compensated or is part of a compensation, and its id cannot ` +
       "execute again. Start a new execution with another key"
@@ -159,7 +162,7 @@ export const restartOf = (
     return `${compensationText(unproven, quote)}. Do not name it as undone, or its calls of actors take effect ` +
       "twice. If it was undone in another way, restart this execution alone with force"
   }
-  const fateOf = fatesFrom(entries, cut)
+  const fateOf = fatesFrom(entries, cut, end)
   const ofSteps = all.map(({ kind, name, result }) => {
     const isKept = result !== undefined && fateOf(entries[result]!, result) !== "aside"
     const isAnew = renewed.has(name)

@@ -17,9 +17,11 @@ import {
   abandon,
   CaptureDefects,
   idempotencyKeyOf,
+  inOrder,
   interruption,
   nameOf,
   observed,
+  type Observer,
   protectFinalizers,
   release,
   SuspendOnFailure,
@@ -29,7 +31,7 @@ import {
 import { briefOf } from "../../../actors/internal/errors.js"
 import { CurrentOrigin, type Origin } from "../../../actors/internal/step/Origin.js"
 import type { Registration } from "../Engine.js"
-import { entryOf, keys } from "../execution/data.js"
+import { entryOf, keys, withChildren } from "../execution/data.js"
 import { executionIdOf, maxKeyLength } from "../execution/ids.js"
 import {
   type AnyExit,
@@ -41,14 +43,18 @@ import {
   failureText,
   isSuccess
 } from "../exits.js"
+import { holdingDefects } from "../heldDefects.js"
 import { originOfBody } from "./calls.js"
 import { Compensations } from "./Compensations.js"
 import type { Stop } from "./phases.js"
-import { CurrentScene, type Run, scopeOf } from "./Run.js"
+import { outsideOfLoops } from "./Rounds.js"
+import { CurrentScene, type Run, sceneOf, scopeOf } from "./Run.js"
 import { guardScopeOf } from "./scopes.js"
 import { Time } from "./Time.js"
 
 const isInterruption = (exit: AnyExit): boolean => exit._tag === "Failure" && Cause.isInterruptedOnly(exit.cause)
+
+const isOfBody = (fiber: AnyFiber | undefined): boolean => fiber === undefined || sceneOf(fiber)?.within === undefined
 
 export class Body {
   /** Set when the body has ended. */
@@ -67,6 +73,7 @@ export class Body {
     this.time = new Time(run)
     this.compensations = new Compensations(run, this.origin)
     protectFinalizers(run.setup.instance)
+    if (run.history.hasPresentRules) Object.assign(run.setup.instance, { workflow: holdingDefects(registration.workflow) })
   }
 
   /** The fiber has the services of the workflow's layer, and its tasks count from the moment of the fork. */
@@ -76,12 +83,13 @@ export class Body {
       [WorkflowInstance, instance],
       [WorkflowEngine, engine],
       [CurrentScene, { run, within: undefined }],
-      [CurrentOrigin, origin]
+      [CurrentOrigin, origin],
+      outsideOfLoops
     ] as const
     const counted = Effect.suspend(() => {
       tasks.pending--
       tasks.begun++
-      return Effect.exit(effect) as Effect.Effect<unknown> // it has these services
+      return Effect.exit(inOrder(effect, { appliesTo: isOfBody, enqueue: run.bursts.enqueue })) as Effect.Effect<unknown> // it has these services
     })
     const whole = Effect.mapInputContext(
       surrounded(counted, { services, tasks }),
@@ -106,7 +114,7 @@ export class Body {
         return Effect.onExit(whole, (exit) => this.beforeUnwinding(exit))
       })
       const plain = Effect.scoped(scoped)
-      return run.mode.watcher(this)?.watched(decoded, plain) ?? plain
+      return run.mode.watcher(this)?.watched(decoded, plain) ?? observed(plain, this.observer)
     })
     return this.fork(Effect.onExit(this.time.provide(main), (exit) =>
       Effect.sync(() => {
@@ -115,17 +123,31 @@ export class Body {
       })))
   }
 
-  /** Watches the fibers for retries and Scopes. It also names the execution in log lines, and gives recorded activities no span. */
+  /** Follows the fibers as far as the decisions of the run depend on them. */
+  private readonly observer: Observer = {
+    hasSpan: () => true,
+    onOperation: (fiber) => {
+      this.run.bursts.onOperation(fiber)
+      this.run.uses.rounds.onOperation(fiber)
+    },
+    onFailure: (fiber, cause) => {
+      if (isOfBody(fiber)) this.run.bursts.onFailure(fiber, cause)
+    }
+  }
+
+  /** Also watches the fibers for retries and Scopes. It also names the execution in log lines, and gives recorded activities no span. */
   private watched<A, E, R>(payload: unknown, body: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
-    const { registration: { workflow }, run: { history, reports, retries, setup } } = this
+    const { observer, registration: { workflow }, run: { history, reports, retries, setup, turns, uses } } = this
     const { onOperation: watchRetries } = retries.watch
     const onFailure = (fiber: AnyFiber, cause: Cause.Cause<unknown>): void => {
+      observer.onFailure(fiber, cause)
       retries.onFailure(fiber, cause)
       const isUnwinding = this.run.isEnding && fiber === this.run.mainFiber && Cause.isInterrupted(cause)
       if (isUnwinding && Cause.isDie(cause)) this.finalizerFailure = cause
     }
     let guarded: Context.Context<never> | undefined
     const onOperation = (fiber: AnyFiber): void => {
+      observer.onOperation(fiber)
       watchRetries(fiber)
       if (!setup.link.isAhead || Fibers.contextOf(fiber) === guarded) return
       guarded = Fibers.contextOf(fiber)
@@ -134,7 +156,8 @@ export class Body {
     const { executionId } = setup.instance
     const key = reports.key ??= this.keyOf(payload)
     setup.place.onKey(key)
-    const hasSpan = (name: string, attempt: number) => !history.results.has(keys.activity(name, attempt))
+    const hasSpan = (name: string, attempt: number) =>
+      uses.has(name) && history.hasPresentRules ? !turns.isReplaying : !history.results.has(keys.activity(name, attempt))
     const annotations = { workflow: nameOf(workflow), executionId, ...key !== undefined && { idempotencyKey: key } }
     return Effect.annotateLogs(observed(body, { hasSpan, onFailure, onOperation }), annotations)
   }
@@ -188,7 +211,7 @@ export class Body {
   }
 
   private stopFor(exit: AnyExit | undefined): Stop | undefined {
-    const { annotations } = this.registration.workflow
+    const { annotations } = this.run.setup.instance.workflow
     if (exit?._tag !== "Failure" || isInterruption(exit)) return undefined
     if (Context.get(annotations, SuspendOnFailure)) {
       return { _tag: "Suspend", failure: failureText(exit.cause, this.run.detail), isDefect: Cause.isDie(exit.cause) }
@@ -225,8 +248,13 @@ export class Body {
     return Effect.tap(
       this.encoded(isInterrupted ? Exit.failCause(interruption) : exit!), // only an interruption closes a body that runs
       ([decided, value]) => {
+        const { history } = run
+        // a result that cannot be stored has become a defect only now
+        const stop = history.hasPresentRules && history.interruption === undefined ? this.stopFor(decided) : undefined
+        if (stop?._tag === "Crash") return run.halt(stop)
         if (decided._tag === "Failure") run.reports.onFailure(decided.cause)
-        return isSuccess(value) ? Effect.void : run.record(entryOf("ending", { number: Number(isInterrupted), value }))
+        const name = history.hasPresentRules && !isInterrupted ? withChildren : ""
+        return isSuccess(value) ? Effect.void : run.record(entryOf("ending", { name, number: Number(isInterrupted), value }))
       }
     )
   }
@@ -242,6 +270,8 @@ export class Body {
       run.enter({ _tag: "Ending" })
       run.turns.beginEnding()
       run.reports.onEnding()
+      run.uses.beginFinalizer("body")
+      run.bursts.begin("driver")
       const isCutOff = this.exit === undefined
       instance.interrupted = isInterrupted
       instance.suspended = false
@@ -256,7 +286,7 @@ export class Body {
         yield* run.busy(run.withdrawItems)
         for (const key of run.items.keys()) run.reports.onItemLeft(key)
       }
-      if (exit._tag === "Failure") this.warnOfUnfinished()
+      for (const key of run.history.childrenAtEnding) yield* run.ask(key, "wait", null, undefined)
       const closed = yield* Effect.exit(Scope.close(instance.scope, exit))
       const isClean = closed._tag === "Success" || !Cause.isDie(closed.cause)
       if (!isClean) run.reports.onFailedFinalizer("compensation", closed.cause)
@@ -267,16 +297,6 @@ export class Body {
       if (!run.isAbandoned) run.enter({ _tag: "Ended", outcome: { status, exit: last } })
       run.wake()
     }))
-  }
-
-  /** Effect registers a compensation only when its step returns, so nothing else would show such a step. */
-  private warnOfUnfinished(): void {
-    const { setup: { actorId, origin }, unfinished } = this.run
-    if (unfinished.size === 0) return
-    const text =
-      `the execution ${actorId} has cut off the activities ${JSON.stringify([...unfinished].slice(0, 8))}. ` +
-      "They may have had their effect, and are not compensated. Make such a step uninterruptible"
-    origin.epoch.env.tasks.warn(`unfinished ${actorId}`, text)
   }
 
   /** From now on no compensation runs, nothing is recorded, and no further call leaves. */

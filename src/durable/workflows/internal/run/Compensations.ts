@@ -47,6 +47,7 @@ export class Compensations {
       Effect.suspend(() => {
         if (!run.isEnding) return finalizer(exit)
         const after = step === undefined ? -1 : this.positionOf(step)
+        run.uses.beginFinalizer(`finalizer ${after}.${index}`)
         const earlier = history.compensated.find((one) => one.after === after && one.index === index)
         // equal calls are numbered across all compensations, so these are made again, and take no second effect
         if (earlier !== undefined && !earlier.hasCalls) return Effect.sync(() => this.ended.push(earlier))

@@ -6,10 +6,13 @@ import {
   forces,
   isSleep,
   keys,
+  presentRules,
   signalSources,
   sizeOf,
-  type Turn
+  type Turn,
+  withChildren
 } from "../execution/data.js"
+import { isSuccess } from "../exits.js"
 
 export interface Result {
   readonly exit: string
@@ -42,8 +45,8 @@ export interface Pins {
 
 const isPatch = (key: string): boolean => key.startsWith(keys.patch(""))
 
-/** An activity counts once, with its result. The other two must not take the room of compensations. */
-const uncounted = new Set<Entry["kind"]>(["begin", "cut", "interrupt", "ending"])
+/** An activity counts once, with its result. An interruption and an ending must not take the room of compensations. */
+const uncounted = new Set<Entry["kind"]>(["begin", "cut", "use", "postpone", "interrupt", "ending"])
 
 export class History {
   length = 0
@@ -51,6 +54,16 @@ export class History {
   /** The part of them that counts against the limits of the execution. */
   readonly own = { entries: 0, bytes: 0 }
   payload = ""
+  /** False if the execution has started under the rules of an earlier release, by which it then finishes. */
+  hasPresentRules = false
+  /** The names that uses have got where a replay may not count them (`Uses.ts`), by their places. */
+  readonly uses = new Map<string, string>()
+  readonly namesOfUses = new Set<string>()
+  /** The keys whose turns wait for running activities (`Postponement.ts`), and all that have ever done so. */
+  readonly postponed = new Set<string>()
+  private readonly everPostponed = new Set<string>()
+  /** The keys of the children that must end before the compensations begin. */
+  childrenAtEnding: ReadonlyArray<string> = []
   readonly results = new Map<string, Result>()
   /** The moments at which the body has got a result. A replay repeats them in their order. */
   readonly turns: Array<Trace> = []
@@ -109,8 +122,16 @@ export class History {
     }
     switch (kind) {
       case "payload":
+        this.hasPresentRules = number === presentRules
         return void (this.payload = value)
+      case "use":
+        this.uses.set(name, value)
+        this.namesOfUses.add(value)
+        return
+      case "postpone":
+        return this.takeBack(name)
       case "begin":
+        this.postponed.clear()
         this.closeStart(name)
         this.reservedBytes += sizeOf(entry)
         if (!this.firstStarts.has(name)) this.firstStarts.set(name, position)
@@ -123,6 +144,10 @@ export class History {
         this.closeStart(keys.activity(name, number))
         this.results.set(keys.activity(name, number), { exit: value, position, hasArrived: false })
         this.maySkip = false
+        // each further failure would otherwise need a run of its own
+        if (this.postponed.size > 0 && turn !== null && !isSuccess(value)) {
+          return this.postpone({ ...turn, key: keys.activity(name, number), position })
+        }
         return this.addTurn(keys.activity(name, number), turn, position)
       case "signal":
       case "timer":
@@ -144,6 +169,7 @@ export class History {
         return void this.times.delete(number)
       case "received":
         this.maySkip = false
+        if (this.postponed.has(name)) this.postponed.clear()
         return this.addTurn(name, turn, position)
       case "sleep":
         if (turn !== null) this.allCues.push({ ...turn, sleep: { name, millis } })
@@ -178,6 +204,8 @@ export class History {
         this.maySkip = false
         return void (name === "" ? this.skips.push({ from: number, position }) : this.racesToReplay.delete(name))
       case "ending":
+        this.postponed.clear()
+        if (name === withChildren) this.childrenAtEnding = this.openChildren
         return void (this.ending = { exit: value, isInterrupted: number === 1 })
       case "result":
     }
@@ -194,6 +222,41 @@ export class History {
     this.starts.set(key, { ...start, bytes })
     this.results.set(key, { exit: entry.value, position: this.length, hasArrived: false })
     this.addTurn(key, entry.turn, this.length)
+  }
+
+  /** The keys of the children that are not detached, and have no result. */
+  get openChildren(): ReadonlyArray<string> {
+    return [...this.started].flatMap(([key, isAttached]) =>
+      isAttached && key.startsWith(keys.child("")) && !this.results.has(key) ? [key] : []
+    )
+  }
+
+  /** True if the last of this many turns can be taken back. No recorded work may depend on it, and it happens once. */
+  mayPostpone(taken: number): boolean {
+    const later = [...this.turns.slice(taken), ...this.starts.values()]
+    return this.ending === undefined && !this.everPostponed.has(this.turns[taken - 1]!.key) &&
+      later.every(({ asked }) => asked < taken)
+  }
+
+  /** Removes the turn of this key. Of the later turns only the successes of activities stay, which cannot depend on it. */
+  private takeBack(key: string): void {
+    const index = this.turns.findLastIndex((one) => one.key === key)
+    if (index < 0) return
+    for (const trace of this.turns.splice(index)) {
+      const isActivity = trace.key.startsWith("activity ")
+      if (trace.key !== key && isActivity && isSuccess(this.results.get(trace.key)!.exit)) this.turns.push(trace)
+      else this.postpone(trace)
+    }
+    this.turnsOfBody = this.turns.length
+    this.allCues = this.allCues.filter(({ asked }) => asked <= index)
+    for (const moment of this.times.keys()) if (moment > index) this.times.delete(moment)
+  }
+
+  private postpone(trace: Trace): void {
+    this.keysWithTurns.delete(trace.key)
+    this.postponed.add(trace.key)
+    this.everPostponed.add(trace.key)
+    if (!isSleep(trace.key) && !isPatch(trace.key)) this.begun.push(trace)
   }
 
   private isReplayed({ races = [] }: Turn): boolean {

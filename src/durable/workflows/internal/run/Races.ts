@@ -17,8 +17,11 @@ export interface Race {
   readonly turn: Turn | null
   /** The number of finalizers that the workflow had when the race began. */
   readonly finalizers: number
-  /** True if a branch has an uninterruptible activity. That acquires something, or registers its compensation after the race. */
-  hasShield: boolean
+  /**
+   * True if a branch has an activity that a replay must see. An uninterruptible one acquires something, or registers its
+   * compensation after the race. One in a loop may be retried by the next round.
+   */
+  mustReplay: boolean
 }
 
 const mark = Symbol("races")
@@ -37,8 +40,7 @@ export class Races {
   /** Call it on the fiber that begins the race. */
   begin(key: string, instance: Instance, turn: Turn | null): void {
     const { beginning } = this
-    this.open.set(key, { turn, finalizers: countFinalizers(instance), hasShield: false })
-    if (turn === null) return
+    this.open.set(key, { turn, finalizers: countFinalizers(instance), mustReplay: false })
     const own = this.pathOf(instance)
     this.paths.set(instance, own)
     beginning.set(Fibers.current()!, [...own, key])
@@ -51,8 +53,8 @@ export class Races {
     Object.defineProperty(instance, mark, { configurable: true, enumerable: true, get })
   }
 
-  noteShield(path: Path): void {
-    for (const race of path.flatMap((key) => this.open.get(key) ?? [])) race.hasShield = true
+  noteReplay(path: Path): void {
+    for (const race of path.flatMap((key) => this.open.get(key) ?? [])) race.mustReplay = true
   }
 
   end(key: string): Race | undefined {

@@ -129,8 +129,9 @@ export class Reports {
   }
 
   onGivenUp(name: string, count: number): void {
+    const why = this.run.setup.link.history.interruption === undefined ? "has a failed branch" : "was interrupted"
     this.log(
-      `${this.subject} was interrupted, so ${activityOf(name)} is not retried after it has failed ${timesOf(count)}. ` +
+      `${this.subject} ${why}, so ${activityOf(name)} is not retried after it has failed ${timesOf(count)}. ` +
         "That step is not compensated. Check whether a failed attempt has had its effect"
     )
   }

@@ -17,8 +17,11 @@ import type { Mode } from "../../../actors/internal/runtime/Mode.js"
 import type { Origin } from "../../../actors/internal/step/Origin.js"
 import { type Detail, details } from "../defects.js"
 import { type Entry, entryOf, isItem, keys, type Turn, workflowIn } from "../execution/data.js"
+import type { AnyExit } from "../exits.js"
+import { Bursts } from "./Bursts.js"
 import type { History, Result } from "./History.js"
 import { type Course, invariant, type Phase, type Stop, successors } from "./phases.js"
+import { Postponement } from "./Postponement.js"
 import { type Question, Questions } from "./Questions.js"
 import { Races } from "./Races.js"
 import { type Begun, Reports } from "./Reports.js"
@@ -26,11 +29,13 @@ import { Retries } from "./Retries.js"
 import type { Setup } from "./Setup.js"
 import { Starts } from "./Starts.js"
 import { Turns } from "./Turns.js"
+import { type Site, type Use, Uses } from "./Uses.js"
 
 /** An activity that has begun and not ended. */
 export interface Running extends Begun {
   readonly key: string
   readonly attempt: number
+  readonly use: Use
   readonly instance: Instance
   /** True for a short sleep of the body or of a rate limiter. It takes no concurrency slot, and nothing waits for its end. */
   readonly isSleep: boolean
@@ -72,18 +77,16 @@ export class Run {
   readonly unrecorded = new Set<string>()
   /** The origins whose calls have left automatic keys. */
   readonly origins: Array<Origin> = []
-  /** The names of the activities that have begun, and whose results the body has not got. */
-  readonly unfinished = new Set<string>()
   /** Withdraws each queue item that this run or an earlier one may have offered. It gives true while a worker has the item. */
   readonly items = new Map<string, Effect.Effect<boolean>>()
   readonly races = new Races()
+  readonly bursts = new Bursts()
+  readonly postponement: Postponement = new Postponement(this)
   /** The Clock of the node. The body has one that records. */
   realClock: Clock.Clock | undefined = undefined
   /** The number of calls and unrecorded sleeps that the body itself has under way. A suspension would cut them off. */
   busyCount = 0
-  /** The keys of the activities, sleeps and races that the body has asked for. */
-  readonly named = new Set<string>()
-  /** The keys of all results that the body has asked for. */
+  /** The keys of the children and queue items that the body has asked for. */
   readonly asked = new Set<string>()
   /** False while the actor takes the execution for idle. No activity may begin then, or an interruption could miss it. */
   isActive = true
@@ -92,6 +95,7 @@ export class Run {
   readonly turns: Turns
   readonly questions: Questions
   readonly starts: Starts
+  readonly uses: Uses
   readonly reports: Reports
   readonly retries: Retries = new Retries(this, (fiber) => sceneOf(fiber)?.within)
   /** How much of a defect its history keeps. */
@@ -112,6 +116,7 @@ export class Run {
     this.reports = new Reports(this)
     this.detail = this.mode.forOperators(details.full) ?? details.withoutStack
     this.starts = new Starts(link)
+    this.uses = new Uses(link, this.bursts)
     this.turns = new Turns(link.history, this.starts.isReached)
     this.questions = new Questions(link.history, this.turns)
     this.firstLength = link.history.length
@@ -217,6 +222,14 @@ export class Run {
       ))
   }
 
+  /** Waits for the end of a fiber. Only the end of the run interrupts this wait. */
+  awaitFiber(fiber: AnyFiber): Effect.Effect<AnyExit> {
+    return this.park<AnyExit>((answer) => void fiber.addObserver(answer))
+  }
+
+  /** Waits for the end of the run. */
+  readonly awaitEnd: Effect.Effect<never> = Effect.suspend(() => this.park<never>(() => {}))
+
   /** Call it after the fibers of the body have been interrupted. */
   interruptWaits(): void {
     for (const resume of this.parked.keys()) resume(Effect.interrupt)
@@ -263,7 +276,7 @@ export class Run {
   private get isCalm(): boolean {
     const { isDry, link, place } = this.setup
     return this.stop === undefined && this.isActive && !place.isLeaving && !place.isSuspect && !isDry &&
-      !link.isBehind && !link.isAhead && link.urgent === 0
+      !link.isBehind && !link.isAhead && link.urgent === 0 && !this.postponement.hasGivenUp
   }
 
   /** Ends the run for this reason, unless it has one. The calling fiber waits for that end. */
@@ -280,6 +293,7 @@ export class Run {
   mark(key: string, turn: Turn | null, entry: Entry | undefined): Effect.Effect<void> {
     const { history, questions, setup: { link } } = this
     if (turn === null) return entry === undefined ? Effect.void : this.record(entry)
+    if (this.postponement.hasGivenUp) return this.awaitEnd
     if (entry === undefined ? !history.results.has(key) : history.results.has(key)) {
       return entry === undefined ? Effect.void : this.record({ ...entry, turn: null })
     }
@@ -301,23 +315,31 @@ export class Run {
     }
   }
 
+  siteOf({ within }: Pick<Scene, "within">, instance: Instance): Site {
+    return { within, races: this.races.pathOf(instance), isMain: Fibers.current() === (within?.fiber ?? this.mainFiber) }
+  }
+
   /**
    * After an interruption the body gets nothing that has arrived later. Its compensations do. An activity that was waiting then
    * gets nothing at all, because the next host would not know that it has to finish.
    */
   readonly isAllowed = ({ isInActivity, key }: Question, { hasArrived, position }: Result): boolean => {
-    const { interruption } = this.history
+    const { interruption, postponed } = this.history
+    if (!isInActivity && (this.postponement.hasGivenUp || (postponed.has(key) && this.postponement.isFinishing))) {
+      return false
+    }
     if (!hasArrived || this.isEnding || interruption === undefined) return true
     // the interruption has waited for that worker, as for an activity
     if (isItem(key) && !isInActivity) return true
     return position < interruption.position && (!isInActivity || interruption.awaitsActivities)
   }
 
-  /** Whether new work is wanted at all. After an interruption that is only so for an activity that had begun. */
+  /** Whether new work is wanted at all. After an interruption or a failure that is only so for an activity that had begun. */
   isWanted(question: Omit<Question, "answer">): boolean {
     const { history } = this
     if (!this.isRunning) return this.isEnding
     if (history.ending !== undefined) return false
+    if (!question.isInActivity && !this.starts.has(question) && this.postponement.isFinishing) return false
     if (isItem(question.key) && history.results.has(question.key)) return true
     return history.interruption === undefined || question.isInActivity || this.starts.mustFinish(question)
   }
@@ -387,7 +409,8 @@ export class Run {
     const result = kind === "write" ? undefined : history.results.get(key)
     if (result !== undefined) {
       if (turns.hasPassed(key)) return result
-      if (turns.next !== key) return null
+      // a branch that is ready has come first in the earlier run, which decides the numbers of their names
+      if (turns.next !== key || (this.tasks.pending > 0 && turns.isReplaying)) return null
       turns.take()
       return result
     }

@@ -46,8 +46,10 @@ export class Time {
   private readonly pending = new Set<Sleep>()
   /** The part of them whose time is over. */
   private readonly due = new Set<Sleep>()
-  /** The keys of all sleeps that have not ended, with a name or without. */
-  private readonly ownKeys = new Set<string>()
+  /** When each sleep that has not ended is due, by its key. They have a name or none. */
+  private readonly ownKeys = new Map<string, number>()
+  /** The latest of those times among the sleeps that the failure of a concurrent branch has cut off. */
+  private cutUntil = -Infinity
   private count = 0
   private reading = { moment: -1, millis: 0 }
 
@@ -66,6 +68,11 @@ export class Time {
     return this.run.questions.waits(Infinity).find((key) => this.ownKeys.has(key))
   }
 
+  /** The monotonic time by which each timeout around a running activity would have ended. It is -Infinity without any. */
+  get lastDeadline(): number {
+    return [...this.ownKeys.values()].reduce((last, one) => Math.max(last, one), this.cutUntil)
+  }
+
   /** The time of day stands still during a moment. Compensations may begin long after the last turn, so they get their own. */
   get moment(): number {
     return this.run.turns.taken + (this.run.isEnding ? 0.5 : 0)
@@ -81,7 +88,8 @@ export class Time {
   }
 
   private records(scene: Scene | undefined): scene is Scene {
-    return scene?.run === this.run && scene.within === undefined && !this.run.isAbandoned
+    return scene?.run === this.run && scene.within === undefined && !this.run.isAbandoned &&
+      !this.run.postponement.hasGivenUp
   }
 
   /**
@@ -94,7 +102,10 @@ export class Time {
     if (fiber === undefined) return undefined
     const scene = sceneOf(fiber)
     // Effect runs an activity again that has interrupted itself, and the calls of that try repeat those of the last
-    if (scene?.within?.fiber === fiber && isBetweenTries(Fibers.contextOf(fiber))) scene.within.origin.restart()
+    if (scene?.within?.fiber === fiber && isBetweenTries(Fibers.contextOf(fiber))) {
+      scene.within.origin.restart()
+      run.uses.restart(scene.within)
+    }
     if (!this.records(scene)) return undefined
     if (this.reading.moment !== moment) {
       const [stored, now] = [history.times.get(moment), mode.readTime(() => Clocks.timeOfDay(real))]
@@ -125,12 +136,13 @@ export class Time {
       // from here on the driver may release it, also before this fiber has forked the timer or has asked
       const begin = Effect.suspend(() => {
         this.pending.add(sleep)
-        this.ownKeys.add(key)
+        this.ownKeys.set(key, sleep.beganAt + millis)
         return Effect.map(Effect.fork(timer), (forked) => void (sleep.timer = forked))
       })
       const wait = (awaited: string) => Effect.asVoid(run.ask(awaited, "wait", turn, undefined))
       const awaitTurn = () => sleep.name === undefined ? Effect.void : wait(keys.deferred(sleep.name))
       const cleanUp = Effect.sync(() => {
+        if (run.bursts.hasFailedBranch) this.cutUntil = Math.max(this.cutUntil, sleep.beganAt + millis)
         this.ownKeys.delete(key)
         this.forget(sleep)
       })

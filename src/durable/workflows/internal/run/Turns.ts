@@ -14,6 +14,7 @@ export class Turns {
   recorded: number
   private readonly recordedInAll: number
   private isEnding = false
+  private isStopped = false
   private readonly asked = new Set<string>()
   private readonly passed = new Set<string>()
   /** The recorded work that the body has perhaps not asked for, with the earliest question last. */
@@ -42,6 +43,11 @@ export class Turns {
     this.recorded = this.recordedInAll
     this.expected = this.final
     this.final = []
+  }
+
+  /** No further turn is taken in this run. */
+  stop(): void {
+    this.isStopped = true
   }
 
   get isReplaying(): boolean {
@@ -94,7 +100,8 @@ export class Turns {
 
   /** The key of the turn that can be taken now. */
   get next(): string | undefined {
-    const { history, isEnding, taken } = this
+    const { history, isEnding, isStopped, taken } = this
+    if (isStopped) return undefined
     const isFree = this.missing === undefined && this.cue === undefined && (isEnding || taken < history.turnsOfBody)
     return isFree ? history.turns[taken]?.key : undefined
   }

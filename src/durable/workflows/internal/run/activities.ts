@@ -21,15 +21,15 @@ import {
 import { inboxOf, InReceipt } from "../../../actors/internal/calls/Inbox.js"
 import { briefOf } from "../../../actors/internal/errors.js"
 import { CurrentOrigin } from "../../../actors/internal/step/Origin.js"
-import { clockPrefix, entryOf, isSleep, keys, type Turn } from "../execution/data.js"
+import { clockPrefix, entryOf, executionIdOfUse, isSleep, keys, type Turn } from "../execution/data.js"
 import { type AnyExit, defectExit, exitOf, failureText, isSuccess, textOfExit } from "../exits.js"
 import { originOfActivity } from "./calls.js"
-import { isFutileRetry } from "./futileRetries.js"
 import type { Result } from "./History.js"
 import { instanceWithin, isolated } from "./isolation.js"
-import { decoded, nested, resultOf, warnOfReuse } from "./operations.js"
+import { blockForOrder, decoded, inTask, nested, resultOf } from "./operations.js"
 import type { Stop } from "./phases.js"
 import { CurrentScene, type Run, type Running, type Scene } from "./Run.js"
+import { assertKeys, type Use } from "./Uses.js"
 
 /** Begins the name of the activity of Effect 3's `DurableRateLimiter`. It can begin again without an effect, and keeps its turn. */
 const rateLimiterPrefix = "DurableRateLimiter/"
@@ -64,22 +64,48 @@ const encodedOf = (run: Run, activity: AnyActivity, fiber: AnyFiber): Effect.Eff
   return Effect.flatMap(inbox.transact(env, text), (stored) => exitOf(stored))
 }
 
+/** Gives an activity the execution id from which Effect derives the `Activity.idempotencyKey` of this use. */
+const setIdOfUse = ({ history }: Run, instance: Instance, use: Use): void => {
+  const renewals = history.hasPresentRules ? history.renewals.get(use.name) ?? 0 : 0
+  const id = executionIdOfUse(instance.executionId, use.number, renewals)
+  if (id === instance.executionId && !use.isDoubtful) return
+  const get = (): string => {
+    assertKeys(use)
+    return id
+  }
+  Object.defineProperty(instance, "executionId", { get })
+}
+
+/** What the body has asked for. */
+interface Asked {
+  readonly key: string
+  readonly use: Use
+  readonly turn: Turn | null
+  readonly occurrence: string | undefined
+  /** The instance of the fiber that asks. */
+  readonly instance: Instance
+}
+
+/** After an interruption, a defect is the result of an activity. One that has come first does not end the retries of compensations. */
+const recordsDefects = ({ history: { ending, interruption }, isRunning }: Run): boolean =>
+  interruption !== undefined && (isRunning || ending?.isInterrupted !== true)
+
 /** Runs an activity, and queues its result. Returns a reason to end the run instead, if its workflow's annotations give one. */
 const perform = (
   { run, within }: Scene,
   activity: AnyActivity,
-  attempt: number,
-  turn: Turn | null,
+  asked: Asked,
   mayBeCut: boolean
 ): Effect.Effect<Stop | "taken" | undefined> =>
   Effect.uninterruptible(Effect.suspend((): Effect.Effect<Stop | "taken" | undefined> => {
     const { setup: { link, now } } = run
-    const { name } = activity
-    const [key, beganAt] = [keys.activity(name, attempt), now()]
+    const { key, turn, use, use: { attempt, name } } = asked
+    const beganAt = now()
     // another branch may have got leave for the same name
     if (run.isUnderWay(key) || run.history.results.has(key) || run.isAbandoned) return Effect.succeed("taken")
     const instance = instanceWithin(run.setup.instance)
-    const origin = originOfActivity(run, { name, attempt, turn }, (stop) => nested(scene, run.halt(stop)))
+    setIdOfUse(run, instance, use)
+    const origin = originOfActivity(run, { name, attempt, turn }, use, (stop) => nested(scene, run.halt(stop)))
     const isNap = isSleep(key) && (within === undefined || within.name.startsWith(rateLimiterPrefix))
     const isRepeated = within?.isRepeated ?? (run.history.firstStarts.get(key) ?? Infinity) < run.firstLength
     run.starts.onBegin(key)
@@ -87,6 +113,7 @@ const perform = (
       key,
       name,
       attempt,
+      use,
       since: beganAt,
       isGivenUp: false,
       instance,
@@ -100,7 +127,6 @@ const perform = (
     const scene: Scene = { run, within: running }
     const own: Services = [betweenTries, [WorkflowInstance, instance], [CurrentScene, scene], [CurrentOrigin, origin]]
     run.running.set(key, running)
-    if (!isSleep(key) && turn?.races === undefined) run.unfinished.add(name)
     run.reports.onBegin(running)
     let ownExit: AnyExit | undefined
     let stored: string | undefined
@@ -119,19 +145,22 @@ const perform = (
     const execute = withFiber((fiber) => (running.fiber = fiber, encodedOf(run, activity, fiber))).pipe(
       Effect.catchAllCause((cause) => {
         ownExit = Exit.failCause(cause)
+        // Effect compares this id with that of the instance around it, to see whether `Activity.retry` handles the failure
+        Object.defineProperty(instance, "executionId", { value: asked.instance.executionId })
         // the defect that ends its retries is no crash of this fiber
         return running.isGivenUp ? Effect.interrupt : ownExit
       })
     )
     // the fiber that asks has the services that the activity needs
-    const work = isolated(execute as Effect.Effect<unknown, unknown>, instance, own)
+    const outlast = (fiber: AnyFiber) => run.postponement.spares(asked) ? run.awaitFiber(fiber) : undefined
+    const work = isolated(execute as Effect.Effect<unknown, unknown>, instance, own, outlast)
     return (mayBeCut ? work : run.shielded(Effect.uninterruptible(work))).pipe(
       Effect.matchCauseEffect({
         onFailure: (cause): Effect.Effect<Stop | undefined> =>
           isGivenUp() ? record(ownExit!) : Cause.isInterruptedOnly(cause)
             ? Effect.failCause(cause)
             // an interruption waits for the activity, which would otherwise be repeated without an end
-            : run.isRunning && run.history.interruption !== undefined
+            : recordsDefects(run)
             ? record(Exit.failCause(cause))
             : Effect.succeed({ _tag: "Crash", cause }),
         onSuccess: (result): Effect.Effect<Stop | undefined> => {
@@ -160,31 +189,37 @@ const perform = (
     )
   }))
 
-export const activity = (
+export const activity = (scene: Scene, instance: Instance, given: AnyActivity, attempt: number): Effect.Effect<Returned> =>
+  inTask(scene, () => ask(scene, instance, given, attempt))
+
+const ask = (
   scene: Scene,
   instance: Instance,
   given: AnyActivity,
-  attempt: number
+  givenAttempt: number
 ): Effect.Effect<Returned> => {
   const { run, within } = scene
-  const { name } = given
+  const use = run.uses.ofActivity(given, givenAttempt, run.siteOf(scene, instance))
+  if (typeof use === "string") return blockForOrder(scene, use)
+  const { attempt, name } = use
   const turn = run.turnOf(scene, instance)
   // a sleep until a date is a clock at first, and an activity in a replay shortly before that date
   const isClock = name.startsWith(clockPrefix) && run.history.started.has(keys.deferred(name))
   const key = isClock ? keys.deferred(name) : keys.activity(name, attempt)
   const complete = ({ exit: text, position }: Result): Effect.Effect<Returned> => {
     const exit = exitOf(text)
-    run.unfinished.delete(name)
+    run.uses.end(use, exit._tag === "Success" ? "succeeded" : "failed")
     run.reports.onResult(name, attempt, text)
     // this run has checked its own results before it stored them
     if (position >= run.firstLength) return Effect.succeed(new Complete({ exit }))
     return Effect.as(decoded(run, key, () => checkExit(given, exit)), new Complete({ exit }))
   }
   const occurrence = run.starts.nextOccurrence(key, turn)
+  const asked: Asked = { key, use, turn, occurrence, instance }
   const obtain: Effect.Effect<Result> = Effect.flatMap(run.ask(key, "activity", turn, within, occurrence), (result) => {
     if (result !== undefined) return Effect.succeed(result)
     return Effect.flatMap(
-      Effect.flatMap(isInterruptible, (mayBeCut) => perform(scene, given, attempt, turn, mayBeCut)),
+      Effect.flatMap(isInterruptible, (mayBeCut) => perform(scene, given, asked, mayBeCut)),
       (stop) => {
         if (stop === undefined) return resultOf(scene, key, turn)
         if (stop === "taken") return obtain
@@ -194,15 +229,18 @@ export const activity = (
       }
     )
   })
-  if (!isFutileRetry(scene, key)) warnOfReuse(run, key)
+  const onInterrupt = (): Effect.Effect<void> => {
+    run.uses.end(use, "cut off")
+    return run.postponement.spares(asked) ? run.awaitEnd : Effect.sync(() => run.cut(key, occurrence))
+  }
   if (attempt === 1) run.reports.onStep(name)
-  const result = isClock
-    ? resultOf(scene, key, turn)
-    : Effect.onInterrupt(obtain, () => Effect.sync(() => run.cut(key, occurrence)))
+  const result = Effect.onInterrupt(isClock ? resultOf(scene, key, turn) : obtain, onInterrupt)
   const whole = nested(scene, Effect.flatMap(result, complete))
   const path = turn?.races
   return path === undefined ? whole : Effect.flatMap(isInterruptible, (mayBeCut) => {
-    if (!mayBeCut) run.races.noteShield(path)
+    if (!mayBeCut || (use.round.outer !== undefined && !isSleep(key) && run.history.hasPresentRules)) {
+      run.races.noteReplay(path)
+    }
     return whole
   })
 }

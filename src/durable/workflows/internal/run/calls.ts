@@ -13,6 +13,7 @@ import { isSuccess } from "../exits.js"
 import { persistently } from "../retries.js"
 import type { Stop } from "./phases.js"
 import type { Run } from "./Run.js"
+import { assertKeys, type Use } from "./Uses.js"
 
 /** A run retires the keys of at most this many activities early. The others expire after the execution has been deleted. */
 const maxOrigins = 1_000
@@ -98,8 +99,16 @@ const originOf = (run: Run, caller: Caller, halt: (stop: Stop) => Effect.Effect<
 }
 
 /** `halt` ends the run from within the activity. */
-export const originOfActivity = (run: Run, caller: Caller, halt: (stop: Stop) => Effect.Effect<never>): Origin =>
-  originOf(run, caller, halt, () => warnOfRepetition(run, caller))
+export const originOfActivity = (
+  run: Run,
+  caller: Caller,
+  use: Use,
+  halt: (stop: Stop) => Effect.Effect<never>
+): Origin =>
+  originOf(run, caller, halt, () => {
+    assertKeys(use)
+    warnOfRepetition(run, caller)
+  })
 
 /** All compensations run again after a crash, so their calls can be counted together. */
 export const originOfBody = (run: Run): Origin =>

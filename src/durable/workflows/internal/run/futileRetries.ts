@@ -1,7 +1,7 @@
-/** Warns of a retry in a body that can never run its work again, because each attempt gets the recorded failure. */
+/** Warns of a retry in a body that can never run its child or its queue item again, because each attempt gets the recorded failure. */
 import * as Fibers from "../../../../edition/Fibers.js"
 import { iterationOf, repetitionsOf } from "../../../../edition/Workflows.js"
-import { describeKey, isItem, keys, queuePrefix, workflowIn } from "../execution/data.js"
+import { isItem, keys, queuePrefix, workflowIn } from "../execution/data.js"
 import { isSuccess } from "../exits.js"
 import { patternOf } from "../metrics.js"
 import type { Scene } from "./Run.js"
@@ -15,35 +15,28 @@ const adviceOf = (key: string): { readonly work: string; readonly remedy: string
     const queue = key.slice(keys.deferred(queuePrefix).length, key.lastIndexOf("/"))
     return { work: `an item of the queue ${JSON.stringify(queue)}`, remedy: "Put the retry into the worker's function" }
   }
-  if (key.startsWith(keys.child(""))) {
-    return {
-      work: `the child workflow ${workflowIn(key.slice(keys.child("").length))}`,
-      remedy: "Retry inside the child, or use Activity.retry and put Activity.CurrentAttempt into its idempotency key"
-    }
+  return {
+    work: `the child workflow ${workflowIn(key.slice(keys.child("").length))}`,
+    remedy: "Retry inside the child, or use Activity.retry and put Activity.CurrentAttempt into its idempotency key"
   }
-  const remedy = key.startsWith(keys.deferred(""))
-    ? "Give it another name in each attempt"
-    : "Use Activity.retry, or put the Effect.retry inside the activity"
-  return { work: describeKey(key), remedy }
 }
 
-/** Call it on the fiber that asks for a result. Returns true if that fiber is in such a retry. */
-export const isFutileRetry = ({ run, within }: Scene, key: string): boolean => {
+/** Call it on the fiber that asks for a result. */
+export const warnOfFutileRetry = ({ run, within }: Scene, key: string): void => {
   const { asked, history, reports: { env }, setup: { actorId, engine: { futileRetries: warned } } } = run
-  if (env === undefined) return false
+  if (env === undefined) return
   const result = asked.has(key) ? history.results.get(key) : undefined
   asked.add(key)
-  if (result === undefined || isSuccess(result.exit)) return false
+  if (result === undefined || isSuccess(result.exit)) return
 
   const iteration = iterationOf(Fibers.contextOf(Fibers.current()!)) // a fiber runs this
-  if (repetitionsOf(iteration) === 0 && (within?.attempt ?? 1) === 1) return false
+  if (repetitionsOf(iteration) === 0 && (within?.attempt ?? 1) === 1) return
 
   const { remedy, work } = adviceOf(key)
   const workflow = workflowIn(actorId)
   const topic = `${workflow} ${patternOf(work)}`
-  if (warned.has(topic) || warned.size >= maxWarnings) return true
+  if (warned.has(topic) || warned.size >= maxWarnings) return
   warned.add(topic)
   const cause = "which never runs again: each attempt gets the recorded failure"
   env.tasks.log(`the workflow ${workflow} retries ${work}, ${cause}. ${remedy}`)
-  return true
 }

@@ -1,9 +1,10 @@
 /** `isolation.ts` for Effect 4, whose fibers hand no settings back to their parents. */
+import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Scope from "effect/Scope"
-import { closeEmpty, makeScope } from "../../../../actor/internal/fiber.js"
+import { type AnyFiber, closeEmpty, makeScope } from "../../../../actor/internal/fiber.js"
 import { type Services, surrounded } from "../../../../edition/Surroundings.js"
 import { Complete, type Instance, intoResult, type Result } from "../../../../edition/Workflows.js"
 import type { AnyExit } from "../exits.js"
@@ -24,7 +25,8 @@ const atOnce = { startImmediately: true }
 export const isolated = (
   execute: Effect.Effect<unknown, unknown>,
   instance: Instance,
-  services: Services
+  services: Services,
+  outlast: (child: AnyFiber) => Effect.Effect<AnyExit> | undefined
 ): Effect.Effect<Result> =>
   Effect.suspend(() => {
     const scope = makeScope()
@@ -38,9 +40,13 @@ export const isolated = (
       return Effect.flatMap(apart, Fiber.join)
     }
     const fork = Effect.forkChild(surrounded(execute, { services: [...services, [Scope.Scope, scope]] }), atOnce)
-    return Effect.flatMap(fork, (child) =>
-      Effect.matchCauseEffect(Effect.interruptible(Fiber.await(child)), {
-        onFailure: (cause) => Effect.flatMap(Fiber.interrupt(child), () => conclude(Exit.failCause(cause))),
+    return Effect.flatMap(fork, (child) => {
+      const cutOff = (cause: Cause.Cause<never>) =>
+        Effect.flatMap(Fiber.interrupt(child), () => conclude(Exit.failCause(cause)))
+      return Effect.matchCauseEffect(Effect.interruptible(Fiber.await(child)), {
+        onFailure: (cause) =>
+          Effect.matchCauseEffect(outlast(child) ?? Effect.failCause(cause), { onFailure: cutOff, onSuccess: conclude }),
         onSuccess: conclude
-      }))
+      })
+    })
   })

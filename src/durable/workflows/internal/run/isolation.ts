@@ -2,6 +2,7 @@
  * Gives an activity a fiber and a Scope of its own, as `Workflow.intoResult` does. On Effect 3 that function costs more than a
  * small activity, so it only sees those that fail or have finalizers.
  */
+import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as FiberRef from "effect/FiberRef"
@@ -27,15 +28,18 @@ const hasOtherFiberRefs = (child: AnyFiber, parent: AnyFiber): boolean => {
   return false
 }
 
-/** Run it in an uninterruptible region. An interruption of the running fiber still reaches `execute`. */
+/**
+ * Run it in an uninterruptible region. An interruption of the running fiber still reaches `execute`, unless `outlast` returns a wait
+ * for its end.
+ */
 export const isolated = (
   execute: Effect.Effect<unknown, unknown>,
   instance: Instance,
-  services: Services
+  services: Services,
+  outlast: (child: AnyFiber) => Effect.Effect<AnyExit> | undefined
 ): Effect.Effect<Result> =>
   withFiber((parent) => {
     const scope = makeScope()
-    let child: AnyFiber | undefined
     const conclude = (exit: AnyExit): Effect.Effect<Result> => {
       if (exit._tag === "Success" && closeEmpty(scope, exit) && closeEmpty(instance.scope, exit)) {
         return Effect.succeed(new Complete({ exit }))
@@ -45,19 +49,21 @@ export const isolated = (
       const apart = Effect.forkDaemon(surrounded(closing, { services }) as Effect.Effect<Result>)
       return Effect.flatten(Effect.flatMap(apart, (fiber) => fiber.await))
     }
-    const fork = Effect.fork(surrounded(execute, { services: [...services, [Scope.Scope, scope]] }))
-    return Effect.matchCauseEffect(Effect.interruptible(Effect.flatMap(fork, (fiber) => (child = fiber).await)), {
-      onFailure: (cause) =>
-        Effect.flatMap(
-          child === undefined ? Effect.void : interruptAll([child]),
-          () => conclude(Exit.failCause(cause))
-        ),
-      onSuccess: (exit) => {
-        if (exit._tag === "Failure" || !hasOtherFiberRefs(child!, parent)) return conclude(exit)
-        const inherit = Effect.locally(child!.inheritAll, FiberRef.currentContext, parent.currentContext)
-        // a finalizer resets a scoped FiberRef only on the fiber that runs it
-        const close = Effect.exit(Effect.zipRight(inherit, Scope.close(scope, exit)))
-        return Effect.flatMap(close, (closed) => conclude(closed._tag === "Success" ? exit : closed))
-      }
+    const own = Effect.interruptible(surrounded(execute, { services: [...services, [Scope.Scope, scope]] }))
+    // Effect 3 would pass an interruption on to a child at once
+    return Effect.flatMap(Effect.forkDaemon(own), (child) => {
+      const cutOff = (cause: Cause.Cause<never>) =>
+        Effect.flatMap(interruptAll([child]), () => conclude(Exit.failCause(cause)))
+      return Effect.matchCauseEffect(Effect.interruptible(child.await), {
+        onFailure: (cause) =>
+          Effect.matchCauseEffect(outlast(child) ?? Effect.failCause(cause), { onFailure: cutOff, onSuccess: conclude }),
+        onSuccess: (exit) => {
+          if (exit._tag === "Failure" || !hasOtherFiberRefs(child, parent)) return conclude(exit)
+          const inherit = Effect.locally(child.inheritAll, FiberRef.currentContext, parent.currentContext)
+          // a finalizer resets a scoped FiberRef only on the fiber that runs it
+          const close = Effect.exit(Effect.zipRight(inherit, Scope.close(scope, exit)))
+          return Effect.flatMap(close, (closed) => conclude(closed._tag === "Success" ? exit : closed))
+        }
+      })
     })
   })

@@ -10,27 +10,30 @@ import {
   CaptureDefects,
   checkExit,
   Complete,
+  CompletedDeferred,
   countFinalizers,
   type Instance,
   type Result as Returned,
   WorkflowInstance
 } from "../../../../edition/Workflows.js"
 import { briefOf } from "../../../actors/internal/errors.js"
+import { cached } from "../../../actors/internal/schemas/manifests.js"
 import {
   compensations,
   describeKey,
   divergence,
   entryOf,
+  isItem,
   keys,
   racePrefix,
   signalSources,
-  type Turn,
-  workflowIn
+  type Turn
 } from "../execution/data.js"
 import { type AnyExit, decodeResult, exitOf, hasDefects, interruptedExit } from "../exits.js"
-import { isFutileRetry } from "./futileRetries.js"
+import { warnOfFutileRetry } from "./futileRetries.js"
 import type { Result } from "./History.js"
 import type { Run, Scene } from "./Run.js"
+import type { Use } from "./Uses.js"
 
 /**
  * Effect counts the activities and waits of an instance, and holds a race back until that count is 0. Our waits stay in place
@@ -56,15 +59,42 @@ export const nested = <A>({ run, within }: Scene, effect: Effect.Effect<A>): Eff
   return Effect.acquireUseRelease(add(1), () => effect, () => add(-1))
 }
 
-/** Effect finds results by name, so the second use of a name silently gets the first result. */
-export const warnOfReuse = ({ history, named, setup: { actorId, origin } }: Run, key: string): void => {
-  if (named.has(key) && history.results.has(key)) {
-    const text =
-      `the workflow ${workflowIn(actorId)} uses the name of ${describeKey(key)} a second time. That one does not ` +
-      "run, and gets the result of the first. In a loop, add the number of the round to the name"
-    origin.epoch.env.tasks.warn(`reuse ${workflowIn(actorId)} ${key}`, text)
+/** Blocks the execution, because a replay could not tell the uses of a name apart. */
+export const blockForOrder = (scene: Scene, cause: string): Effect.Effect<never> =>
+  nested(scene, scene.run.halt({ _tag: "Block", cause, isInterruptible: true }))
+
+/**
+ * Lets a branch take its name in a task. Effect 4 runs a fiber at once when its promise settles, so no burst would end between
+ * two of those.
+ */
+export const inTask = <A>({ run, within }: Scene, ask: () => Effect.Effect<A>): Effect.Effect<A> =>
+  within !== undefined || Fibers.current() === run.mainFiber ? ask() : Effect.flatMap(Effect.yieldNow(), ask)
+
+/** The use of the clock that each fiber has just begun. Effect then waits for it by its plain name. */
+const begunClocks = new WeakMap<object, { readonly name: string; readonly use: Use }>()
+
+/** The latest use of each race in each run. Effect completes it through the same deferred. */
+const begunRaces = new WeakMap<Run, WeakMap<AnyDeferred, Use>>()
+
+const racesOf = (run: Run) => cached(begunRaces, run, () => new WeakMap())
+
+/** Returns the use that a wait belongs to. A signal has none, so each wait for it gets the one result. */
+const useOf = (scene: Scene, instance: Instance, given: AnyDeferred): Use | string | undefined => {
+  const { run } = scene
+  const { name } = given
+  const fiber = Fibers.current()! // a fiber waits
+  const clock = begunClocks.get(fiber)
+  begunClocks.delete(fiber)
+  if (!name.startsWith(racePrefix)) return clock?.name === name ? clock.use : undefined
+
+  const last = racesOf(run).get(given)
+  const isOpen = last?.outcome === "open" && last.fiber !== fiber && Fibers.poll(last.fiber) === null
+  if (isOpen && run.history.hasPresentRules) {
+    return `concurrent branches run one Effect of ${describeKey(keys.deferred(name))}. Give each its own race and name`
   }
-  named.add(key)
+  const use = run.uses.ofWait(name, run.siteOf(scene, instance))
+  if (typeof use !== "string") racesOf(run).set(given, use)
+  return use
 }
 
 /** Blocks the execution if a result does not fit the present Schema. Effect would fail it, and run its compensations. */
@@ -77,21 +107,26 @@ export const decoded = <A>(run: Run, key: string, decode: () => Effect.Effect<A,
 export const resultOf = ({ run, within }: Scene, key: string, turn: Turn | null): Effect.Effect<Result> =>
   run.ask(key, "wait", turn, within) as Effect.Effect<Result> // a wait ends only with one
 
-export const deferred = (scene: Scene, instance: Instance, given: AnyDeferred): Effect.Effect<AnyExit | undefined> => {
+export const deferred = (scene: Scene, instance: Instance, given: AnyDeferred): Effect.Effect<AnyExit | undefined> =>
+  given.name.startsWith(racePrefix) ? inTask(scene, () => lookUp(scene, instance, given)) : lookUp(scene, instance, given)
+
+const lookUp = (scene: Scene, instance: Instance, given: AnyDeferred): Effect.Effect<AnyExit | undefined> => {
   const { run, run: { history, races, turns } } = scene
-  const [key, turn] = [keys.deferred(given.name), run.turnOf(scene, instance)]
+  const use = useOf(scene, instance, given)
+  if (typeof use === "string") return blockForOrder(scene, use)
+  const [key, turn] = [keys.deferred(use?.name ?? given.name), run.turnOf(scene, instance)]
   run.reports.onStep(given.name)
-  const isRetried = isFutileRetry(scene, key)
+  if (isItem(key)) warnOfFutileRetry(scene, key)
   // Effect looks the result of a race up before the race begins. That is no wait
   if (given.name.startsWith(racePrefix)) {
-    if (!isRetried) warnOfReuse(run, key)
     if (!history.results.has(key) || (history.racesToReplay.has(key) && !turns.hasPassed(key))) {
       races.begin(key, instance, turn)
       return Effect.succeed(undefined)
     }
   }
   const stored = Effect.map(resultOf(scene, key, turn), ({ exit }) => exitOf(exit, "encoded"))
-  return nested(scene, Effect.tap(stored, (exit) => decoded(run, key, () => checkExit(given, exit))))
+  const checked = nested(scene, Effect.tap(stored, (exit) => decoded(run, key, () => checkExit(given, exit))))
+  return use === undefined ? checked : Effect.ensuring(checked, Effect.sync(() => run.uses.end(use)))
 }
 
 /** False for the end of a race or of `DurableDeferred.into` that is no result, and that the next run must reach anew. */
@@ -102,10 +137,18 @@ export const isResult = ({ setup: { instance: { workflow } } }: Run, exit: AnyEx
     (Cause.isDie(exit.cause) && !Context.get(workflow.annotations, CaptureDefects)))
 
 /** Completes a deferred of the run's own execution, as `DurableDeferred.into` and races do. `value` is the text of an exit. */
-export const complete = (scene: Scene, name: string, value: string): Effect.Effect<void> => {
+export const complete = (scene: Scene, name: string, value: string): Effect.Effect<void> =>
+  Effect.flatMap(CompletedDeferred, (given) => {
+    const use = given && racesOf(scene.run).get(given)
+    if (use !== undefined) scene.run.uses.end(use)
+    return store(scene, use?.name ?? name, value)
+  })
+
+const store = (scene: Scene, name: string, value: string): Effect.Effect<void> => {
   const { run, run: { history, questions, races, setup: { instance, link }, turns } } = scene
   const key = keys.deferred(name)
   if (run.isAbandoned) return Effect.interrupt
+  if (run.postponement.hasGivenUp && scene.within === undefined) return run.awaitEnd
   const race = races.end(key)
   const turn = race?.turn ?? null
   const stored = history.results.get(key)
@@ -122,7 +165,7 @@ export const complete = (scene: Scene, name: string, value: string): Effect.Effe
   // a branch may have won before the others have replayed all their work
   turns.skip((trace) => trace.races?.includes(key) === true)
   const hasCompensations = race !== undefined && history.racesWithWork.has(key) &&
-    (race.hasShield || countFinalizers(instance) > race.finalizers)
+    (race.mustReplay || countFinalizers(instance) > race.finalizers)
   // the body gets the defect itself now, and would get only its name and message from the history
   const isReplayed = turn !== null && (hasCompensations || hasDefects(value))
   const entry = entryOf("signal", { name, value, number: signalSources[isReplayed ? "raceToReplay" : "body"] })
@@ -137,11 +180,17 @@ export const complete = (scene: Scene, name: string, value: string): Effect.Effe
 const begin = (scene: Scene, key: string, turn: Turn | null, write: () => Effect.Effect<void>): Effect.Effect<void> =>
   nested(scene, Effect.flatMap(scene.run.ask(key, "write", turn, scene.within), write))
 
-export const clock = (scene: Scene, instance: Instance, name: string, millis: number): Effect.Effect<void> => {
+export const clock = (scene: Scene, instance: Instance, name: string, millis: number): Effect.Effect<void> =>
+  inTask(scene, () => beginClock(scene, instance, name, millis))
+
+const beginClock = (scene: Scene, instance: Instance, plain: string, millis: number): Effect.Effect<void> => {
   const { run, run: { history: { started } } } = scene
+  const use = run.uses.ofWait(plain, run.siteOf(scene, instance))
+  if (typeof use === "string") return blockForOrder(scene, use)
+  begunClocks.set(Fibers.current()!, { name: plain, use }) // a fiber sleeps
+  const { name } = use
   const key = keys.deferred(name)
   if (millis === Infinity) return Effect.void
-  warnOfReuse(run, key)
   const write = () => started.has(key) ? Effect.void : run.record(entryOf("sleep", { name, number: millis }))
   return started.has(key) ? Effect.void : begin(scene, key, run.turnOf(scene, instance), write)
 }
@@ -169,9 +218,14 @@ export const child = (scene: Scene, instance: Instance, given: Child): Effect.Ef
     const entry = entryOf(isDetached ? "detach" : "start", { name: actorId, number: version, value, turn })
     return run.mark(keys.start(actorId), turn, isBegun() ? undefined : entry)
   }
-  const start = isBegun() ? write("") : Effect.flatMap(payload, (value) => begin(scene, key, turn, () => write(value)))
+  const start = Effect.zipRight(
+    run.uses.assertSamePayload(key, payload),
+    Effect.suspend(() =>
+      isBegun() ? write("") : Effect.flatMap(payload, (value) => begin(scene, key, turn, () => write(value)))
+    )
+  )
   if (!isAwaited) return start
-  isFutileRetry(scene, key) // it warns of one
+  warnOfFutileRetry(scene, key)
   const result = Effect.flatMap(
     Effect.suspend(() => resultOf(scene, key, run.turnOf(scene, instance))),
     ({ exit }) =>

@@ -1,0 +1,65 @@
+/**
+ * Finds out in which round of `Effect.retry` or `Effect.repeat` a fiber is. Effect puts the metadata of each round into the
+ * context, but gives a loop no identity. So this follows each fiber from one context to the next.
+ */
+import type * as Context from "effect/Context"
+import type { AnyFiber } from "../../../../actor/internal/fiber.js"
+import * as Fibers from "../../../../edition/Fibers.js"
+import { betweenTries, isBetweenTries, iterationOf, repetitionsOf } from "../../../../edition/Workflows.js"
+
+type Iteration = ReturnType<typeof iterationOf>
+
+/** One round of a loop. The body and each activity also count as one, which has no `outer`. */
+export interface Round {
+  readonly iteration: Iteration
+  readonly outer: Round | undefined
+  /** The rounds of one loop share it. Effect shows no first round inside of another first round, so `first` may be the outer one. */
+  readonly loop: { readonly first?: Round }
+  /** The number of rounds before it. */
+  readonly repetitions: number
+}
+
+/** Provide this service to the body. The first round of a loop then differs from the code around it. */
+export const outsideOfLoops = [betweenTries[0], { ...betweenTries[1] }] as const
+
+export class Rounds {
+  private readonly ofBody: Round = { iteration: outsideOfLoops[1], outer: undefined, loop: {}, repetitions: 0 }
+  private readonly byContext = new WeakMap<Context.Context<never>, Round>()
+  /** The round of each fiber, and the last one that it has left. */
+  private readonly fibers = new WeakMap<AnyFiber, { readonly round: Round; readonly left: Round | undefined }>()
+  /** A compensation brings the metadata of its round back, which begins no further round. */
+  private readonly seen = new WeakSet<Iteration>()
+  private lastFiber: AnyFiber | undefined = undefined
+  private lastContext: Context.Context<never> | undefined = undefined
+
+  of(fiber: AnyFiber): Round {
+    this.onOperation(fiber)
+    return this.fibers.get(fiber)?.round ?? this.ofBody
+  }
+
+  onOperation(fiber: AnyFiber): void {
+    const context = Fibers.contextOf(fiber)
+    if (context === this.lastContext && fiber === this.lastFiber) return
+    this.lastFiber = fiber
+    this.lastContext = context
+
+    const iteration = iterationOf(context)
+    const own = this.fibers.get(fiber)
+    if (own === undefined && iteration === this.ofBody.iteration) return
+    const current = own?.round ?? this.ofBody
+    const round = iteration === this.ofBody.iteration
+      ? this.ofBody
+      : this.byContext.get(context) ?? (iteration === current.iteration ? current : this.enter(context, current, own?.left))
+    if (round !== this.ofBody) this.byContext.set(context, round)
+    if (round !== current) this.fibers.set(fiber, { round, left: current })
+  }
+
+  private enter(context: Context.Context<never>, outer: Round, left: Round | undefined): Round {
+    const iteration = iterationOf(context)
+    const repetitions = this.seen.has(iteration) ? 0 : repetitionsOf(iteration)
+    if (repetitions === 0) return { iteration, outer: isBetweenTries(context) ? undefined : outer, loop: {}, repetitions }
+    this.seen.add(iteration)
+    const isNext = left?.outer === outer && left.repetitions === repetitions - 1
+    return { iteration, outer, loop: isNext ? left.loop : { first: outer }, repetitions }
+  }
+}

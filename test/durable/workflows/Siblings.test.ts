@@ -1,0 +1,101 @@
+/** When a branch fails, the activities beside it finish and are compensated. The loser of a race is still cut off. */
+import { Workflow } from "@effect/workflow"
+import { Effect, Schedule } from "effect"
+import { expect } from "vitest"
+import { body, declare, finish, race, signal, start, story, wait } from "./office.js"
+
+const all = (...branches) => Effect.as(Effect.all(branches, { concurrency: "unbounded" }), "all")
+const declined = Effect.delay(Effect.fail("no"), 100)
+const slowly = Effect.sleep(2_000)
+
+const trips = {
+  "an activity fails": (hotel, step) => all(hotel, step("flight", declined)),
+  "the body fails after an activity": (hotel, step) =>
+    all(hotel, Effect.zipRight(step("flight", Effect.sleep(100)), Effect.fail("no"))),
+  "the body fails after a sleep": (hotel) => all(hotel, declined),
+  "a signal makes it fail": (hotel) => all(hotel, Effect.flatMap(wait("no"), Effect.fail)),
+  "a timeout makes it fail": (hotel, step) =>
+    all(hotel, Effect.mapError(Effect.timeout(step("flight", Effect.never), 100), () => "no")),
+  "its retries fail": (hotel, step) => all(hotel, Effect.retry(step("flight", declined), { times: 1 })),
+  "two others fail": (hotel, step) => all(hotel, step("flight", declined), step("car", Effect.delay(declined, 100))),
+  "it has a timeout itself": (hotel, step) => all(Effect.timeout(hotel, 60_000), step("flight", declined)),
+  "it has a next step": (hotel, step) => all(Effect.zipRight(hotel, step("never")), step("flight", declined)),
+  "the failure is handled first": (hotel, step) =>
+    Effect.tapError(all(hotel, step("flight", declined)), () => step("mail")),
+  "the branches are nested": (hotel, step) => all(hotel, all(step("car", Effect.sleep(500)), step("flight", declined))),
+  "both are in a race": (hotel, step) => race("r", [all(hotel, step("flight", declined))])
+}
+
+for (const [name, trip] of Object.entries(trips)) {
+  for (const isKilled of [false, true]) {
+    story(`a running step is compensated if ${name}, kill ${isKilled}`, function*({ host, log, step, undoable }) {
+      const layer = body(function*() {
+        return yield* trip(undoable("hotel", slowly), step)
+      })
+      let node = yield* host("a", layer)
+      yield* node.run(Effect.zipRight(start(), Effect.delay(signal("no"), 200)))
+      if (isKilled) {
+        yield* Effect.delay(node.kill, 800)
+        node = yield* host("b", layer)
+      }
+      expect([yield* node.run(finish()), log.filter((one) => /hotel|never/.test(one))])
+        .toEqual(["failed: no", ["hotel", ...isKilled ? ["hotel"] : [], "undo hotel"]])
+    })
+  }
+}
+
+const losses = {
+  "a timeout": (hotel) => Effect.mapError(Effect.timeout(hotel, 100), () => "no"),
+  "a timeout around branches": (hotel) => Effect.mapError(Effect.timeout(all(hotel, wait("never")), 100), () => "no"),
+  "a race that fails": (hotel, step) => Effect.raceFirst(hotel, step("flight", declined)),
+  "a race whose winner has handled a failure": (hotel, step) =>
+    Effect.zipRight(Effect.raceAll([hotel, Effect.ignore(step("flight", declined))]), Effect.fail("no"))
+}
+
+for (const [name, loss] of Object.entries(losses)) {
+  story(`${name} cuts its activity off`, function*({ host, log, step, undoable }) {
+    const a = yield* host(
+      "a",
+      body(function*() {
+        return yield* loss(undoable("hotel", Effect.never), step)
+      })
+    )
+    expect([yield* a.run(Effect.timeout(finish(), 5_000)), log.filter((one) => /hotel/.test(one))]).toEqual(["failed: no", ["hotel"]])
+  })
+}
+
+const obstacles = {
+  "waits for a signal": (step) => step("hotel", wait("never")),
+  "hangs under a timeout": (step) => Effect.ignore(Effect.timeout(step("hotel", Effect.never), 5_000)),
+  "retries without end": (step) => step("hotel", Effect.retry(Effect.fail("down"), Schedule.spaced(1_000)))
+}
+
+for (const [name, obstacle] of Object.entries(obstacles)) {
+  story(`an activity that ${name} does not hold a failure up`, function*({ host, step }) {
+    const a = yield* host(
+      "a",
+      body(function*() {
+        return yield* all(obstacle(step), step("flight", declined))
+      })
+    )
+    expect(yield* a.run(Effect.timeout(finish(), 60_000))).toBe("failed: no")
+  })
+}
+
+story("the children of a failed parent are interrupted, and end before its compensations", function*(office) {
+  const { host, log, step, undoable } = office
+  const Child = declare("Child")
+  const a = yield* host("a", [
+    body(function*() {
+      yield* undoable("trip")
+      return yield* all(Child.execute({ id: "c" }), step("flight", Effect.delay(declined, 500)))
+    }),
+    body(function*() {
+      const undo = Effect.delay(Effect.sync(() => void log.push("cancelled")), 20_000)
+      yield* Workflow.withCompensation(step("hotel"), () => Effect.ignore(step("cancel", undo)))
+      return yield* wait("never")
+    }, Child)
+  ])
+  expect([yield* a.run(finish()), yield* a.run(finish("c", Child)), log.slice(-2)])
+    .toEqual(["failed: no", "interrupted", ["cancelled", "undo trip"]])
+})

@@ -1,0 +1,189 @@
+/** Each use of a name runs, with keys of its own. A retry keeps the keys of the use that has failed. */
+import { Activity, DurableDeferred, Workflow } from "@effect/workflow"
+import { Effect, Schedule } from "effect"
+import { expect } from "vitest"
+import { call, notes, puppet, together } from "../actors/stage.js"
+import { body, declare, finish, race, signalOf, sleep, start, stateOf, story, wait } from "./office.js"
+
+const people = ["ann", "bob", "eve"]
+
+/** A bank that ignores a key which it knows. It loses its first answer to each person in `unlucky`, after it has paid. */
+const bankOf = (step, unlucky = []) => {
+  const books = new Map()
+  const lost = new Set(unlucky)
+  const transfer = (person) =>
+    Effect.flatMap(Activity.idempotencyKey("transfer"), (key) => {
+      if (!books.has(key)) books.set(key, person)
+      return Effect.delay(lost.delete(person) ? Effect.fail("lost") : Effect.succeed(books.get(key)), 100)
+    })
+  const pay = (person) => Effect.suspend(() => step("pay", transfer(person)))
+  return { pay, paid: () => [...books.values()].toSorted() }
+}
+
+/** It outlasts `suspendAfter`, so what follows it happens in a replay. */
+const rest = sleep("rest", "2 minutes")
+
+const places = {
+  "a loop": (pay) => Effect.forEach(people, pay),
+  "a loop with sleeps": (pay) => Effect.forEach(people, (one) => Effect.zipLeft(pay(one), rest)),
+  "concurrent branches": (pay) => Effect.forEach(people, pay, { concurrency: 2 }),
+  "timeouts": (pay) =>
+    Effect.forEach(people, (one) => Effect.zipRight(Activity.idempotencyKey(one), Effect.timeout(pay(one), 5_000))),
+  "races": (pay) => Effect.forEach(people, (one) => Effect.zipLeft(race("r", [pay(one), wait("never")]), rest)),
+  "other activities": (pay, step) => Effect.forEach(people, (one) => Effect.zipLeft(step(one, pay(one)), rest)),
+  "one other activity": (pay, step) =>
+    Effect.map(
+      step("all", Effect.map(Effect.forEach(people, (one) => Effect.zipLeft(pay(one), rest)), String)),
+      (all) => all.split(",")
+    ),
+  "Effect.repeat": (pay) => {
+    const receipts = []
+    const next = Effect.suspend(() => Effect.map(pay(people[receipts.length]), (one) => receipts.push(one)))
+    return Effect.as(Effect.repeat(Effect.zipRight(next, rest), Schedule.recurs(2)), receipts)
+  }
+}
+
+for (const [name, place] of Object.entries(places)) {
+  story(`each use of a name pays in ${name}, and a replay gives each its result`, function*({ host, log, step }) {
+    const { paid, pay } = bankOf(step)
+    const a = yield* host(
+      "a",
+      body(function*() {
+        return String(yield* Effect.zipLeft(place(pay, step), rest))
+      })
+    )
+    expect([yield* a.run(finish()), paid(), log.filter((one) => one === "pay").length])
+      .toEqual(["ann,bob,eve", people, 3])
+  })
+}
+
+const patiently = Effect.retry(Schedule.spaced("2 minutes"))
+const retries = {
+  "Effect.retry": (pay) => patiently(pay),
+  "Activity.retry": (pay) => Activity.retry(pay, { times: 1 }),
+  "a retry around a timeout": (pay) => patiently(Effect.timeout(pay, 5_000)),
+  "a retry around a race": (pay) => patiently(race("r", [pay])),
+  "a retry around another activity": (pay, step) => patiently(step("outer", pay))
+}
+
+for (const [name, retry] of Object.entries(retries)) {
+  for (const concurrency of [1, 2]) {
+    story(`${name} keeps the keys of each failed use, ${concurrency} at once`, function*({ host, log, step }) {
+      const { paid, pay } = bankOf(step, ["ann", "bob"])
+      const a = yield* host(
+        "a",
+        body(function*() {
+          const each = (one) => retry(pay(one), step)
+          return String(yield* Effect.zipLeft(Effect.forEach(people, each, { concurrency }), rest))
+        })
+      )
+      expect([yield* a.run(finish()), paid(), log.filter((one) => one === "pay").length])
+        .toEqual(["ann,bob,eve", people, 5])
+    })
+  }
+}
+
+story("a retry keeps the keys although a round between has not reached the activity", function*({ host, step }) {
+  const { paid, pay } = bankOf(step, ["ann"])
+  let checks = 0
+  const check = step("check", Effect.suspend(() => ++checks === 2 ? Effect.fail("busy") : Effect.void))
+  const a = yield* host(
+    "a",
+    body(function*() {
+      return yield* patiently(Effect.zipRight(check, pay("ann")))
+    })
+  )
+  expect([yield* a.run(finish()), paid()]).toEqual(["ann", ["ann"]])
+})
+
+story("Activity.retry does not take the use of an earlier round for its own", function*({ host, step }) {
+  const { paid, pay } = bankOf(step)
+  let checks = 0
+  const check = step("check", Effect.suspend(() => ++checks === 2 ? Effect.fail("busy") : Effect.void))
+  const a = yield* host(
+    "a",
+    body(function*() {
+      yield* Effect.repeat(Activity.retry(Effect.zipRight(check, pay("ann")), { times: 1 }), Schedule.recurs(1))
+      return "done"
+    })
+  )
+  expect([yield* a.run(finish()), paid()]).toEqual(["done", ["ann", "ann"]])
+})
+
+const doubts = {
+  "a loop that ignores a failure": (pay) => Effect.forEach(people, (one) => Effect.ignore(pay(one))),
+  "a retry around a loop": (pay) => Effect.retry(Effect.forEach(people, pay), { times: 1 })
+}
+
+for (const [name, doubt] of Object.entries(doubts)) {
+  story(`${name} gets no keys by a guess`, function*({ host, step }) {
+    const { paid, pay } = bankOf(step, ["bob"])
+    const a = yield* host(
+      "a",
+      body(function*() {
+        return String(yield* doubt(pay))
+      })
+    )
+    const { trouble } = yield* a.run(Effect.zipRight(start(), Effect.delay(stateOf(), 5_000)))
+    expect([trouble?.text, paid()]).toEqual([expect.stringMatching(/needs idempotency keys/), ["ann", "bob"]])
+  }, { crashes: true })
+}
+
+story("branches whose order depends on a promise block their execution", function*({ host, log, step }) {
+  const answers = []
+  const outside = Effect.async((resume) => void answers.push(() => resume(Effect.void)))
+  const a = yield* host(
+    "a",
+    body(function*() {
+      return String(yield* together([1, 2], () => Effect.zipRight(outside, step("pay", Effect.sleep(1_000)))))
+    })
+  )
+  yield* a.run(start())
+  for (const n of [1, 0]) yield* Effect.delay(Effect.sync(() => answers[n]()), 300)
+  expect([yield* a.run(Effect.delay(stateOf(), 3_000)), log])
+    .toMatchObject([{ status: "blocked", detail: expect.stringMatching(/Give each use its own name/) }, ["pay"]])
+})
+
+story("each use of a sleep sleeps, and one signal ends each wait for it", function*({ host, step }) {
+  const a = yield* host(
+    "a",
+    body(function*() {
+      const began = yield* Effect.clockWith((clock) => clock.currentTimeMillis)
+      for (const duration of ["2 minutes", "30 seconds", "2 minutes", "30 seconds"]) yield* sleep("pause", duration)
+      const ended = yield* Effect.clockWith((clock) => clock.currentTimeMillis)
+      // the token of a later use names the same execution
+      yield* step("ask")
+      const token = DurableDeferred.token(signalOf("go"))
+      yield* step("ask", Effect.flatMap(token, (token) => DurableDeferred.succeed(signalOf("go"), { token, value: "yes" })))
+      return `${Math.floor((ended - began) / 30_000)} ${yield* wait("go")} ${yield* wait("go")}`
+    })
+  )
+  expect(yield* a.run(finish())).toBe("10 yes yes")
+})
+
+story("equal calls of a loop and of its compensations each take effect once", function*({ host, step }) {
+  const Wallet = puppet("Wallet")
+  const note = (text) => step(text, Effect.zipRight(Effect.orDie(call(Wallet, "w", `note ${text}`)), Effect.sleep(1_000)))
+  const layer = body(function*() {
+    for (const _ of [1, 2]) yield* Workflow.withCompensation(note("debit"), () => Effect.orDie(note("refund")))
+    return yield* Effect.fail("no")
+  })
+  const a = yield* host("a", layer, { actors: [Wallet] })
+  yield* a.run(start())
+  yield* Effect.delay(a.kill, 3_600)
+  const b = yield* host("b", layer, { actors: [Wallet] })
+  expect(yield* b.run(Effect.all([finish(), notes(Wallet, "w")])))
+    .toEqual(["failed: no", ["debit", "debit", "refund", "refund"]])
+})
+
+story("the key of a child with another payload is refused", function*({ host }) {
+  const Child = declare("Child", { idempotencyKey: () => "one" })
+  const a = yield* host("a", [
+    body(function*() {
+      return String(yield* Effect.forEach(["x", "x", "y"], (id) => Child.execute({ id })))
+    }),
+    Child.toLayer(({ id }) => Effect.succeed(id))
+  ])
+  const { trouble } = yield* a.run(Effect.zipRight(start(), Effect.delay(stateOf(), 2_000)))
+  expect(trouble?.text).toMatch(/used again with another payload/)
+}, { crashes: true })
