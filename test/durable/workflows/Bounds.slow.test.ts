@@ -4,7 +4,7 @@ import { Effect, Schema } from "effect"
 import { Actor, DurableActor } from "synod/durable"
 import { expect } from "vitest"
 import { range, together } from "../actors/stage.js"
-import { body, Job, race, signal, sleep, start, stateOf, statusAfter, story, wait } from "./office.js"
+import { body, capturing, Job, race, signal, sleep, start, stateOf, statusAfter, story, wait } from "./office.js"
 
 story("a fan-out keeps the limit of the history", function*({ host, log, step }) {
   const a = yield* host(
@@ -69,7 +69,7 @@ story("a result of a race that is no JSON does not block unchanged code", functi
       const effects = [Effect.succeed(Infinity)]
       yield* DurableDeferred.raceAll({ name: "r", success: Schema.Number, error: Schema.Never, effects })
       return yield* wait("go")
-    })
+    }, capturing(Job))
   )
   yield* a.run(start())
   yield* Effect.delay(a.run(signal("go")), 3_000)

@@ -3,7 +3,21 @@ import { Workflow } from "@effect/workflow"
 import { Cause, Deferred, Effect } from "effect"
 import { expect } from "vitest"
 import { together } from "../actors/stage.js"
-import { body, capturing, declare, finish, interrupt, Job, race, resume, signal, start, statusAfter, story, wait } from "./office.js"
+import {
+  body,
+  capturing,
+  declare,
+  finish,
+  interrupt,
+  Job,
+  race,
+  resume,
+  signal,
+  start,
+  statusAfter,
+  story,
+  wait
+} from "./office.js"
 
 const Child = declare("Child")
 

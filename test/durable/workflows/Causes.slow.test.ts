@@ -8,7 +8,7 @@ import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
 import { operatorAt } from "../actors/operations/operator.js"
 import { post, puppet, range } from "../actors/stage.js"
-import { body, declare, finish, start, story } from "./office.js"
+import { body, capturing, declare, finish, Job, start, story } from "./office.js"
 
 /** The first request begins the count. */
 const counted = (node) =>
@@ -39,7 +39,7 @@ const failing = (step, bug = { isFixed: false }) =>
     if (id.startsWith("declined")) return yield* Effect.fail("declined")
     const error = id.startsWith("iban") ? new TypeError(`no IBAN for "${id}"`) : new Error(`HTTP 502 for ${id}`)
     return yield* step("pay", Effect.die(error))
-  })
+  }, capturing(Job))
 
 const run = (node, prefix, count, from = 0) =>
   node.run(Effect.forEach(range(count), (i) => finish(`${prefix}-${from + i}`), { concurrency: 20 }))
@@ -141,7 +141,7 @@ const linesOf = (node, id, workflow = "Job") =>
   )
 
 story("the filters and the alert find each trouble of a payout in the style of the guide", function*({ host, step }) {
-  const Payout = declare("Payout").annotate(Workflow.CaptureDefects, false)
+  const Payout = declare("Payout")
   const bug = Effect.die(new TypeError("no IBAN"))
   const unanswered = Effect.orDie(Effect.retry(Effect.fail(new Error("HTTP 503")), Schedule.spaced("5 minutes")))
   const layer = body(function*(id) {

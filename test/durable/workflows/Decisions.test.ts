@@ -36,6 +36,7 @@ it.each([
   ["Running", "isDry isReplaying", "replay"],
   ["Ending", "isReplaying", "replay"],
   ["Closing", "isReplaying", "closing"],
+  ["Running", "hasGivenUp isReplaying", "finishing"],
   ["Closing", "isAhead", "ahead"],
   ["Running", "isAhead isReplaying", "ahead"]
 ])("the stage of %s with [%s] is %s", (phase, names, stage) => {

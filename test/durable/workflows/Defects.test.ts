@@ -15,21 +15,28 @@ const places = {
 
 for (const [name, place] of Object.entries(places)) {
   for (const workflow of [Job, capturing(Job)]) {
-    story(`a defect in ${name} ${workflow === Job ? "holds until an interruption" : "can be captured"}`, function*(office) {
-      const { host, log, step, undoable } = office
-      const a = yield* host(
-        "a",
-        body(function*() {
-          yield* undoable("debit")
-          return yield* place(step)
-        }, workflow)
-      )
-      const { status, trouble } = yield* a.run(Effect.zipRight(start(), Effect.delay(stateOf(), 1_000)))
-      expect([status, trouble !== undefined, log.includes("undo debit")])
-        .toEqual(workflow === Job ? ["running", true, false] : ["failed", false, true])
-      yield* a.run(interrupt())
-      expect([yield* statusAfter(a, 5_000), log.at(-1)]).toEqual([expect.stringMatching(/interrupted|failed/), "undo debit"])
-    }, { crashes: true })
+    story(
+      `a defect in ${name} ${workflow === Job ? "holds until an interruption" : "can be captured"}`,
+      function*(office) {
+        const { host, log, step, undoable } = office
+        const a = yield* host(
+          "a",
+          body(function*() {
+            yield* undoable("debit")
+            return yield* place(step)
+          }, workflow)
+        )
+        const { status, trouble } = yield* a.run(Effect.zipRight(start(), Effect.delay(stateOf(), 1_000)))
+        expect([status, trouble !== undefined, log.includes("undo debit")])
+          .toEqual(workflow === Job ? ["running", true, false] : ["failed", false, true])
+        yield* a.run(interrupt())
+        expect([yield* statusAfter(a, 5_000), log.at(-1)]).toEqual([
+          expect.stringMatching(/interrupted|failed/),
+          "undo debit"
+        ])
+      },
+      { crashes: true }
+    )
   }
 }
 

@@ -12,7 +12,7 @@ import { buildFirst, built, operating, refusal, synod } from "../../cli/support.
 import { childFlags } from "../../flags.js"
 import { chromium, skipped } from "../../lab/explorer/chromium.js"
 import { clientOf, secretOf, tokens } from "../actors/operations/served.js"
-import { body, declare, start, wait } from "./office.js"
+import { body, capturing, declare, start, wait } from "./office.js"
 
 buildFirst()
 
@@ -27,7 +27,7 @@ const add = (amount) =>
   Effect.orDie(Effect.flatMap(DurableActor.ref(Wallet, "shop"), DurableActor.ask(new Add({ amount }))))
 const step = (name, effect) => Activity.make({ name, error: Schema.String, execute: Effect.asVoid(effect) })
 
-const Payout = declare("Payout")
+const Payout = capturing(declare("Payout"))
 const Export = declare("Export").annotate(Workflow.SuspendOnFailure, true)
 const range = (length) => Array.from({ length }, (_, i) => i)
 const patiently = { timeout: 120_000, interval: 500 }

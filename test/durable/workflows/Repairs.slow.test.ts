@@ -7,7 +7,7 @@ import { expect } from "vitest"
 import { ask } from "../actors/bank.js"
 import { outcomeOf, range, together } from "../actors/stage.js"
 import { Add, Till } from "./histories.js"
-import { body, declare, finish, interrupt, Job, race, signal, sleep, start, story, wait } from "./office.js"
+import { body, capturing, declare, finish, interrupt, Job, race, signal, sleep, start, story, wait } from "./office.js"
 
 const { describe, dismiss, list, previewRestart, retry } = ActorWorkflows
 const Child = declare("Child")
@@ -36,7 +36,7 @@ const debitOf = (step, name, before = Effect.void) =>
 
 story("a key finds its executions, also if the payload does not show it", function*({ caller, host }) {
   const Composed = declare("Composed", { idempotencyKey: ({ id }) => `order-${id}` })
-  const a = yield* host("a", [Job, Composed].map((one) => one.toLayer(() => wait("go"))))
+  const a = yield* host("a", [Job, Composed].map((one) => capturing(one).toLayer(() => wait("go"))))
   yield* a.run(Effect.all([start("order-7"), start("order-8"), Effect.delay(start("7", Composed), 1_000)]))
   const c = yield* caller("c")
   expect((yield* c.run(list({ idempotencyKey: "order-7" }))).items).toMatchObject([
@@ -50,7 +50,7 @@ story("a key finds its executions, also if the payload does not show it", functi
 
 story("the pages of the newest have each execution once, with its kind of failure", function*({ host }) {
   const ways = [Effect.succeed(""), Effect.fail("no"), Effect.die("bug"), wait("go")]
-  const a = yield* host("a", [Job, Child].map((one) => one.toLayer(({ id }) => ways[Number(id) % 4])))
+  const a = yield* host("a", [Job, Child].map((one) => capturing(one).toLayer(({ id }) => ways[Number(id) % 4])))
   for (const round of range(3)) {
     yield* a.run(together(range(16), (i) => start(`${16 * round + i}`, i < 12 ? Job : Child)))
     yield* Effect.sleep(3_000)
@@ -91,7 +91,7 @@ story("a wrong signal is refused, or can be replaced if the node could not check
 })
 
 story("a failed compensation is kept and shown at each host, until it is dismissed", function*({ host, step }) {
-  const layer = Job.toLayer(() => Effect.zipRight(debitOf(step, "x", buggy()), Effect.fail("no")))
+  const layer = capturing(Job).toLayer(() => Effect.zipRight(debitOf(step, "x", buggy()), Effect.fail("no")))
   const settings = { ...options, engine: { retention: "10 seconds" } }
   const a = yield* host("a", layer, settings)
   yield* a.run(finish())
@@ -133,7 +133,7 @@ for (const [ending, result] of [[signal("go"), "failed: no"], [interrupt(), "int
           ))
         yield* Workflow.withCompensation(step("z"), () => add("z", 1))
         return yield* Effect.zipRight(wait("go"), Effect.fail("no"))
-      }),
+      }, capturing(Job)),
       options
     )
     yield* a.run(Effect.all([start(), Effect.delay(ending, 5_000), finish()]))
@@ -163,7 +163,7 @@ story("a restart repeats the effect of compensated steps, and of no others", fun
       const answer = yield* race("answer", [wait("go"), Effect.as(sleep("patience", "3 days"), "late")])
       yield* step("mail", bug)
       return answer
-    }),
+    }, capturing(Job)),
     { ...options, sessionLifetime: "1 minute" }
   )
   yield* a.run(Effect.all([start(), signal("go"), finish(), retry(Job, "a"), finish()]))
@@ -230,7 +230,7 @@ story(
         return (yield* Effect.all([sleep("rest", "2 minutes"), Child.execute({ id: "c" }), work], { concurrency: 3 }))[
           1
         ]
-      }),
+      }, capturing(Job)),
       Child.toLayer(() => step("child", Effect.sleep(10_000)))
     ], { engine: { retention: "1 minute" } })
     yield* a.run(Effect.all([finish(), Effect.sleep(20_000), restart()]))
@@ -248,8 +248,8 @@ story("a child restarts only if no parent has acted on its failure", function*({
       if (id === "unawaited") return yield* Effect.as(start(id, Child), "")
       const child = Child.execute({ id })
       return yield* id === "handled" ? Effect.catchAllCause(child, () => step("other")) : child
-    }),
-    Child.toLayer(() => step("work", bug))
+    }, capturing(Job)),
+    capturing(Child).toLayer(() => step("work", bug))
   ])
   yield* a.run(
     Effect.zipRight(together(["a", "undone", "handled", "unawaited"], (id) => finish(id)), Effect.sleep(5_000))
@@ -263,7 +263,7 @@ story("a child restarts only if no parent has acted on its failure", function*({
 
 story("a restart begins at an activity that a timeout has cut off", function*({ host, step }) {
   let work = Effect.never
-  const a = yield* host("a", Job.toLayer(() => Effect.orDie(Effect.timeout(step("pay", work), 5_000))))
+  const a = yield* host("a", capturing(Job).toLayer(() => Effect.orDie(Effect.timeout(step("pay", work), 5_000))))
   yield* a.run(finish())
   work = Effect.void
   expect(yield* a.run(Effect.zipRight(restart(), finish()))).toBe("pay")
@@ -298,7 +298,11 @@ for (const [title, [undone, program]] of Object.entries(undoings)) {
     let isBroken = true
     const bug = Effect.suspend(() => isBroken ? Effect.die("a bug") : Effect.void)
     const [debit, refund] = [step("debit", add("x", -5)), Effect.orDie(step("refund", add("x", 5)))]
-    const a = yield* host("a", Job.toLayer(() => Effect.as(program({ bug, debit, refund, step }), "done")), options)
+    const a = yield* host(
+      "a",
+      capturing(Job).toLayer(() => Effect.as(program({ bug, debit, refund, step }), "done")),
+      options
+    )
     yield* a.run(finish())
     isBroken = false
     expect(yield* a.run(refusalOf(previewRestart(Job, "a", { from: "debit" })))).toMatch(/what was undone.*"debit"/)
@@ -319,7 +323,7 @@ story("a retry repeats an activity that a fallback has replaced only by force", 
   const undo = Effect.orDie(Effect.zipRight(refund, buggy()))
   const a = yield* host(
     "a",
-    Job.toLayer(() => Effect.zipRight(compensated(step("debit"), () => undo), Effect.fail("no")))
+    capturing(Job).toLayer(() => Effect.zipRight(compensated(step("debit"), () => undo), Effect.fail("no")))
   )
   const { revision } = yield* a.run(Effect.zipRight(finish(), describe(Job, "a")))
   expect(yield* a.run(refusalOf(retry(Job, "a", { revision })))).toMatch(/"card" would run again/)

@@ -3,7 +3,7 @@ import { Activity } from "@effect/workflow"
 import { Clock, Effect } from "effect"
 import { expect } from "vitest"
 import { call, notes, puppet } from "../actors/stage.js"
-import { body, declare, finish, interrupt, start, story, wait } from "./office.js"
+import { body, capturing, declare, finish, interrupt, Job, start, story, wait } from "./office.js"
 
 const Child = declare("Child")
 
@@ -15,7 +15,7 @@ story("a call takes effect once if Effect repeats its activity", function*({ hos
         "pay",
         Effect.zipRight(Effect.orDie(call(Wallet, "w", "note debit")), Child.execute({ id: "c" }))
       )
-    }),
+    }, capturing(Job)),
     body(function*() {
       return yield* wait("never")
     }, Child)

@@ -6,7 +6,7 @@ import { describe, expect } from "vitest"
 import { scaled, sized } from "../../scale.js"
 import { range, together } from "../actors/stage.js"
 import { all } from "../actors/worker.js"
-import { body, declare, finish, interrupt, race, signal, start, stateOf, story, wait } from "./office.js"
+import { body, capturing, declare, finish, interrupt, race, signal, start, stateOf, story, wait } from "./office.js"
 
 const [Child, Late] = [declare("Child"), declare("Late")]
 const timer = (name, duration) => DurableClock.sleep({ name, duration, inMemoryThreshold: 1 })
@@ -135,7 +135,7 @@ describe("each suspension has something that can end it (restatedev/restate/issu
       "a",
       body(function*(id) {
         return yield* id === "body" ? Child.execute({ id }) : step("call", Child.execute({ id }))
-      }, Child)
+      }, capturing(Child))
     )
     for (const id of ["body", "activity"]) expect(yield* a.run(finish(id, Child))).toMatch(/^died: .*itself/)
   }, { crashes: true })

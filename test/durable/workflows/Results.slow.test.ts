@@ -4,7 +4,7 @@ import { Activity, DurableClock, DurableDeferred, DurableQueue } from "@effect/w
 import { Cause, Clock, Effect, Exit, Layer, Schema } from "effect"
 import { expect } from "vitest"
 import { together } from "../actors/stage.js"
-import { body, declare, finish, Job, signal, signalOf, start, story, wait } from "./office.js"
+import { body, capturing, declare, finish, Job, signal, signalOf, start, story, wait } from "./office.js"
 
 const timer = (name, duration) => DurableClock.sleep({ name, duration, inMemoryThreshold: 1 })
 /** The execution leaves the memory, so what follows comes from a replay. */
@@ -94,7 +94,7 @@ story("a defect of an activity is recorded, can be caught, and needs no JSON", f
       const outcome = yield* Effect.exit(step(id, Effect.die(id === "text" ? "plain text" : odd)))
       yield* replay
       return yield* id === "caught" ? Effect.catchAllCause(outcome, () => step("report")) : outcome
-    })
+    }, capturing(Job))
   )
   expect(yield* a.run(Effect.all([finish("caught"), finish("text")]))).toEqual(["report", "died: plain text"])
   const defect = Cause.squash((yield* a.run(Effect.exit(Job.execute({ id: "error" })))).cause)
@@ -107,7 +107,7 @@ story("an activity that keeps interrupting itself ends as a defect", function*({
     "a",
     body(function*() {
       return yield* step("restless", Effect.interrupt)
-    })
+    }, capturing(Job))
   )
   expect(yield* a.run(finish())).toMatch(/^died: .*restless/)
   expect(log).toHaveLength(11)
@@ -128,7 +128,7 @@ story("a deferred keeps its first exit, which may be an error or a defect", func
     "a",
     body(function*() {
       return yield* wait("go")
-    })
+    }, capturing(Job))
   )
   const exits = [Exit.succeed("first"), Exit.fail("no"), Exit.die(new Error("broken"))]
   const results = together(exits.keys(), (n) =>

@@ -1,8 +1,9 @@
 /** When a branch fails, the activities beside it finish and are compensated. The loser of a race is still cut off. */
 import { Workflow } from "@effect/workflow"
 import { Effect, Schedule } from "effect"
+import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
-import { body, declare, finish, race, signal, start, story, wait } from "./office.js"
+import { body, declare, finish, Job, race, signal, start, story, wait } from "./office.js"
 
 const all = (...branches) => Effect.as(Effect.all(branches, { concurrency: "unbounded" }), "all")
 const declined = Effect.delay(Effect.fail("no"), 100)
@@ -60,7 +61,10 @@ for (const [name, loss] of Object.entries(losses)) {
         return yield* loss(undoable("hotel", Effect.never), step)
       })
     )
-    expect([yield* a.run(Effect.timeout(finish(), 5_000)), log.filter((one) => /hotel/.test(one))]).toEqual(["failed: no", ["hotel"]])
+    expect([yield* a.run(Effect.timeout(finish(), 5_000)), log.filter((one) => /hotel/.test(one))]).toEqual([
+      "failed: no",
+      ["hotel"]
+    ])
   })
 }
 
@@ -81,6 +85,17 @@ for (const [name, obstacle] of Object.entries(obstacles)) {
     expect(yield* a.run(Effect.timeout(finish(), 60_000))).toBe("failed: no")
   })
 }
+
+story("a restart begins at the step that has failed beside another", function*({ host, step }) {
+  let isFull = true
+  const flight = step("flight", Effect.suspend(() => isFull ? declined : Effect.void))
+  const a = yield* host("a", Job.toLayer(() => all(step("hotel", slowly), flight)))
+  yield* a.run(finish())
+  isFull = false
+  const { revision } = yield* a.run(ActorWorkflows.previewRestart(Job, "a", { undone: [] }))
+  yield* a.run(ActorWorkflows.restart(Job, "a", { revision, undone: [] }))
+  expect(yield* a.run(finish())).toBe("all")
+})
 
 story("the children of a failed parent are interrupted, and end before its compensations", function*(office) {
   const { host, log, step, undoable } = office

@@ -358,8 +358,8 @@ story("a race that begins again in each round of a loop is replayed", function*(
   const a = yield* host(
     "a",
     body(function*() {
-      const ask = race("answer", [step("ask", wait("yes")), wait("cancel")])
-      for (const n of range(3)) if ((yield* race(`round ${n}`, [ask, wait(`remind ${n}`)])) !== `remind ${n}`) break
+      const ask = (n) => race("answer", [step(`ask ${n}`, wait("yes")), wait("cancel")])
+      for (const n of range(3)) if ((yield* race(`round ${n}`, [ask(n), wait(`remind ${n}`)])) !== `remind ${n}`) break
       return "done"
     })
   )
@@ -377,7 +377,7 @@ for (const place of ["a compensation", "the body"]) {
       if (place !== "the body") yield* Workflow.withCompensation(step("hold"), () => Effect.ignore(release))
       // a promise delays this branch
       const slow = Effect.suspend(() => isReplay ? Effect.never : release)
-      const both = together([slow, step("check", Effect.delay(Effect.fail("no"), 500))], (one) => one)
+      const both = Effect.raceFirst(slow, step("check", Effect.delay(Effect.fail("no"), 500)))
       return yield* place === "the body" ? Effect.orElse(both, () => release) : Effect.as(both, "")
     })
     const a = yield* host("a", layer)

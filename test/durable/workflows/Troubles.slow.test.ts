@@ -9,9 +9,9 @@ import { makeScrape } from "synod/durable/actors/internal/admin/scrape"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
 import { operatorAt } from "../actors/operations/operator.js"
-import { body, declare, finish, interrupt, signal, start, story, timed, wait } from "./office.js"
+import { body, capturing, declare, finish, interrupt, Job, signal, start, story, timed, wait } from "./office.js"
 
-const Held = declare().annotate(Workflow.CaptureDefects, false)
+const Held = declare()
 const Pay = DurableQueue.make({
   name: "Pay",
   payload: { id: Schema.String },
@@ -45,7 +45,7 @@ story("a held defect of a worker is shown, and is tried beyond ten attempts", fu
 }, { crashes: true })
 
 story("a captured defect of a worker keeps its stack", function*({ host, logged }) {
-  const a = yield* host("a", [body(paying), worker(readCoupon)], queues)
+  const a = yield* host("a", [body(paying, capturing(Job)), worker(readCoupon)], queues)
   expect(yield* a.run(finish())).toBe("died: no coupon")
   expect(logged(/at \S*readCoupon/)).toHaveLength(1)
   expect(JSON.stringify(yield* a.run(ActorWorkflows.describe("Job", "a")))).toMatch(/at \S*readCoupon/)

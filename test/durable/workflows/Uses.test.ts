@@ -1,9 +1,10 @@
 /** Each use of a name runs, with keys of its own. A retry keeps the keys of the use that has failed. */
 import { Activity, DurableDeferred, Workflow } from "@effect/workflow"
 import { Effect, Schedule } from "effect"
+import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
 import { call, notes, puppet, together } from "../actors/stage.js"
-import { body, declare, finish, race, signalOf, sleep, start, stateOf, story, wait } from "./office.js"
+import { body, declare, finish, Job, race, signalOf, sleep, start, stateOf, story, wait } from "./office.js"
 
 const people = ["ann", "bob", "eve"]
 
@@ -154,7 +155,10 @@ story("each use of a sleep sleeps, and one signal ends each wait for it", functi
       // the token of a later use names the same execution
       yield* step("ask")
       const token = DurableDeferred.token(signalOf("go"))
-      yield* step("ask", Effect.flatMap(token, (token) => DurableDeferred.succeed(signalOf("go"), { token, value: "yes" })))
+      yield* step(
+        "ask",
+        Effect.flatMap(token, (token) => DurableDeferred.succeed(signalOf("go"), { token, value: "yes" }))
+      )
       return `${Math.floor((ended - began) / 30_000)} ${yield* wait("go")} ${yield* wait("go")}`
     })
   )
@@ -163,7 +167,8 @@ story("each use of a sleep sleeps, and one signal ends each wait for it", functi
 
 story("equal calls of a loop and of its compensations each take effect once", function*({ host, step }) {
   const Wallet = puppet("Wallet")
-  const note = (text) => step(text, Effect.zipRight(Effect.orDie(call(Wallet, "w", `note ${text}`)), Effect.sleep(1_000)))
+  const note = (text) =>
+    step(text, Effect.zipRight(Effect.orDie(call(Wallet, "w", `note ${text}`)), Effect.sleep(1_000)))
   const layer = body(function*() {
     for (const _ of [1, 2]) yield* Workflow.withCompensation(note("debit"), () => Effect.orDie(note("refund")))
     return yield* Effect.fail("no")
@@ -174,6 +179,24 @@ story("equal calls of a loop and of its compensations each take effect once", fu
   const b = yield* host("b", layer, { actors: [Wallet] })
   expect(yield* b.run(Effect.all([finish(), notes(Wallet, "w")])))
     .toEqual(["failed: no", ["debit", "debit", "refund", "refund"]])
+})
+
+story("a restart gives new keys to the steps that were undone, and to no others", function*({ host, step }) {
+  const keys = { charge: [], mail: [] }
+  const keyed = (name) => step(name, Effect.map(Activity.idempotencyKey(name), (key) => void keys[name].push(key)))
+  const a = yield* host(
+    "a",
+    body(function*() {
+      yield* Workflow.withCompensation(keyed("charge"), () => Effect.orDie(step("refund")))
+      yield* keyed("mail")
+      return keys.mail.length === 1 ? yield* Effect.fail("no") : "done"
+    })
+  )
+  yield* a.run(finish())
+  const undone = ["charge"]
+  const { revision } = yield* a.run(ActorWorkflows.previewRestart(Job, "a", { undone }))
+  yield* a.run(Effect.zipRight(ActorWorkflows.restart(Job, "a", { revision, undone }), finish()))
+  expect([keys.charge, keys.mail].map((all) => [all.length, new Set(all).size])).toEqual([[2, 2], [2, 1]])
 })
 
 story("the key of a child with another payload is refused", function*({ host }) {

@@ -72,8 +72,10 @@ export const layersOf = (log, isRecording) => {
         ].join()
       })
   }
+  // the archives of earlier releases have the defect of "crash", which those recorded by default
+  const trip = isRecording ? Trip.annotate(Workflow.CaptureDefects, true) : Trip
   return [
-    Trip.toLayer(({ id }) => trips[id]()),
+    trip.toLayer(({ id }) => trips[id]()),
     Leg.toLayer(({ id }) => id === "done" ? activity("leg") : wait("go")),
     Fragile.toLayer(() =>
       Effect.zipRight(activity("sound"), activity("weak", isRecording ? Effect.fail("down") : undefined))

@@ -5,7 +5,7 @@ import { ActorAdmin, ActorStore, DurableActors } from "synod/durable"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect, onTestFinished } from "vitest"
 import { Account, clientOf, tokens } from "../actors/operations/served.js"
-import { body, declare, race, sleep, start, wait } from "./office.js"
+import { body, capturing, declare, race, sleep, start, wait } from "./office.js"
 
 /** A name that would act as markup, and would clear a terminal. */
 export const oddName = "<img src=x onerror=alert(1)>\u001b[2J"
@@ -13,7 +13,7 @@ export const oddName = "<img src=x onerror=alert(1)>\u001b[2J"
 const Payout = declare("Payout").annotate(Workflow.SuspendOnFailure, true)
 
 /** It fails while the provider is broken, and so does its refund. */
-const Order = declare("Order")
+const Order = capturing(declare("Order"))
 
 /** The execution "long" is blocked by its history, and "broken" fails until it is repaired. */
 export const operated = async () => {

@@ -27,8 +27,8 @@ export const unlessHeld = <A>({ ground }: Engine, actorId: string, wait: Effect.
   Effect.flatMap(ground.node, (node) => {
     const cause = () => heldFor(targetOf(node, Execution, actorId))
     const held = Effect.suspend(() => Effect.die(new Error(`the execution ${actorId} is held: ${cause()}`)))
-  const ended = Effect.map(wait, (value): Effect.Effect<A> => Effect.succeed(value))
-  return Effect.flatten(Standstill.unlessStill(ended, patienceMillis, held, () => cause() !== undefined))
+    const ended = Effect.map(wait, (value): Effect.Effect<A> => Effect.succeed(value))
+    return Effect.flatten(Standstill.unlessStill(ended, patienceMillis, held, () => cause() !== undefined))
   })
 
 const heldFor = (target: Target): string | undefined => {

@@ -238,7 +238,7 @@ story("a concurrency for a name without a workflow is warned of, and one for a l
 const Child = declare("Child")
 const step = (fail) => Activity.make({ name: "pay", success: Schema.String, error: Schema.String, execute: fail })
 const retries = {
-  "Effect.retry around an activity": [Effect.retry, step, /the activity "pay".*Use Activity.retry/],
+  "Effect.retry around an activity": [Effect.retry, step, undefined],
   "Effect.retry around a child": [
     Effect.retry,
     (_, id) => Child.execute({ id }),
@@ -266,6 +266,6 @@ for (const [name, [retry, workOf, advice]] of Object.entries(retries)) {
     const a = yield* stage.start("a", hostOf(layers))
     for (const id of ["x", "y"]) expect(yield* Effect.delay(a.run(finish(id)), 20_000)).toBe("failed: no")
     expect(runs).toBe(advice ? 2 : 6)
-    expect(stage.logged(/never runs again|a second time/)).toEqual(advice ? [expect.stringMatching(advice)] : [])
+    expect(stage.logged(/never runs again/)).toEqual(advice ? [expect.stringMatching(advice)] : [])
   })
 }

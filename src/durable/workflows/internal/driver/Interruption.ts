@@ -48,7 +48,9 @@ export class Interruption {
    */
   awaitSiblings(): Move {
     const { body: { time: { lastDeadline } }, run, run: { mode, setup: { now } } } = this.moves
-    const left = lastDeadline === -Infinity ? Infinity : mode.patience(Math.max(lastDeadline - now(), this.millisLeft()))
+    const left = lastDeadline === -Infinity
+      ? Infinity
+      : mode.patience(Math.max(lastDeadline - now(), this.millisLeft()))
     return run.isWorking && left > 0 ? this.awaitActivities(left) : Effect.succeed({ _tag: "Again" })
   }
 

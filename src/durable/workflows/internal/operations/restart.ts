@@ -58,7 +58,9 @@ const stepsOf = (entries: ReadonlyArray<Entry>, end: number): ReadonlyMap<string
 
 /** The body has failed at its last result if that is a failure, at an activity that it has cut off since, or in code of its own. */
 const failedStepOf = (entries: ReadonlyArray<Entry>, end: number, steps: ReadonlyMap<string, Step>) => {
-  const last = entries.slice(0, end).findLastIndex((one) =>
+  // the results after a postponed failure are those of the activities that were running beside it
+  const latest = entries.slice(0, end).findLastIndex(({ kind }) => kind === "postpone" || kind === "begin")
+  const last = entries.slice(0, entries[latest]?.kind === "postpone" ? latest : end).findLastIndex((one) =>
     isWork(one) && (one.kind !== "activity" || one.turn !== null)
   )
   if (last >= 0 && !isSuccess(entries[last]!.value)) return steps.get(entries[last]!.name)

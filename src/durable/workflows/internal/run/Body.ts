@@ -73,7 +73,9 @@ export class Body {
     this.time = new Time(run)
     this.compensations = new Compensations(run, this.origin)
     protectFinalizers(run.setup.instance)
-    if (run.history.hasPresentRules) Object.assign(run.setup.instance, { workflow: holdingDefects(registration.workflow) })
+    if (run.history.hasPresentRules) {
+      Object.assign(run.setup.instance, { workflow: holdingDefects(registration.workflow) })
+    }
   }
 
   /** The fiber has the services of the workflow's layer, and its tasks count from the moment of the fork. */
@@ -89,7 +91,9 @@ export class Body {
     const counted = Effect.suspend(() => {
       tasks.pending--
       tasks.begun++
-      return Effect.exit(inOrder(effect, { appliesTo: isOfBody, enqueue: run.bursts.enqueue })) as Effect.Effect<unknown> // it has these services
+      return Effect.exit(inOrder(effect, { appliesTo: isOfBody, enqueue: run.bursts.enqueue })) as Effect.Effect<
+        unknown
+      > // it has these services
     })
     const whole = Effect.mapInputContext(
       surrounded(counted, { services, tasks }),
@@ -157,7 +161,9 @@ export class Body {
     const key = reports.key ??= this.keyOf(payload)
     setup.place.onKey(key)
     const hasSpan = (name: string, attempt: number) =>
-      uses.has(name) && history.hasPresentRules ? !turns.isReplaying : !history.results.has(keys.activity(name, attempt))
+      uses.has(name) && history.hasPresentRules
+        ? !turns.isReplaying
+        : !history.results.has(keys.activity(name, attempt))
     const annotations = { workflow: nameOf(workflow), executionId, ...key !== undefined && { idempotencyKey: key } }
     return Effect.annotateLogs(observed(body, { hasSpan, onFailure, onOperation }), annotations)
   }
@@ -184,7 +190,8 @@ export class Body {
     if (run.setup.link.isAhead) return Effect.flatMap(run.awaitDurable(), () => this.beforeUnwinding(exit))
     if (exit._tag === "Success" || !run.isRunning) return Effect.void
     const stop = this.stopFor(exit)
-    if (stop === undefined) return Effect.void
+    // an interruption goes before a defect, so no next run comes
+    if (stop === undefined || (stop._tag === "Crash" && run.course === "interrupted")) return Effect.void
     if (stop._tag === "Suspend") this.markSuspended(exit.cause)
     return Effect.async((resume) => {
       this.exit = exit
@@ -254,7 +261,9 @@ export class Body {
         if (stop?._tag === "Crash") return run.halt(stop)
         if (decided._tag === "Failure") run.reports.onFailure(decided.cause)
         const name = history.hasPresentRules && !isInterrupted ? withChildren : ""
-        return isSuccess(value) ? Effect.void : run.record(entryOf("ending", { name, number: Number(isInterrupted), value }))
+        return isSuccess(value)
+          ? Effect.void
+          : run.record(entryOf("ending", { name, number: Number(isInterrupted), value }))
       }
     )
   }
@@ -286,7 +295,13 @@ export class Body {
         yield* run.busy(run.withdrawItems)
         for (const key of run.items.keys()) run.reports.onItemLeft(key)
       }
-      for (const key of run.history.childrenAtEnding) yield* run.ask(key, "wait", null, undefined)
+      for (const key of run.history.childrenAtEnding) {
+        const child = yield* run.ask(key, "wait", null, undefined)
+        if (child !== undefined && child.position >= run.firstLength && isSuccess(child.exit)) {
+          run.reports.onLateChild(key)
+        }
+      }
+      run.bursts.begin("driver")
       const closed = yield* Effect.exit(Scope.close(instance.scope, exit))
       const isClean = closed._tag === "Success" || !Cause.isDie(closed.cause)
       if (!isClean) run.reports.onFailedFinalizer("compensation", closed.cause)

@@ -53,6 +53,7 @@ export class Postponement {
     if (own !== undefined) return own.nested === 0
     const result = history.results.get(key)
     if (result !== undefined) return isSuccess(result.exit)
-    return unrecorded.has(key) || (starts.has(question) && (history.starts.get(key)?.position ?? Infinity) < firstLength)
+    return unrecorded.has(key) ||
+      (starts.has(question) && (history.starts.get(key)?.position ?? Infinity) < firstLength)
   }
 }

@@ -49,7 +49,8 @@ export class Rounds {
     const current = own?.round ?? this.ofBody
     const round = iteration === this.ofBody.iteration
       ? this.ofBody
-      : this.byContext.get(context) ?? (iteration === current.iteration ? current : this.enter(context, current, own?.left))
+      : this.byContext.get(context) ??
+        (iteration === current.iteration ? current : this.enter(context, current, own?.left))
     if (round !== this.ofBody) this.byContext.set(context, round)
     if (round !== current) this.fibers.set(fiber, { round, left: current })
   }
@@ -57,7 +58,9 @@ export class Rounds {
   private enter(context: Context.Context<never>, outer: Round, left: Round | undefined): Round {
     const iteration = iterationOf(context)
     const repetitions = this.seen.has(iteration) ? 0 : repetitionsOf(iteration)
-    if (repetitions === 0) return { iteration, outer: isBetweenTries(context) ? undefined : outer, loop: {}, repetitions }
+    if (repetitions === 0) {
+      return { iteration, outer: isBetweenTries(context) ? undefined : outer, loop: {}, repetitions }
+    }
     this.seen.add(iteration)
     const isNext = left?.outer === outer && left.repetitions === repetitions - 1
     return { iteration, outer, loop: isNext ? left.loop : { first: outer }, repetitions }

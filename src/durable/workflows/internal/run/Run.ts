@@ -16,7 +16,7 @@ import type { Instance } from "../../../../edition/Workflows.js"
 import type { Mode } from "../../../actors/internal/runtime/Mode.js"
 import type { Origin } from "../../../actors/internal/step/Origin.js"
 import { type Detail, details } from "../defects.js"
-import { type Entry, entryOf, isItem, keys, type Turn, workflowIn } from "../execution/data.js"
+import { type Entry, entryOf, isItem, isSleep, keys, type Turn, workflowIn } from "../execution/data.js"
 import type { AnyExit } from "../exits.js"
 import { Bursts } from "./Bursts.js"
 import type { History, Result } from "./History.js"
@@ -316,7 +316,11 @@ export class Run {
   }
 
   siteOf({ within }: Pick<Scene, "within">, instance: Instance): Site {
-    return { within, races: this.races.pathOf(instance), isMain: Fibers.current() === (within?.fiber ?? this.mainFiber) }
+    return {
+      within,
+      races: this.races.pathOf(instance),
+      isMain: Fibers.current() === (within?.fiber ?? this.mainFiber)
+    }
   }
 
   /**
@@ -325,9 +329,10 @@ export class Run {
    */
   readonly isAllowed = ({ isInActivity, key }: Question, { hasArrived, position }: Result): boolean => {
     const { interruption, postponed } = this.history
-    if (!isInActivity && (this.postponement.hasGivenUp || (postponed.has(key) && this.postponement.isFinishing))) {
-      return false
-    }
+    if (!isInActivity && this.postponement.hasGivenUp) return false
+    // only a timeout may overtake a postponed turn, because it may have to end the activity for which that waits
+    const isLater = hasArrived && !isInActivity && !isSleep(key)
+    if ((isLater || postponed.has(key)) && this.postponement.isFinishing) return false
     if (!hasArrived || this.isEnding || interruption === undefined) return true
     // the interruption has waited for that worker, as for an activity
     if (isItem(key) && !isInActivity) return true

@@ -91,7 +91,9 @@ class Section {
 export const assertKeys = ({ isDoubtful, name }: Use): void => {
   if (!isDoubtful) return
   throw new Error(
-    `the activity ${quote(name)} needs idempotency keys, but follows a use of its name that has not succeeded. A retry ` +
+    `the activity ${
+      quote(name)
+    } needs idempotency keys, but follows a use of its name that has not succeeded. A retry ` +
       "needs the keys of that use, and other work needs new ones. Put Effect.retry directly around the activity, or give " +
       "each use its own name"
   )

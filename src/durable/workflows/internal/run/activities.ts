@@ -189,8 +189,12 @@ const perform = (
     )
   }))
 
-export const activity = (scene: Scene, instance: Instance, given: AnyActivity, attempt: number): Effect.Effect<Returned> =>
-  inTask(scene, () => ask(scene, instance, given, attempt))
+export const activity = (
+  scene: Scene,
+  instance: Instance,
+  given: AnyActivity,
+  attempt: number
+): Effect.Effect<Returned> => inTask(scene, () => ask(scene, instance, given, attempt))
 
 const ask = (
   scene: Scene,

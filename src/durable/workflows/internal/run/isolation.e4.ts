@@ -45,7 +45,10 @@ export const isolated = (
         Effect.flatMap(Fiber.interrupt(child), () => conclude(Exit.failCause(cause)))
       return Effect.matchCauseEffect(Effect.interruptible(Fiber.await(child)), {
         onFailure: (cause) =>
-          Effect.matchCauseEffect(outlast(child) ?? Effect.failCause(cause), { onFailure: cutOff, onSuccess: conclude }),
+          Effect.matchCauseEffect(outlast(child) ?? Effect.failCause(cause), {
+            onFailure: cutOff,
+            onSuccess: conclude
+          }),
         onSuccess: conclude
       })
     })

@@ -56,7 +56,10 @@ export const isolated = (
         Effect.flatMap(interruptAll([child]), () => conclude(Exit.failCause(cause)))
       return Effect.matchCauseEffect(Effect.interruptible(child.await), {
         onFailure: (cause) =>
-          Effect.matchCauseEffect(outlast(child) ?? Effect.failCause(cause), { onFailure: cutOff, onSuccess: conclude }),
+          Effect.matchCauseEffect(outlast(child) ?? Effect.failCause(cause), {
+            onFailure: cutOff,
+            onSuccess: conclude
+          }),
         onSuccess: (exit) => {
           if (exit._tag === "Failure" || !hasOtherFiberRefs(child, parent)) return conclude(exit)
           const inherit = Effect.locally(child.inheritAll, FiberRef.currentContext, parent.currentContext)

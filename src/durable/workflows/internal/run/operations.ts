@@ -108,7 +108,9 @@ export const resultOf = ({ run, within }: Scene, key: string, turn: Turn | null)
   run.ask(key, "wait", turn, within) as Effect.Effect<Result> // a wait ends only with one
 
 export const deferred = (scene: Scene, instance: Instance, given: AnyDeferred): Effect.Effect<AnyExit | undefined> =>
-  given.name.startsWith(racePrefix) ? inTask(scene, () => lookUp(scene, instance, given)) : lookUp(scene, instance, given)
+  given.name.startsWith(racePrefix)
+    ? inTask(scene, () => lookUp(scene, instance, given))
+    : lookUp(scene, instance, given)
 
 const lookUp = (scene: Scene, instance: Instance, given: AnyDeferred): Effect.Effect<AnyExit | undefined> => {
   const { run, run: { history, races, turns } } = scene
