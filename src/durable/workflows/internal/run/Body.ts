@@ -261,9 +261,8 @@ export class Body {
         if (stop?._tag === "Crash") return run.halt(stop)
         if (decided._tag === "Failure") run.reports.onFailure(decided.cause)
         const name = history.hasPresentRules && !isInterrupted ? withChildren : ""
-        return isSuccess(value)
-          ? Effect.void
-          : run.record(entryOf("ending", { name, number: Number(isInterrupted), value }))
+        const entry = entryOf("ending", { name, number: Number(isInterrupted), value })
+        return isSuccess(value) ? Effect.void : run.record(entry)
       }
     )
   }

@@ -7,8 +7,28 @@
  */
 import { entryOf, isSleep } from "../execution/data.js"
 import { isSuccess } from "../exits.js"
-import type { Question } from "./Questions.js"
-import type { Run } from "./Run.js"
+import type { Bursts } from "./Bursts.js"
+import type { History } from "./History.js"
+import type { Question, Questions } from "./Questions.js"
+import type { Setup } from "./Setup.js"
+import type { Starts } from "./Starts.js"
+import type { Turns } from "./Turns.js"
+
+/** What a postponement needs of its run. */
+interface Run {
+  readonly bursts: Bursts
+  readonly firstLength: number
+  readonly history: History
+  readonly isRunning: boolean
+  readonly isWorking: boolean
+  readonly questions: Questions
+  readonly running: ReadonlyMap<string, { readonly nested: number }>
+  readonly setup: Setup
+  readonly starts: Starts
+  readonly turns: Turns
+  readonly unrecorded: ReadonlySet<string>
+  wake(): void
+}
 
 export class Postponement {
   /** True if this run only lets its activities finish. Nothing else that its body does is recorded. */
