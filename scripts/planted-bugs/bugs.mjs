@@ -712,7 +712,7 @@ export const bugs = [
   {
     name: "signal-takes-no-turn",
     file: "src/durable/workflows/internal/run/operations.ts",
-    at: "const [key, turn] = [keys.deferred(given.name), «run.turnOf(scene, instance)»]",
+    at: "const [key, turn] = [keys.deferred(use?.name ?? given.name), «run.turnOf(scene, instance)»]",
     bug: "null",
     feature: "workflows"
   },

@@ -13,7 +13,7 @@ import { edition } from "synod/edition/Workflows"
 import { describe, expect, it, onTestFinished } from "vitest"
 import { binaries } from "../../../benchmarks/suites/commit/postgres.js"
 import { call, deadLetters, notes, puppet, work } from "../actors/stage.js"
-import { body, declare, finish, Job, signal, start, stateOf, wait } from "../workflows/office.js"
+import { body, capturing, declare, finish, Job, signal, start, stateOf, wait } from "../workflows/office.js"
 import { databases, increment, transaction, until, withSql } from "./live.js"
 
 const count = SqlInbox.once("count", increment)
@@ -53,7 +53,7 @@ const workerOf = (job, options = {}) =>
 const only = (effect) =>
   body(function*() {
     return yield* step("ship", effect)
-  })
+  }, capturing(Job))
 
 const valueOf = (text) => Effect.map(statement(`SELECT ${text} AS value`), ([{ value }]) => value)
 
@@ -207,7 +207,7 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
         yield* Workflow.withCompensation(step("stock", Effect.void), () => add("undo", 1))
         yield* Workflow.withCompensation(step("credit", Effect.void), () => add("undo", 100))
         return yield* step("charge", flaky(1))
-      })
+      }, capturing(Job))
     )
     expect(await run(finish("nested"))).toMatch(/the activity inner is inside SqlInbox.once/)
     expect(await counter()).toBe(0)
@@ -445,7 +445,7 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
       all,
       body(function*(id) {
         return yield* step("book", Effect.mapError(changes[id], ({ _tag }) => _tag))
-      })
+      }, capturing(Job))
     )
     expect(await run(finish("chosen"))).toBe("book")
     expect(await run(finish("late"))).toBe("failed: SqlError")
@@ -482,7 +482,7 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
           const last = id === "caught" ? Effect.ignore(statement("SELECT 1 / 0")) : Effect.void
           const change = Effect.orDie(Effect.all([statement(`SET LOCAL ROLE ${role}`), increment, last]))
           return yield* step("ship", way === "once" ? SqlInbox.once("ship", change) : change, options)
-        })
+        }, capturing(Job))
       )
       expect(await run(finish())).toBe("ship")
       expect(await run(finish("caught"))).toMatch(/^died/)

@@ -12,7 +12,20 @@ import { detailOfExit, exitOf, failureText, textOfExit } from "synod/durable/wor
 import { expect, test } from "vitest"
 import { operatorAt } from "../actors/operations/operator.js"
 import { range } from "../actors/stage.js"
-import { body, declare, finish, interrupt, Job, signal, sleep, start, stateOf, story, wait } from "./office.js"
+import {
+  body,
+  capturing,
+  declare,
+  finish,
+  interrupt,
+  Job,
+  signal,
+  sleep,
+  start,
+  stateOf,
+  story,
+  wait
+} from "./office.js"
 
 const troubles = (node, list = "stuck") =>
   Effect.map(operatorAt(node).report(), (report) => report[list].map(({ reason }) => reason))
@@ -48,7 +61,7 @@ for (const place of ["the body", "an activity"]) {
         body(function*() {
           yield* Workflow.withCompensation(step("debit"), () => sleep("undo", "5 minutes"))
           yield* place === "the body" ? bug : step("book", bug)
-        })
+        }, capturing(Job))
       )
       expect(yield* a.run(Effect.all([finish("p-1"), finish("p-2")], { concurrency: 2 })))
         .toEqual(["died: fetch failed", "died: fetch failed"])
@@ -66,7 +79,7 @@ story("a failed compensation, a failed finalizer and a suspension are logged", f
       if (id === "open") return yield* Effect.ensuring(Effect.sleep("50 seconds"), bug)
       yield* Workflow.withCompensation(step("debit"), () => step("refund", bug))
       return yield* Effect.fail("not paid")
-    }),
+    }, capturing(Job)),
     body(function*(id) {
       return yield* step("book", id === "bug" ? bug : Effect.fail("no"))
     }, Held)
@@ -253,7 +266,7 @@ story("metrics count each execution and each attempt once, by outcome", function
       )
       yield* sleep("replay", "2 minutes")
       return yield* step("pay", id === "good" ? Effect.void : id === "bug" ? bug : Effect.fail("no"))
-    })
+    }, capturing(Job))
   )
   yield* a.run(Effect.forEach(["good", "good", "bug", "no", "undo"], (id) => finish(id)))
   expect(yield* grown("starts_total")).toEqual({ "a Job": 4 })

@@ -7,7 +7,20 @@ import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { advance } from "synod/lab/testing/DurableActorTest"
 import { range, together } from "../actors/stage.js"
-import { body, finish, interrupt, signal, sleep, start, statusAfter, story, timed, wait } from "./office.js"
+import {
+  body,
+  capturing,
+  finish,
+  interrupt,
+  Job,
+  signal,
+  sleep,
+  start,
+  statusAfter,
+  story,
+  timed,
+  wait
+} from "./office.js"
 
 const printsOf = (id = Schema.String) =>
   DurableQueue.make({
@@ -78,7 +91,7 @@ story("all idle workers of all hosts get items, and no item goes to two", functi
 
 story("an item that no worker can read fails its execution, and is logged", function*({ host, logged }) {
   const other = DurableQueue.worker(printsOf(Schema.Boolean), () => Effect.succeed(""))
-  const a = yield* host("a", [printing, other], { ...queues(), lostAfter: 60_000 })
+  const a = yield* host("a", [capturing(Job).toLayer(({ id }) => print(id)), other], { ...queues(), lostAfter: 60_000 })
   expect(yield* a.run(finish())).toMatch(
     /^died: the item .* of the queue "DurableQueue\/Prints" was given up.*boolean/s
   )
@@ -88,7 +101,7 @@ story("an item that no worker can read fails its execution, and is logged", func
 story("an item that is too large fails its execution at once", function*({ host }) {
   const large = body(function*() {
     return yield* print("x".repeat(2 ** 20))
-  })
+  }, capturing(Job))
   const a = yield* host("a", large, queues())
   expect(yield* a.run(finish())).toMatch(/^died: .*cannot be stored.*pass a reference/)
 }, { crashes: true })
@@ -234,7 +247,7 @@ for (const killers of [["bad"], ["bad", "worse"]]) {
     const kills = yield* Queue.unbounded()
     const kill = Effect.zipRight(Effect.delay(Queue.offer(kills, "kill"), 500), Effect.never)
     const work = (id) => killers.includes(id) ? kill : Effect.as(Effect.sleep(8_000), id)
-    const a = yield* host("a", [printing, worker(log, work, 30)], queues())
+    const a = yield* host("a", [capturing(Job).toLayer(({ id }) => print(id)), worker(log, work, 30)], queues())
     const starts = (id) => log.filter((one) => one === id).length
     yield* Effect.fork(Effect.forever(Effect.zipRight(Queue.take(kills), a.restart())))
     yield* a.run(together(ids, (id) => start(id)))

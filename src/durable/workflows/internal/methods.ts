@@ -31,6 +31,7 @@ import type { Engine } from "./Engine.js"
 import { actorIdOf, hasEnded, keys, queuePrefix } from "./execution/data.js"
 import { Execution, Interrupt, Look, Resume, type Summary } from "./execution/declaration.js"
 import { decodeResult, exitOf } from "./exits.js"
+import { unlessHeld } from "./heldDefects.js"
 import { resultOfItem } from "./items.js"
 import { awaitEndHere } from "./neighbours.js"
 import { checked, idOf, refusedSignal, signalOf, startOf } from "./requests.js"
@@ -161,7 +162,7 @@ const execute =
         const started = Effect.flatMap(message, (request) => ask(engine, actorId, request))
         if (discard) return inTransactionOr(engine, env, start, Effect.asVoid(started))
         return started.pipe(
-          Effect.flatMap((first) => follow(engine, actorId, first, !isPatient)),
+          Effect.flatMap((first) => unlessHeld(engine, actorId, follow(engine, actorId, first, !isPatient))),
           Effect.flatMap((last) => resultOf(workflow, last))
         )
       }))

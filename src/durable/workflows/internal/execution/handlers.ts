@@ -19,7 +19,8 @@ import {
   isSignal,
   keys,
   resumeMark,
-  sizeOf
+  sizeOf,
+  withChildren
 } from "./data.js"
 import * as messages from "./declaration.js"
 import { offerFirstRun } from "./firstRuns.js"
@@ -251,7 +252,9 @@ const apply = (step: Step, entry: Entry): Effect.Effect<void> | void => {
     case "ending":
       step.append(entry)
       // on Effect 3, a body ends as interrupted if one of its children does
-      return value === interruptedExit ? step.cascade({ after: "", before: position, terminates: false }) : undefined
+      return value === interruptedExit || name === withChildren
+        ? step.cascade({ after: "", before: position, terminates: false })
+        : undefined
     default:
       return step.append(entry)
   }

@@ -120,10 +120,13 @@ export class Work implements Running {
 
   private watch<A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
     const { id, node: { env: { tasks } } } = this.queue
+    let own: AnyFiber | undefined
     const { onFailure, onOperation } = new RetryWatch(({ count, error }) => {
       if (this.status === "withdrawn") {
         const text = `${this.describe()} was withdrawn, so it is not retried`
         tasks.log(`${text}. That step is not compensated. Check whether a failed attempt has had its effect`)
+        // nothing tries it again, so this defect is its result
+        if (own !== undefined) heldItems.delete(own)
         throw new Error(text, { cause: error })
       }
       if (count >= stuckFailures) this.failure = `keeps failing: ${briefOf(error)}`
@@ -136,7 +139,11 @@ export class Work implements Running {
     })
     const { id: itemId, waiter } = this.item
     const held = waiter?.isHeld === true ? waiter.deferred : undefined
-    const work = withFiber((fiber) => (heldItems.set(fiber, held), watched))
+    const work = withFiber((fiber) => {
+      own = fiber
+      heldItems.set(fiber, held)
+      return watched
+    })
     return Effect.annotateLogs(waiter === null ? work : this.whileWanted(work), {
       queue: id,
       itemId,

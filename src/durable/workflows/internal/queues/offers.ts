@@ -38,13 +38,16 @@ const sendFromBody = (node: Node, options: OfferOptions): Effect.Effect<boolean>
     const { run, run: { history, setup: { actorId, incarnation, place } }, within } = scene
     const deferred = `${options.name}/${options.id}`
     const key = keys.deferred(deferred)
+    const payload = Effect.sync(() => JSON.stringify(Object(options.element).payload))
+    const check = run.uses.assertSamePayload(key, payload)
     // the queue may have forgotten the id
-    if (history.results.has(key)) return Effect.succeed(true)
+    if (history.results.has(key)) return Effect.as(check, true)
     const unique = uniqueIdOf(options.id, incarnation, history.repairs)
     const isHeld = !Context.get(instance.workflow.annotations, CaptureDefects)
     const once = send(node, options, unique, { execution: actorId, deferred, isHeld })
     const withdraw = ask(targetOf(node, Queue, options.name), new Withdraw({ key: hashed(unique), id: options.id }))
     return Effect.gen(function*() {
+      yield* check
       // a wait that outlasts an interruption still needs its item
       if ((yield* isInterruptible) && within === undefined && run.isRunning) {
         run.mode.unseenWork(run.items)?.set(key, Effect.orDie(persistently(withdraw, { report: place.report })))

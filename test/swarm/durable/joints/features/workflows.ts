@@ -28,7 +28,7 @@ import { Journal } from "../workflows/Journal.js"
 import { type Cut, judge, withoutLostResults } from "../workflows/judges.js"
 import { Ledger } from "../workflows/Ledger.js"
 import { losingAnswers, lostAnswer } from "../workflows/lostAnswers.js"
-import { familyOf, type Program, Programs, worksOf } from "../workflows/Program.js"
+import { familyOf, isFailure, type Program, Programs, worksOf } from "../workflows/Program.js"
 import { drawTuning, type Tuning } from "../workflows/tuning.js"
 
 /** How many executions a round may start, and after how many, with their children, a run starts no more. */
@@ -235,7 +235,11 @@ class Workflows implements Part {
       if (undoers.size > 1) count("a later run continues the compensations")
       if (notes.some(({ kind }) => kind === "patches")) count("a patch applies")
       const taken = this.tuning.loss > 0 ? [] : this.taken
-      return judge({ run, program, notes, result, tooLate, taken, cuts: this.cutsOf(program) }, replay)
+      const hasFailedAncestor = [...this.results].some(([other, outcome]) =>
+        other !== program && isFailure(outcome) && familyOf(other).includes(program)
+      )
+      const cuts = this.cutsOf(program)
+      return judge({ run, program, notes, result, hasFailedAncestor, tooLate, taken, cuts }, replay)
     })
 
   /** An execution that calls the actor has run at its host before the later step, and has gone on at the host of that step. */

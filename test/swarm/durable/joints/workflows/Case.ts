@@ -51,7 +51,7 @@ export class Case {
       payload: { role: Schema.String },
       error: Schema.String,
       idempotencyKey: ({ role }) => role
-    })
+    }).annotate(Workflow.CaptureDefects, true)
     this.play = kind.play(this)
   }
 

@@ -20,6 +20,8 @@ export interface Evidence {
   readonly notes: ReadonlyArray<Note>
   /** What a client got at the end. */
   readonly result: string
+  /** A parent that fails interrupts its children. */
+  readonly hasFailedAncestor: boolean
   /** The signals that were first sent after the interruption of the execution had been answered. */
   readonly tooLate: ReadonlySet<string>
   /** The items that workers have taken, unless answers were lost. */
@@ -73,7 +75,8 @@ export const withoutLostResults = (notes: ReadonlyArray<Note>, results: Results)
   return notes.filter((one) => !lost.some(({ pass, position }) => one.pass === pass && one.position >= position))
 }
 
-function* judgeDecisions({ notes: all, program: { body, isDoomed }, result, tooLate }: Evidence): Iterable<Finding> {
+function* judgeDecisions(evidence: Evidence): Iterable<Finding> {
+  const { hasFailedAncestor, notes: all, program: { body, isDoomed }, result, tooLate } = evidence
   const notes = withoutIdleSleeps(all, body)
   for (const part of partsOf(body)) {
     const { name } = part
@@ -98,7 +101,7 @@ function* judgeDecisions({ notes: all, program: { body, isDoomed }, result, tooL
   }
   const [own] = valuesOf(sure(notes, "gets", body.name))
   const isRight = result === interrupted
-    ? isDoomed && (own === undefined || isFailure(own))
+    ? (isDoomed || hasFailedAncestor) && (own === undefined || isFailure(own))
     : result === (own ?? result) && outcomesOf(body).includes(plain(result))
   if (!isRight) yield ["a workflow agrees with the model", `its body gave ${own}, and its result is ${result}`]
 }
