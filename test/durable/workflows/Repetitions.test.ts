@@ -4,7 +4,7 @@ import { Clock, Effect } from "effect"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
 import { call, notes, puppet } from "../actors/stage.js"
-import { body, declare, finish, interrupt, Job, start, statusAfter, story, wait } from "./office.js"
+import { body, capturing, declare, finish, interrupt, Job, start, statusAfter, story, wait } from "./office.js"
 
 const Child = declare("Child")
 const force = Effect.flatMap(Job.executionId({ id: "a" }), (id) => ActorWorkflows.resume(Job, id, { force: true }))
@@ -17,7 +17,7 @@ story("a call takes effect once if Effect repeats its activity", function*({ hos
         "pay",
         Effect.zipRight(Effect.orDie(call(Wallet, "w", "note debit")), Child.execute({ id: "c" }))
       )
-    }),
+    }, capturing(Job)),
     body(function*() {
       return yield* wait("never")
     }, Child)

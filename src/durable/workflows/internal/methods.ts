@@ -33,6 +33,7 @@ import { Execution, Interrupt, Look, Resume, type Start, type Summary } from "./
 import { keyIn } from "./execution/ids.js"
 import { refusedStart } from "./execution/letters.js"
 import { decodeResult, exitOf } from "./exits.js"
+import { unlessHeld } from "./heldDefects.js"
 import { resultOfItem } from "./items.js"
 import { awaitEndHere } from "./neighbours.js"
 import { isSamePayload, otherPayloadOf } from "./payloads.js"
@@ -179,7 +180,7 @@ const execute =
         const started = Effect.flatMap(message, (request) => startDirectly(engine, workflow, actorId, request))
         if (discard) return inTransactionOr(env, "start", start, Effect.asVoid(started))
         return started.pipe(
-          Effect.flatMap((first) => follow(engine, actorId, first, !isPatient)),
+          Effect.flatMap((first) => unlessHeld(engine, actorId, follow(engine, actorId, first, !isPatient))),
           Effect.flatMap((last) => resultOf(workflow, last))
         )
       }))

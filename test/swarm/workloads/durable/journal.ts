@@ -29,7 +29,8 @@ export const journalOf = (run: Run, release: number, jobKeys: Map<string, string
     jobs: [Work],
     state: Names,
     events: Schema.String,
-    initial: () => []
+    initial: () => [],
+    order: "relaxed" // a poisoned send must become a dead letter
   } as const
   const first = DurableActor.make("Journal", options)
   const Journal = release === 1 ? first : DurableActor.make("Journal", {

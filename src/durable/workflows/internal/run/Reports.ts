@@ -129,8 +129,9 @@ export class Reports {
   }
 
   onGivenUp(name: string, count: number): void {
+    const why = this.run.setup.link.history.interruption === undefined ? "has a failed branch" : "was interrupted"
     this.log(
-      `${this.subject} was interrupted, so ${activityOf(name)} is not retried after it has failed ${timesOf(count)}. ` +
+      `${this.subject} ${why}, so ${activityOf(name)} is not retried after it has failed ${timesOf(count)}. ` +
         "That step is not compensated. Check whether a failed attempt has had its effect"
     )
   }
@@ -167,6 +168,12 @@ export class Reports {
     this.log(
       `${this.subject} ends while a worker still has the item for ${describeKey(key)}. ` +
         "That step may have its effect, and is not compensated"
+    )
+  }
+
+  onLateChild(key: string): void {
+    this.log(
+      `${describeKey(key)} has succeeded after its parent ${this.subject} had failed. That step is not compensated`
     )
   }
 

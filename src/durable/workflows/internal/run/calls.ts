@@ -15,6 +15,7 @@ import { compensations, entryOf, type Turn } from "../execution/data.js"
 import { persistently } from "../retries.js"
 import type { Stop } from "./phases.js"
 import type { Run } from "./Run.js"
+import { assertKeys, type Use } from "./Uses.js"
 
 /** A run retires the keys of at most this many activities early. The others expire after the execution has been deleted. */
 const maxOrigins = 1_000
@@ -127,8 +128,12 @@ const originOf = (run: Run, caller: Caller, halt: (stop: Stop) => Effect.Effect<
 }
 
 /** `halt` ends the run from within the activity. */
-export const originOfActivity = (run: Run, caller: Caller, halt: (stop: Stop) => Effect.Effect<never>): Origin =>
-  originOf(run, caller, halt)
+export const originOfActivity = (
+  run: Run,
+  caller: Caller,
+  use: Use,
+  halt: (stop: Stop) => Effect.Effect<never>
+): Origin => originOf(run, caller, halt, () => assertKeys(use))
 
 /** All compensations run again after a crash, so their calls can be counted together. */
 export const originOfBody = (run: Run): Origin =>
