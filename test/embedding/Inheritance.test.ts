@@ -100,7 +100,9 @@ describe("the configuration of a request, but not its lock, transaction or spans
     inRequest(function*(look) {
       const seen = {}
       const type = durable((place) => Effect.map(look, (found) => seen[place] = found))
-      yield* Effect.provide(ask(type, "x", new Chain()), yield* Layer.build(hosting([type])))
+      const node = yield* Layer.build(hosting([type]))
+      // a call that changes an actor is refused inside the transaction
+      yield* Effect.promise(() => Effect.runPromise(Effect.provide(ask(type, "x", new Chain()), node)))
       yield* until(() => places.every((place) => place in seen))
       expect(Object.values(seen)).toEqual(places.map(() => inherited))
     }))

@@ -5,7 +5,7 @@ import { Effect, Schema } from "effect"
 import { DurableActors } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import { expect } from "vitest"
-import { body, finish, story } from "../../workflows/office.js"
+import { body, capturing, finish, Job, story } from "../../workflows/office.js"
 import { operator } from "../cronTasks.js"
 import { deadLetters } from "../stage.js"
 
@@ -56,7 +56,7 @@ story("an item whose failure reaches its workflow is no dead letter", function*(
   const printing = body(function*(id) {
     yield* DurableQueue.process(prints(Schema.String), { id })
     return id
-  })
+  }, capturing(Job))
   const a = yield* host("a", [printing, DurableQueue.worker(prints(Schema.Boolean), () => Effect.void)], queues())
   expect(yield* a.run(finish())).toMatch(/^died: .* was given up/)
   expect(yield* a.run(Effect.delay(deadLetters, 5_000))).toEqual([])

@@ -63,7 +63,7 @@ class Trial implements Load {
   private readonly payments = new Map<string, Map<string, string>>()
 
   constructor(private readonly stage: Stage, private readonly cluster: Cluster, private readonly faults: Faults) {
-    cluster.expectedDefect = /KeyReused/
+    cluster.expectedDefect = /Refused|OutcomeUnknown/ // the task dies of each error of its call
   }
 
   layerOf(process: Process) {

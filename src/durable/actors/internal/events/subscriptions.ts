@@ -65,7 +65,7 @@ export const eventOf = (
     const isUnknown = isUnknownEvent(target, value)
     if (isUnknown && skipsUnknown) return Effect.succeed(skipped)
     const cause = error instanceof ResultUnreadable ? error.detail : textOf(error)
-    const remedy = isUnknown ? " Deploy a release that knows it, or subscribe with `skipUnknown: true`" : ""
+    const remedy = isUnknown ? ". Deploy a release that knows it, or subscribe with `skipUnknown: true`" : ""
     const detail = `this node cannot read the event ${number} of ${nameOf(target.type.name, target.id)}: ${cause}`
     return Effect.fail(new Refused({ reason: "Unsupported", detail: detail + remedy }))
   })
