@@ -1,8 +1,6 @@
 // A node of defaults.mjs. It runs the package of the checkout that its first argument names, with the options in its second.
-import { randomUUID } from "node:crypto"
 import { createRequire } from "node:module"
 import process from "node:process"
-import { setTimeout as sleep } from "node:timers/promises"
 
 const inFlight = 64
 const day = 86_400_000
@@ -28,10 +26,14 @@ const orders = Order.toLayer(({ n }) =>
   )
 )
 
+let keys = 0
+const newKey = () => `order ${process.pid}-${keys++}`
+const sleep = (millis) => Effect.runPromise(Effect.sleep(millis))
+
 const workloads = {
   plain: (n) => add(n, {}),
-  keyed: (n) => add(n, { key: randomUUID() }),
-  workflow: (n) => Order.execute({ id: randomUUID(), n })
+  keyed: (n) => add(n, { key: newKey() }),
+  workflow: (n) => Order.execute({ id: newKey(), n })
 }
 
 /** The node that makes old keys begins in the past, and its clock skips ahead to the present. */
@@ -57,7 +59,7 @@ for (const name of ["currentTimeMillis", "currentTimeNanos", "monotonicTimeNanos
 
 const skip = (millis) => {
   behind -= millis
-  for (const sleeper of [...sleepers]) {
+  for (const sleeper of sleepers) {
     sleeper.left -= millis
     if (sleeper.left <= 0 && sleepers.delete(sleeper)) sleeper.wake()
   }
@@ -86,7 +88,7 @@ const rateOf = async ({ millis, workload }) => {
 const makeOldKeys = async (count) => {
   const keyed = (n) => add(n, { key: `payment ${n}` })
   await run(keyed, (done) => done >= count, 512)
-  while (behind > 0) {
+  for (let left = behind; left > 0; left -= 60_000) {
     skip(60_000)
     await sleep(1)
   }

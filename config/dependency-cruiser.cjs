@@ -99,7 +99,7 @@ const features = {
     events: onCore("collections", "passes", "reminders"),
     jobs: onCore("keys", "quarantine"),
     results: onCore("jobs", "reminders", "order"),
-    order: onCore(),
+    order: onCore("reminders"),
     "dead-letters": onCore("jobs", "order"),
     transactions: onCore("keys", "quarantine"),
     deploys: onCore("collections", "jobs", "passes", "reminders"),
@@ -149,6 +149,7 @@ const features = {
 const shared = {
   "core/internal/": [""],
   "actor/declare/internal/": [
+    "cli/internal/actors/changes",
     "services/consensus/ReplicatedStateMachine",
     "durable/",
     "lab/applications/",
@@ -186,7 +187,7 @@ const shared = {
   "storage/internal/": [
     "services/(consensus/internal/replica|key-value/internal|algorithms/internal/sort)/",
     "durable/actors/internal/stores/",
-    "cluster/internal/(storeFolder|oneFolder|unfinishedRestore|fullLog|backup/files)",
+    "cluster/internal/(storeFolder|oneFolder|unfinishedRestore|fullLog|backup/files|settings/(ban|project))",
     "cli/internal/admin/",
     "lab/testing/internal/Globals"
   ],

@@ -12,6 +12,8 @@ type AnyFiber = Fiber.Fiber<unknown, unknown>
 
 export const keepsAsyncContext: boolean = true
 
+export const isFiber: (value: unknown) => boolean = Fiber.isFiber
+
 export const idOf = (fiber: AnyFiber): number => fiber.id
 
 export const spanOf = (fiber: AnyFiber): Tracer.AnySpan | undefined => fiber.cache.span

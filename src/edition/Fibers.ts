@@ -18,6 +18,8 @@ export const current = (): AnyFiber | undefined => Option.getOrUndefined(Fiber.g
 /** Whether a fiber continues in its own async context after a wait, and not in that of the code that resumes it. */
 export const keepsAsyncContext: boolean = false
 
+export const isFiber: (value: unknown) => boolean = Fiber.isFiber
+
 export const idOf = (fiber: AnyFiber): number => fiber.id().id
 
 export const spanOf = (fiber: AnyFiber): Tracer.AnySpan | undefined => fiber.currentSpan

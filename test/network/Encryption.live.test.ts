@@ -117,6 +117,6 @@ it.scopedLive("a node that does not encrypt is refused, and the log names the re
 
 it.scopedLive("a short secret is refused with the command that makes a good one", () =>
   Effect.map(
-    Effect.flip(serviceOf(tcp(b, { b: 0 }, { secret: "fifteen letters" }))),
+    Effect.flip(serviceOf(tcp(b, { b: 0 }, { secret: "fifteen symbols" }))),
     ({ message }) => expect(message).toMatch(/fewer than 16 characters.*openssl rand -hex 32/)
   ))

@@ -214,7 +214,7 @@ const timeMovedIntoPast = (fields: Fields, { last, next }: Progress, now: number
 }
 
 /**
- * Makes a dead letter of each run that awaits a retry, and returns the others. That letter keeps the key of the job, so its retry
+ * Makes a dead letter of each run that awaits a retry, and returns the others. That dead letter keeps the key of the job, so its retry
  * repeats no call and no change. The runs of skipped times have all their attempts, and hold up no later time.
  */
 const giveUpFailedRuns = Effect.fnUntraced(function*(reason: string) {

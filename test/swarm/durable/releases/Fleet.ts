@@ -154,7 +154,10 @@ export class Fleet {
     const hasServed = earlier.some((start) => start.release === release && start.outcome === "ready")
     const writers = this.starts.filter(({ outcome }) => outcome !== "refused").map((start) => start.release)
     if (!hasServed && dropsOrReuses(writers, release)) return
-    this.stage.violation("only a new release can drop a field, or reuse its name", `${release.name} is refused: ${refusal}`)
+    this.stage.violation(
+      "only a new release can drop a field, or reuse its name",
+      `${release.name} is refused: ${refusal}`
+    )
   }
 
   /** All types have the same Schemas, so a new one looks like any type that another branch of releases has added. */

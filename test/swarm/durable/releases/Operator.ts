@@ -170,7 +170,10 @@ export class Operator {
     return this.at(
       Effect.gen(function*() {
         const events = yield* all(
-          Stream.take(DurableActor.events(yield* DurableActor.ref(type, account.id), { after: 0, skipUnknown: true }), expected.length)
+          Stream.take(
+            DurableActor.events(yield* DurableActor.ref(type, account.id), { after: 0, skipUnknown: true }),
+            expected.length
+          )
         )
         const got = events.map(({ event: { _tag, step }, number }) => `${number} ${_tag} ${step}`)
         return `${got}` === `${expected}` ? undefined : `${node} gets ${got} of ${account}, and not ${expected}`

@@ -16,7 +16,7 @@ import { IsMasked, isUndescribed } from "../operations/values.js"
 
 const hidden = "hidden from the role read, because it may have Redacted values"
 
-/** A search by text would give a hidden one away, letter by letter. */
+/** A search by text would give a hidden one away, one character at a time. */
 const searchRefused: Failure = {
   _tag: "Forbidden",
   message: "the role read cannot search the causes of executions by text. Give the id of a cause, or use the role write"

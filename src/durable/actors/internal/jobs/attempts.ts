@@ -2,14 +2,13 @@
 import * as Cause from "effect/Cause"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
-import * as Fiber from "effect/Fiber"
 import * as Predicate from "effect/Predicate"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { raceToEnd } from "../../../../actor/internal/fiber.js"
 import { lifted } from "../../../../actor/internal/generators.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
-import { keepsAsyncContext } from "../../../../edition/Fibers.js"
+import { isFiber, keepsAsyncContext } from "../../../../edition/Fibers.js"
 import { tagOf } from "../../../../edition/Schemas.js"
 import { annotating, surrounded } from "../../../../edition/Surroundings.js"
 import { originOfResult } from "../rows/origins.js"
@@ -125,7 +124,7 @@ const mistakeIn = (type: ActorType, result: object): string | undefined => {
   }
   if (isStream(result)) return "it is a Stream inside an Effect, which does not run. Use `Stream.unwrap`"
   // on Effect 3 a fiber is an Effect too, and so is an error
-  if (Effect.isEffect(result) && !Fiber.isFiber(result) && !(result instanceof Error)) {
+  if (Effect.isEffect(result) && !isFiber(result) && !(result instanceof Error)) {
     return "it is an Effect inside an Effect, which does not run. Use `yield*` or `Effect.flatMap`"
   }
   if (Predicate.isPromiseLike(result)) return "it is a Promise, which nothing awaits. Use `Effect.tryPromise`"

@@ -10,9 +10,6 @@ export const pauseKeyOf = (actorKey: string): string => `${pauseKey}/${actorKey}
 /** Maximum number of paused actors in a partition. */
 export const maxPauses = 1_000
 
-export const pausedStore = "the store is paused, so no job, reminder, workflow or queue item runs. " +
-  "`synod actors due` lists them, and `synod actors resume-store` starts them"
-
 export class Pauses {
   holdsAll: boolean
   readonly actors = new Map<string, Address & { readonly isPurging: boolean }>()

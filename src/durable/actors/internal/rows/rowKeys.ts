@@ -153,6 +153,9 @@ export const purgedKey = (actorKey: string): string => `%p/${hashed(actorKey)}`
 /** The row of `counters` that holds all jobs and reminders of its partition. A restore can write it. */
 export const pauseKey = "~paused"
 
+export const pausedStore = "the store is paused, so no job, reminder, workflow or queue item runs. " +
+  "`synod actors due` lists them, and `synod actors resume-store` starts them"
+
 /** Begins the keys of the rows of `members` that `format4Tripwires.ts` reads. */
 export const tripwirePrefix = "#host/since/"
 

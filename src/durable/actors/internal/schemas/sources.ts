@@ -127,7 +127,7 @@ export const isSelfContained = (f: unknown): boolean => {
   const variables = variablesOf(parameters)
   if (variables === undefined || hasRegExp(code, all)) return false
   const own = new Set([...variables.keys(), ...body.flatMap((_, i) => parametersBefore(body, i))])
-  // a template that was not split may have any code in it, and a name may have letters that are not ASCII
+  // a template that was not split may have any code in it, and a name may have characters that are not ASCII
   const isOuter = (token: string) =>
     isName(token) ? !own.has(token) && !fixedWords.has(token) : /^`.*\$\{|^\p{L}/su.test(token)
   return !body.some(isOuter)
