@@ -10,14 +10,14 @@ import { shown } from "../../../core/internal/settingText.js"
 import type { Address } from "../../../network/Network.js"
 import { hasJournals } from "../../../storage/internal/owners.js"
 import { isLoopback } from "../../input/address.js"
-import { projectFolder } from "./project.js"
+import { projectFolder, storesAroundProgram } from "./project.js"
 
 /** Why a node may create no store. */
 export interface Ban {
   /** Completes "The folder has no store, and …". */
   readonly reason: string
-  /** The name of the setting that allows it. */
-  readonly setting: string
+  /** Completes "For the first start of a new store, …". */
+  readonly remedy: string
 }
 
 export interface Situation {
@@ -31,7 +31,11 @@ export interface Situation {
 }
 
 export const banOf = ({ create, setting = "SYNOD_CREATE", ...place }: Situation): Ban | undefined => {
-  if (create !== undefined) return create ? undefined : { reason: `${setting} is false`, setting }
+  if (create !== undefined) {
+    return create
+      ? undefined
+      : { reason: `${setting} is false`, remedy: `set ${setting} to true once` }
+  }
   const sign = signOfProduction() ?? signOfDeployment(place)
   return sign === undefined ? undefined : unasked(sign)
 }
@@ -39,20 +43,23 @@ export const banOf = ({ create, setting = "SYNOD_CREATE", ...place }: Situation)
 /** The ban of a node without the setting `create`. */
 export const unasked = (sign: string): Ban => ({
   reason: `the node creates none by itself, because ${sign}`,
-  setting: "SYNOD_CREATE"
+  remedy: "set SYNOD_CREATE to true once"
 })
 
 /** The refusal of a place without a store. `otherwise` is a further remedy. */
-export const refusalOfNewStore = (cause: string, { reason, setting }: Ban, otherwise = ""): string =>
+export const refusalOfNewStore = (cause: string, { reason, remedy }: Ban, otherwise = ""): string =>
   `${cause}, and ${reason}. If the data should be there, correct the setting that names it, or restore a backup. ` +
-  `${otherwise}For the first start of a new store, set ${setting} to true once`
+  `${otherwise}For the first start of a new store, ${remedy}`
 
-/** In production, the folder of the project is replaced with each release, so no store is created in it by default. */
+/** The further reasons against a new store in the default folder. In production, each release replaces the project. */
 export const banOfDefaultFolder = (): Ban | undefined => {
-  const sign = signOfProduction()
-  return sign === undefined
-    ? undefined
-    : { reason: `${sign}, so SYNOD_DATA must name a folder that outlasts a deploy`, setting: "SYNOD_CREATE" }
+  const [other] = storesAroundProgram()
+  const sign = signOfProduction() ?? (other && `the folder ${shown(other)} has one`)
+  if (sign === undefined) return undefined
+  return {
+    reason: `SYNOD_DATA must name the folder, because ${sign}`,
+    remedy: "set SYNOD_DATA to a folder that outlasts a deploy, and SYNOD_CREATE to true once"
+  }
 }
 
 const signOfProduction = (): string | undefined => {

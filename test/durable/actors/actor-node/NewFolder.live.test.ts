@@ -36,6 +36,23 @@ describe("a new store", () => {
     expect(readdirSync(".")).toEqual([])
   })
 
+  it("is in the project whose build or folder is run, and not beside the store of a package around it", async () => {
+    const { argv } = process
+    onTestFinished(() => {
+      process.argv = argv
+    })
+    mkdirSync("bank/dist", { recursive: true })
+    for (const file of ["bank/package.json", "bank/dist/package.json", "bank/dist/main.js"]) writeFileSync(file, "{}")
+    const countAs = async (main: string, workingFolder: string) => {
+      process.argv = [argv[0]!, resolve(main)]
+      process.chdir(workingFolder)
+      return (await countWith({})).result
+    }
+    expect(await countAs("bank", ".")).toBe(1)
+    expect(await countAs("bank/dist/main.js", "bank")).toBe(2)
+    expect(await countAs("dist/main.js", "dist")).toContain(`${resolve("../data")} has one`)
+  })
+
   it("is not made in the project if the working folder has one", async () => {
     mkdirSync("src")
     await countWith({}, { data: "src/data" })
