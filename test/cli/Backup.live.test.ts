@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs"
+import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs"
 import * as Http from "node:http"
 import type { AddressInfo } from "node:net"
 import { join } from "node:path"
@@ -130,7 +130,9 @@ describe("a backup", () => {
         yield* admin("backup", file, "--endpoint", url)
         assert.strictEqual(statSync(file).mode & 0o777, 0o600)
         assert.include(refusal(yield* admin("backup", file, "--endpoint", url)), "exists; --overwrite replaces it")
+        chmodSync(file, 0o644)
         assert.strictEqual((yield* admin("backup", file, "--overwrite", "--endpoint", url)).status, 0)
+        assert.strictEqual(statSync(file).mode & 0o777, 0o600)
 
         const whole = readFileSync(file, "utf8")
         const restore = (name: string, text: string) => {

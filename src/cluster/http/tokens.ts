@@ -44,9 +44,8 @@ const parse = (text: string): Either.Either<ReadonlyMap<string, Token>, string> 
     Either.mapLeft(decode(text.replace(/^\ufeff/, "")), (error) => {
       const [issue] = ParseResult.ArrayFormatter.formatIssueSync(error.issue)
       const path = issue?.path.join(".") ?? ""
-      return path === ""
-        ? "is not a JSON array of tokens"
-        : `${path} ${path.endsWith("token") ? tokenRule : issue?.message}`
+      if (path.endsWith("token")) return `${path} ${tokenRule}`
+      return `${path === "" ? "is not a JSON array of tokens" : `${path} ${issue?.message}`}. ${example}`
     }),
     (tokens) => {
       const found = new Map(tokens.map(({ token, ...rest }) => [hashOf(token), rest]))
@@ -55,6 +54,8 @@ const parse = (text: string): Either.Either<ReadonlyMap<string, Token>, string> 
       return found.size === tokens.length ? Either.right(found) : Either.left("has the same token twice")
     }
   )
+
+const example = `Write it as [{ "name": "operator", "token": "...", "grants": [{ "role": "admin" }] }]`
 
 const tokenRule = "has 16 to 1024 printable characters, and no spaces"
 

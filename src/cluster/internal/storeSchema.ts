@@ -49,8 +49,10 @@ export const chooseSchema = (choice: StoreChoice, plan: Plan, database: Database
       near: (name) => stores.filter((other) => looksLike(name, other)),
       describe
     }, schema)
-    const other = plan.create === undefined && !stores.includes(schema) ? stores[0] : undefined
-    const ban = plan.ban ?? (other === undefined ? undefined : unasked(`the schema ${shown(other)} has one`))
+    const others = plan.create === undefined && !stores.includes(schema)
+      ? stores.map((one) => shown(one)).join(", ")
+      : ""
+    const ban = plan.ban ?? (others === "" ? undefined : unasked(`the database has a store in ${others}`))
     if (choice.problems.length === 0 && !stores.includes(schema) && ban !== undefined) {
       choice.problems.push(refusalOfNewStore(`${describe(schema)} has no store`, ban))
     }

@@ -26,7 +26,7 @@ export const backup = remote("write one moment of all services into a file, whil
     if (seal && stale) return yield* new BadInput({ message: "--seal needs a majority, so it excludes --stale" })
     // the other actions start faster without the format of backups
     const { fieldsOf, linesOf, summaryOf } = yield* Effect.promise(() => import("./archives.js"))
-    const output: Output = { option: "backup", file }
+    const output: Output = { option: "backup", file, isPrivate: true }
     const expectFree = Effect.suspend(() =>
       overwrite || isStandardOutput(file) || !existsSync(file)
         ? Effect.void

@@ -15,7 +15,7 @@ import { countTroubles, findOldestWaits } from "./executions.js"
 import { failureFilters } from "./filters.js"
 import { report } from "./report.js"
 import { type Cell, nameOf, safe, table, time, word } from "./text.js"
-import { descriptionLines, missingMembers, orderOf, overviewLines, problemsOf } from "./views.js"
+import { descriptionLines, inboxLines, missingMembers, orderOf, overviewLines, problemsOf } from "./views.js"
 
 export const status = remote(
   "show the services of a node, the hosts, the failures by cause, the stuck actors and the waiting sends",
@@ -201,6 +201,8 @@ export const deadLetters = remote(
     )
 )
 
+const inboxAdvice = "Its rows run too. Look at the table messages of the inbox, and delete those that must not"
+
 export const due = remote(
   "list the jobs, tasks, due reminders, workflows and queue items that a paused store runs when it is resumed",
   paging,
@@ -213,5 +215,10 @@ export const due = remote(
         )),
       ["KEY OR COMMAND TO STOP IT", "ACTOR", "DUE", "MESSAGE"],
       dueRow
+    ).pipe(
+      Effect.zipRight(api.call("overview", {})),
+      Effect.map(({ hosts }) => {
+        for (const line of inboxLines(hosts, 0)) Output.printNote(`${line}. ${inboxAdvice}`)
+      })
     )
 )

@@ -44,8 +44,8 @@ export const states = ({ file, ...query }: OfFile & { readonly type: string; rea
 const pauseNotice =
   "Jobs, reminders, workflows and queue items wait for `synod actors resume-store`. `synod actors due` lists them."
 
-const inboxNotice = "Work that has ended since the backup repeats its changes to your tables when you resume. " +
-  "Restore those tables to the same time first, or discard that work."
+const inboxNotice = "Work that has ended since the backup repeats its changes to your tables when you resume, and " +
+  "rows that have left the SQL inbox since then are lost. Restore those tables to the same time first, or discard that work."
 
 export const restore = ({ file, json, ...given }: OfFile & Target) =>
   Effect.gen(function*() {

@@ -43,7 +43,7 @@ const p99 = ({ bounds, counts }: Histogram): Cell => {
 const inboxPatience = 10
 
 /** Only the host of its relay reports the inbox. */
-const inboxLines = (hosts: Overview["hosts"], leastSeconds: number): Lines =>
+export const inboxLines = (hosts: Overview["hosts"], leastSeconds: number): Lines =>
   hosts.flatMap(({ report }) => {
     const { inboxRow: seconds = 0, inboxRows: rows = 0 } = report?.figures ?? {}
     if (seconds < leastSeconds) return []

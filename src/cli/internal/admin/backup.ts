@@ -30,7 +30,7 @@ export const backup = (
   { json, overwrite, stale }: Options
 ): Effect.Effect<void, BadInput | CheckFailed> =>
   Effect.gen(function*() {
-    const output: Output = { option: "backup", file }
+    const output: Output = { option: "backup", file, isPrivate: true }
     yield* checkOutput(output)
     const isTaken = Effect.suspend(() =>
       overwrite || isStandardOutput(file) || !existsSync(file)

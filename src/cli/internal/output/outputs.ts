@@ -25,6 +25,8 @@ export interface Output {
   readonly file: string
   /** Whether missing folders are created. */
   readonly makesFolders?: boolean
+  /** Whether a file that is replaced loses the permissions of other users. */
+  readonly isPrivate?: boolean
 }
 
 /** Whether a result goes to standard output. The report of the command then goes to standard error. */
@@ -52,7 +54,12 @@ export const writeFile = <A, E, R>(
     Effect.flatMap(find(output), (place) => attempt(output, () => makeFolder(place))),
     (folder) => {
       const file = path.join(folder, "output")
-      const replace = async () => (await files()).replaceFile(file, realName(output.file))
+      const replace = async () => {
+        const { locate, replaceFile } = await files()
+        const place = await locate(realName(output.file))
+        if (output.isPrivate === true && place._tag === "File") await fsp.chmod(place.path, 0o600)
+        await replaceFile(file, realName(output.file))
+      }
       const written = Effect.tap(fill(file), () => attempt(output, replace))
       const stopped = Effect.flatMap(
         stopSignal,

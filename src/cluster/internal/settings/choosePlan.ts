@@ -122,6 +122,11 @@ const realPlan = <E>(
     yield* refuse(choice.problems)
     if (isCaller && plan.store._tag === "Postgres" && !plan.foundActors) return yield* refusal([noStoreIn(plan.store)])
     for (const warning of reading.warnings) yield* Effect.logWarning(`synod: ${warning}`)
+    if (setting === variableOf("create") && plan.create === true && plan.foundActors === true) {
+      yield* Effect.logWarning(
+        "synod: the store exists, so remove SYNOD_CREATE. With it, a lost store would begin empty"
+      )
+    }
     return { ...plan, ...plan.id === place.freshName && { hasFreshName: true } }
   })
 

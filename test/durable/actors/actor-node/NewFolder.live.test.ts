@@ -1,12 +1,12 @@
 /** A new store is never an accident. The count of an actor shows which store a node has opened. */
 import { Effect, Layer, ManagedRuntime } from "effect"
 import { execFileSync } from "node:child_process"
-import { mkdirSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
+import { cpSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { homedir } from "node:os"
 import { join, resolve } from "node:path"
 import process from "node:process"
 import { ClusterNode, KeyValue } from "synod/cluster"
-import { ActorNode } from "synod/durable"
+import { ActorNode, DurableActors } from "synod/durable"
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest"
 import { addresses, folder } from "./live.js"
 import { add, Counter } from "./support.js"
@@ -81,7 +81,8 @@ describe("a new store", () => {
     const production = { NODE_ENV: "production", SYNOD_DATA: "volume" }
     expect((await countWith({ NODE_ENV: "production", SYNOD_CREATE: "true" })).result).toContain("SYNOD_DATA must name")
     expect((await countWith({ ...production, SYNOD_CREATE: "true" })).result).toBe(1)
-    expect((await countWith(production)).result).toBe(2)
+    expect(await countWith(production)).toEqual({ result: 2, warnings: [] })
+    expect((await countWith({ ...production, SYNOD_CREATE: "true" })).warnings.join()).toContain("remove SYNOD_CREATE")
     rmSync("volume", { recursive: true })
     expect((await countWith(production)).result).toContain(`${resolve("volume")} has no store`)
   })
@@ -149,6 +150,17 @@ describe("a new store", () => {
     mkdirSync(join("journal-of-my-app", "state"), { recursive: true })
     expect((await planWith({ SYNOD_DATA: join("journal-of-my-app", "state") })).result).toMatchObject({ id: "a" })
   })
+})
+
+it("a copied folder begins paused, and a renamed one does not", async () => {
+  const isPaused = async (data: string) => {
+    const resume = Effect.zipRight(add(), DurableActors.resume("store"))
+    return (await withVariables({}, Effect.provide(resume, ActorNode.layer([Counter], { data, partitions: 2 })))).result
+  }
+  expect(await isPaused("first")).toBe(false)
+  cpSync("first", "copy", { recursive: true, preserveTimestamps: true })
+  renameSync("first", "renamed")
+  expect([await isPaused("renamed"), await isPaused("copy"), await isPaused("copy")]).toEqual([false, true, false])
 })
 
 describe("a new store of durable actors beside the data of other services", () => {

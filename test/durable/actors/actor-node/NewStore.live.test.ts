@@ -29,7 +29,7 @@ describe.skipIf(binaries() === undefined)("on PostgreSQL", () => {
     const place = `127.0.0.1:${server.port}/postgres, in the schema bank) has no store`
     expect((await count("bank", forbidden)).result).toContain(`${place}, and SYNOD_CREATE is false`)
     expect(await count("bank")).toEqual({ result: 1, warnings: [] })
-    expect((await count("bnak")).result).toContain("because the schema bank has one")
+    expect((await count("bnak")).result).toContain("because the database has a store in bank")
     expect(await count("'bank'\n", forbidden)).toEqual({ result: 2, warnings: [] })
     expect((await count("Bank")).result).toContain(`take the name "bank"`)
     expect((await count("${SCHEMA}")).result).toMatch(/SYNOD_POSTGRES_SCHEMA .* nothing has expanded/)

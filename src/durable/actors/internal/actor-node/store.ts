@@ -30,6 +30,7 @@ import * as DiskActorStore from "../../DiskActorStore.js"
 import { replicasOf } from "../stores/replicas.js"
 import { ActorStore, ActorStoreError, type ActorStoreService } from "../stores/types.js"
 import { recordCluster } from "./clusterName.js"
+import { guardCopy } from "./copiedFolder.js"
 import { guardUnused } from "./unusedStore.js"
 
 export type StoreError = InvalidSettings | ActorStoreError | StartError | NetworkListenError
@@ -106,5 +107,5 @@ const inFolder = (plan: Plan, consensus: ConsensusService, hasFiles: boolean) =>
     const replicas = replicasOf(opened)! // the store is replicated
     const problem = contradiction(plan, yield* replicas.status)
     if (problem !== undefined) return yield* refusal(problem)
-    return yield* guardUnused(plan, store._tag === "Raft" ? { ...opened, cluster } : opened)
+    return guardCopy(plan, yield* guardUnused(plan, store._tag === "Raft" ? { ...opened, cluster } : opened))
   })

@@ -36,20 +36,24 @@ export const guardUnused = (
       const inTime = Durations.patiently(Effect.timeout(findUnused, startMillis))
       if (yield* Effect.orElseSucceed(inTime, () => false)) return yield* refusal(ban)
     }
-    let hasPassed = false
-    let hasWarned = false
-    const judge = (isNew: boolean) =>
-      Effect.gen(function*() {
-        if (isNew && !hasWarned) {
-          hasWarned = true
-          yield* Effect.logWarning(`synod: ${ban}`)
-        }
-        if (isNew) return yield* new ActorStoreError({ detail: ban })
-        hasPassed = true
-      })
-    const coordinate: ActorStoreService["coordinate"] = (writes, claims) => {
-      const call = () => store.coordinate(writes, claims)
-      return Effect.suspend(() => hasPassed ? call() : findUnused.pipe(Effect.flatMap(judge), Effect.flatMap(call)))
-    }
-    return { ...store, coordinate }
+    const warn = yield* Effect.cached(Effect.logWarning(`synod: ${ban}`))
+    const refuse = Effect.zipRight(warn, new ActorStoreError({ detail: ban }))
+    return checkedFirst(store, Effect.flatMap(findUnused, (isNew) => isNew ? refuse : Effect.void))
   })
+
+/** Returns a store that runs a check before each call of `coordinate`, until that has passed. */
+export const checkedFirst = (
+  store: ActorStoreService,
+  check: Effect.Effect<void, Effect.Effect.Error<ReturnType<ActorStoreService["coordinate"]>>>
+): ActorStoreService => {
+  let hasPassed = false
+  const once = Effect.map(Effect.suspend(() => hasPassed ? Effect.void : check), () => {
+    hasPassed = true
+  })
+  const pass = Effect.unsafeMakeSemaphore(1).withPermits(1)(once)
+  const coordinate: ActorStoreService["coordinate"] = (writes, claims) => {
+    const call = () => store.coordinate(writes, claims)
+    return Effect.suspend(() => hasPassed ? call() : Effect.flatMap(pass, call))
+  }
+  return { ...store, coordinate }
+}
