@@ -1,6 +1,6 @@
 /** The calls of an activity take effect once, whoever repeats it. */
 import { Activity } from "@effect/workflow"
-import { Clock, Effect } from "effect"
+import { Clock, Effect, Schedule } from "effect"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
 import { call, notes, puppet } from "../actors/stage.js"
@@ -78,3 +78,18 @@ for (const isNamedByAttempt of [false, true]) {
     }
   )
 }
+
+story("the activities of other branches do not block a retry that repeats its call", function*({ host, step }) {
+  const Wallet = puppet("Wallet")
+  const failed = new Set()
+  const pay = (millis) => {
+    const provider = Effect.suspend(() => failed.has(millis) ? Effect.void : (failed.add(millis), Effect.fail("busy")))
+    const work = Effect.zipRight(Effect.orDie(call(Wallet, "w", `note ${millis}`)), Effect.delay(provider, millis))
+    return Effect.retry(step(`pay ${millis}`, work), Schedule.spaced(millis === 100 ? 2_000 : 10))
+  }
+  const all = Effect.as(Effect.forEach([100, 200, 300], pay, { concurrency: 2 }), "paid")
+  const a = yield* host("a", Job.toLayer(() => all), { actors: [Wallet] })
+  yield* a.run(start())
+  expect([yield* statusAfter(a, 5_000), (yield* a.run(notes(Wallet, "w"))).toSorted()])
+    .toEqual(["succeeded", ["100", "200", "300"]])
+})

@@ -1,10 +1,25 @@
-/** When a branch fails, the activities beside it finish and are compensated. The loser of a race is still cut off. */
-import { Workflow } from "@effect/workflow"
-import { Effect, Schedule } from "effect"
+/** When a branch fails, the activities, children and queue items beside it end and are compensated. The loser of a race is still cut off. */
+import { DurableQueue, Workflow } from "@effect/workflow"
+import { Effect, Schedule, Schema } from "effect"
+import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
-import { body, declare, finish, Job, race, signal, start, story, wait } from "./office.js"
+import {
+  body,
+  capturing,
+  declare,
+  finish,
+  interrupt,
+  Job,
+  race,
+  signal,
+  start,
+  statusAfter,
+  story,
+  wait
+} from "./office.js"
 
+const Child = declare("Child")
 const all = (...branches) => Effect.as(Effect.all(branches, { concurrency: "unbounded" }), "all")
 const declined = Effect.delay(Effect.fail("no"), 100)
 const slowly = Effect.sleep(2_000)
@@ -99,7 +114,6 @@ story("a restart begins at the step that has failed beside another", function*({
 
 story("the children of a failed parent are interrupted, and end before its compensations", function*(office) {
   const { host, log, step, undoable } = office
-  const Child = declare("Child")
   const a = yield* host("a", [
     body(function*() {
       yield* undoable("trip")
@@ -114,3 +128,82 @@ story("the children of a failed parent are interrupted, and end before its compe
   expect([yield* a.run(finish()), yield* a.run(finish("c", Child)), log.slice(-2)])
     .toEqual(["failed: no", "interrupted", ["cancelled", "undo trip"]])
 })
+
+const Queue = DurableQueue.make({
+  name: "hotels",
+  payload: { id: Schema.String },
+  idempotencyKey: ({ id }) => id,
+  success: Schema.String,
+  error: Schema.String
+})
+
+/** How a body has a hotel booked elsewhere, and the layer that books it. */
+const delegates = {
+  child: [Child.execute({ id: "c" }), (log, work, step) => Child.toLayer(() => step("hotel", work))],
+  item: [
+    DurableQueue.process(Queue, { id: "c" }),
+    (log, work) => DurableQueue.worker(Queue, () => Effect.as(Effect.suspend(() => (log.push("hotel"), work)), "ok"))
+  ]
+}
+const withQueues = { actors: [ActorQueues.store()] }
+
+for (const [kind, [book, layerOf]] of Object.entries(delegates)) {
+  const hotelOf = (step) => Workflow.withCompensation(book, () => Effect.ignore(step("undo hotel")))
+  const endings = [
+    ...Object.entries(trips).map(([name, trip]) => [name, trip, signal("no"), "failed: no"]),
+    ["the body is interrupted", (hotel) => Effect.zipRight(hotel, wait("never")), interrupt(), "interrupted"]
+  ]
+
+  for (const [name, trip, event, outcome] of endings) {
+    for (const isKilled of [false, true]) {
+      story(`a running ${kind} is compensated if ${name}, kill ${isKilled}`, function*({ host, log, step }) {
+        const work = Effect.map(slowly, () => log.push("booked"))
+        const layers = [Job.toLayer(() => trip(hotelOf(step), step)), layerOf(log, work, step)]
+        let node = yield* host("a", layers, withQueues)
+        yield* node.run(Effect.zipRight(start(), Effect.delay(event, 200)))
+        if (isKilled) {
+          yield* Effect.delay(node.kill, 800)
+          node = yield* host("b", layers, withQueues)
+        }
+        expect(yield* node.run(Effect.timeout(finish(), 300_000))).toBe(outcome)
+        // the item of a lost worker may be dropped before it has succeeded
+        const isDropped = kind === "item" && isKilled && !log.includes("booked")
+        expect(log.filter((one) => /booked|undo hotel|never/.test(one))).toEqual(
+          isDropped ? [] : ["booked", "undo hotel"]
+        )
+      })
+    }
+  }
+
+  story(`the retry of a failed ${kind} is a defect`, function*({ host, log, step }) {
+    const parent = capturing(Job).toLayer(() => Effect.retry(book, { times: 3 }))
+    const a = yield* host("a", [parent, layerOf(log, declined, step)], withQueues)
+    expect([yield* a.run(finish()), log]).toEqual([expect.stringMatching(/^died: .* Put the retry into/), ["hotel"]])
+  })
+
+  story(`a further wait for a cancelled ${kind} is a defect`, function*({ host, step }) {
+    const parent = capturing(Job).toLayer(() => Effect.orElse(all(book, step("flight", declined)), () => book))
+    const a = yield* host("a", [parent, Child.toLayer(() => wait("never"))], withQueues)
+    expect(yield* a.run(finish())).toMatch(/^died: .* was cancelled when a branch beside it failed/)
+  })
+}
+
+story("a restart offers an item again that a failure has cancelled", function*({ host, log, step }) {
+  let isFull = true
+  const [book, workerOf] = delegates.item
+  const parent = Job.toLayer(() => all(book, step("flight", Effect.suspend(() => isFull ? declined : Effect.void))))
+  const a = yield* host("a", parent, withQueues)
+  expect(yield* a.run(finish())).toBe("failed: no")
+  isFull = false
+  yield* host("b", [parent, workerOf(log, Effect.void)], withQueues)
+  const { revision } = yield* a.run(ActorWorkflows.previewRestart(Job, "a", { undone: [] }))
+  yield* a.run(ActorWorkflows.restart(Job, "a", { revision, undone: [] }))
+  expect([yield* a.run(finish()), log.toSorted()]).toEqual(["all", ["flight", "flight", "hotel"]])
+})
+
+story("a defect beside a child does not interrupt it", function*({ host }) {
+  const parent = Job.toLayer(() => all(Child.execute({ id: "c" }), Effect.delay(Effect.die("bug"), 100)))
+  const a = yield* host("a", [parent, Child.toLayer(() => wait("go"))])
+  yield* a.run(start())
+  expect(yield* statusAfter(a, 5_000, "c", Child)).toBe("waiting")
+}, { crashes: true })

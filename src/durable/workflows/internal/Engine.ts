@@ -63,8 +63,6 @@ export const graceMillis = 10_000
 
 export class Engine {
   readonly waiting: Waiting
-  /** The topics of the retries of which the node has warned. */
-  readonly futileRetries = new Set<string>()
   /** The names of the workflows that have added a finalizer ahead of their history. They no longer go ahead. */
   readonly addsFinalizers = new Set<string>()
   /** By the names of the workflows, and by their versions. */

@@ -60,9 +60,15 @@ export const Payroll = Workflow.make({
 
 export const Trip = Workflow.make({
   name: "Trip",
-  payload: { id, parts: Schema.Array(Schema.String) },
+  payload: { id, parts: Schema.Array(Schema.String), hasChildren: Schema.Boolean },
   idempotencyKey,
   error: Schema.String
+})
+
+const Booking = Workflow.make({
+  name: "Booking",
+  payload: { id, part: Schema.String },
+  idempotencyKey: (booking) => `${booking.id} ${booking.part}`
 })
 
 export const Charge = Workflow.make({ name: "Charge", payload: { id, entry: Schema.String }, idempotencyKey })
@@ -110,14 +116,16 @@ export const hostOf = (options: DurableActors.Options, world: World) => {
     }, { concurrency, discard: true })
   )
 
+  const reserve = (order: string, part: string) =>
+    Activity.make({ name: part, execute: Effect.all([world.delay, book(order, part), world.delay], { discard: true }) })
+
+  const ofBooking = Booking.toLayer(({ id: order, part }) => reserve(order, part))
+
   /** One branch fails while the others book. */
-  const ofTrip = Trip.toLayer(({ id: order, parts }) => {
+  const ofTrip = Trip.toLayer(({ hasChildren, id: order, parts }) => {
     const bookings = parts.map((part) =>
       Workflow.withCompensation(
-        Activity.make({
-          name: part,
-          execute: Effect.all([world.delay, book(order, part), world.delay], { discard: true })
-        }),
+        hasChildren ? Booking.execute({ id: order, part }) : reserve(order, part),
         () => Activity.make({ name: `cancel ${part}`, execute: book(order, `cancel ${part}`) })
       )
     )
@@ -138,5 +146,8 @@ export const hostOf = (options: DurableActors.Options, world: World) => {
   )
 
   const types = [ledger, sender, Refund.on((order) => credit(order.id)), ActorWorkflows.engine()]
-  return Layer.provideMerge(Layer.mergeAll(ofCredit, ofPayroll, ofTrip, ofCharge), DurableActors.layer(types, options))
+  return Layer.provideMerge(
+    Layer.mergeAll(ofCredit, ofPayroll, ofBooking, ofTrip, ofCharge),
+    DurableActors.layer(types, options)
+  )
 }

@@ -5,7 +5,7 @@
  * - A loop whose activities have one name pays each person once, also at a bank that goes by `Activity.idempotencyKey`.
  * - A retried task or activity whose message has the time credits once.
  * - A key that is repeated after days has no second effect, and another payload under a used key is refused.
- * - Each booking of a workflow whose other branch fails is cancelled.
+ * - Each booking of a workflow whose other branch fails is cancelled, also if a child has made it.
  * - A defect refunds nothing.
  * - Sends arrive in order, although their receiver fails for a while.
  */
@@ -34,6 +34,7 @@ const events = [
   "a start is repeated after its history has expired",
   "another payload is refused",
   "a booking beside a failed branch is cancelled",
+  "the booking of a child is cancelled",
   "a defect holds an execution",
   "a receiver fails for over a second"
 ] as const
@@ -171,17 +172,20 @@ class Trial implements Load {
 
   private readonly trip = (id: string) => {
     const parts = ["flight", "hotel", "car"].slice(0, this.stage.draws.between(1, 3))
+    const hasChildren = this.stage.draws.pick([false, true])
     this.judge("a failed workflow cancels each booking", id, this.describe(Bank.Trip, id), (trip, entries, expect) => {
       if (trip.status !== "failed") return `is ${trip.status}`
       for (const part of parts) {
         const own = entries.filter((entry) => entry.endsWith(part))
         if (own.length === 0) continue
         expect(own, [part, `cancel ${part}`])
-        this.count("a booking beside a failed branch is cancelled")
+        this.count(
+          hasChildren ? "the booking of a child is cancelled" : "a booking beside a failed branch is cancelled"
+        )
       }
       return undefined
     })
-    return this.insist(Bank.Trip.execute({ id, parts }, { discard: true }))
+    return this.insist(Bank.Trip.execute({ id, parts, hasChildren }, { discard: true }))
   }
 
   private readonly charge = (id: string) =>

@@ -132,9 +132,9 @@ export class Driver {
       case "store timers":
         this.body.time.persist(place.isLeaving ? "all" : "long")
         link.storeDeferred()
-        return link.hasWrites ? moves.write() : this.wait()
+        return link.hasWrites ? moves.write() : interruption.endCancelledItems() ?? this.wait()
       case "wait":
-        return this.wait()
+        return interruption.cancelChildren() ?? this.wait()
     }
   }
 
@@ -144,7 +144,9 @@ export class Driver {
     const hasShortSleep = [...run.running.values()].some(({ nested }) => nested === 0)
     const awaitsStop = course === "interrupted" && interruption.hasOverruled
     const mayWork = run.hasConcurrentWait || (mustStay === true && turns.taken <= turns.recorded)
-    const how = howToWait(course, {
+    // children can take long, so an interrupted run waits for them as an open one does
+    const awaitsChildren = run.items.size === 0 && interruption.children.length > 0
+    const how = howToWait(awaitsChildren ? "open" : course, {
       hasRequests: [...questions.held].some((one) => run.isWanted(one)),
       isAsleep: hasShortSleep || body.time.isAsleep || run.busyCount > 0,
       isInOwnCode: questions.isEmpty && !hasShortSleep && !awaitsStop,

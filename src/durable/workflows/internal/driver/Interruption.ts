@@ -3,11 +3,13 @@
  * would register its compensation. `Run.isWanted` and `Run.isAllowed` keep the body from any other work.
  */
 import * as Effect from "effect/Effect"
+import { entryOf, isChild, keys, signalSources } from "../execution/data.js"
+import { interruptedExit } from "../exits.js"
 import { forInterruption } from "./decisions.js"
 import { moveOn } from "./leaving.js"
 import type { Move, Moves } from "./Moves.js"
 
-/** An interrupted run asks this often whether its items are still with their workers. */
+/** A run asks this often whether its items are still with their workers. */
 const withdrawalMillis = 2_000
 
 export class Interruption {
@@ -63,7 +65,7 @@ export class Interruption {
       case "move":
         return moveOn(moves)
       case "await items":
-        return this.awaitItems()
+        return this.awaitItems(Effect.flatMap(run.withdrawItems, () => run.setup.link.catchUp))
       case "await branch":
         return moves.pause(left)
       case "close":
@@ -71,17 +73,43 @@ export class Interruption {
     }
   }
 
+  /** The keys of the running children for which an interrupted body waits. */
+  get children(): ReadonlyArray<string> {
+    const { course, history: { ending, results, started }, postponement } = this.moves.run
+    if (course !== "interrupted" || ending !== undefined) return []
+    return postponement.awaited.filter((key) => isChild(key) && started.get(key) === true && !results.has(key))
+  }
+
+  /** Tells those children to end. Returns undefined if all have been told. */
+  cancelChildren(): Move | undefined {
+    const { history: { cancelled }, setup: { link } } = this.moves.run
+    for (const name of this.children) if (!cancelled.has(name)) link.add(entryOf("cancel", { name }))
+    return link.hasWrites ? this.moves.write() : undefined
+  }
+
+  /** Ends the items that a failed branch has cancelled. One that no worker has gets an interruption as its result. */
+  endCancelledItems(): Move | undefined {
+    const { course, history: { cancelled }, items, setup: { link, place } } = this.moves.run
+    const open = course === "open" && cancelled.size > 0 ? [...items].filter(([key]) => cancelled.has(key)) : []
+    if (open.length === 0) return undefined
+    if (place.isLeaving) return moveOn(this.moves)
+    return this.awaitItems(Effect.forEach(open, ([key, withdraw]) =>
+      Effect.map(withdraw, (isTaken) => {
+        const name = key.slice(keys.deferred("").length)
+        if (!isTaken) link.add(entryOf("signal", { name, value: interruptedExit, number: signalSources.body }))
+      }), { discard: true }))
+  }
+
   /** Withdraws the items that no worker has taken. A worker sends its result before it tells the queue. */
-  private awaitItems(): Move {
-    const { moves, moves: { run, run: { setup: { link, now, place } } } } = this
+  private awaitItems(withdrawal: Effect.Effect<void>): Move {
+    const { moves, moves: { run: { setup: { now, place } } } } = this
     const left = this.nextWithdrawal - now()
     if (left > 0) {
       place.releaseSlot()
       return moves.pause(left)
     }
-    return Effect.flatMap(run.withdrawItems, () => {
+    return Effect.map(withdrawal, () => {
       this.nextWithdrawal = now() + withdrawalMillis
-      return link.catchUp
     })
   }
 }

@@ -75,7 +75,8 @@ const Kind = Schema.Literal(
   "begin",
   "cut",
   "use",
-  "postpone"
+  "postpone",
+  "cancel"
 )
 
 /** A finalizer of the workflow that has run. Its first two fields name it in each replay. */
@@ -119,7 +120,8 @@ export const FailureKind = Schema.Literal("error", "defect")
  * | `asked` | the key of work that was left aside, and that the body has asked for after all | | |
  * | `forget` | a plain sleep that must end anew, if any | the number of turns after which the time must be read anew | |
  * | `use` | which use of a name inside a race, an activity or a compensation it is | | the name that it has got |
- * | `postpone` | the key whose turn is taken back, because it has made a branch fail beside running activities | | |
+ * | `postpone` | the key whose turn is taken back, because it has made a branch fail beside running work | | |
+ * | `cancel` | the key of a child or a queue item that must end, because the body's wait for it is cut off | | |
  * | `ending` | `withChildren`, if its open children must end first | 1 if it was interrupted | the exit for which compensations run |
  * | `result` | | | an exit |
  *
@@ -155,7 +157,7 @@ export const resumeMark = "many"
 /** Begins the cause of a block for code that does not follow its history. */
 export const divergence = "its history has the "
 
-/** The name of an `ending` that interrupts the children of a failed execution. */
+/** The name of an `ending` that interrupts the open children, and waits for their end. */
 export const withChildren = "children"
 
 /**
@@ -219,6 +221,8 @@ export const retryPrefix = "Activity.retry/"
 export const queuePrefix = "DurableQueue/"
 
 export const isItem = (key: string): boolean => key.startsWith(keys.deferred(queuePrefix))
+
+export const isChild = (key: string): boolean => key.startsWith(keys.child(""))
 
 export const isSignal = (key: string): boolean => key.startsWith(keys.deferred("")) && !isSleep(key) && !isItem(key)
 

@@ -23,6 +23,7 @@ import {
   entryOf,
   forces,
   hasEnded,
+  isChild,
   isItem,
   isSignal,
   keys,
@@ -37,7 +38,7 @@ import { addDeadLetter, refusedStart, unclaimedSignals } from "./letters.js"
 import { purgeCommandOf, textOfMark } from "./marks.js"
 import { type Step, timerName } from "./Step.js"
 
-const { ChildEnded, Execution, Fire, Start, Unclaimed } = messages
+const { ChildEnded, Execution, Fire, Interrupt, Start, Unclaimed } = messages
 
 /** A larger failure of a suspended execution is only kept as text, because each step rewrites the state. */
 const maxFailureLength = 2_000
@@ -192,11 +193,11 @@ export const signal = Effect.fnUntraced(function*(step: Step, message: messages.
 })
 
 /** Lets a parent that ends go. Returns false if the execution ends with it: it belongs to that parent, and no other needs it. */
-const outlivesParent = Effect.fnUntraced(function*({ self }: Step, parent: string | undefined) {
+const outlivesParent = Effect.fnUntraced(function*({ self }: Step, parent: string | undefined, mayAwaitParent = false) {
   if (parent === undefined) return false
   const { parents } = self.collections
   if (Option.isNone(yield* parents.get(hashed(parent)))) return true
-  if ((yield* parents.size) === 1) return false
+  if (!mayAwaitParent && (yield* parents.size) === 1) return false
   parents.remove(hashed(parent))
   self.send(Execution, parent, new ChildEnded({ child: self.id, exit: interruptedExit }))
   return true
@@ -204,9 +205,10 @@ const outlivesParent = Effect.fnUntraced(function*({ self }: Step, parent: strin
 
 export const interrupt = Effect.fnUntraced(function*(step: Step, { isUnsafe, parent }: messages.Interrupt) {
   const { isActive, isInterrupted, status } = step.state
-  if (!step.isOpen || (isInterrupted && !(isUnsafe && isActive)) || (yield* outlivesParent(step, parent))) {
-    return status
-  }
+  if (!step.isOpen) return status
+  // executions that await each other pass an interruption around their circle, and each would wait for the end of the next
+  const mayAwaitParent = isInterrupted && parent !== undefined && (yield* step.self.collections.children.size) > 0
+  if ((yield* outlivesParent(step, parent, mayAwaitParent)) || (isInterrupted && !(isUnsafe && isActive))) return status
   step.append(entryOf("interrupt", { number: Number(isActive && !isUnsafe) }))
   step.set({ isInterrupted: true, isActive: isActive && !isUnsafe })
   if (isUnsafe || status === "blocked") step.startJob()
@@ -324,6 +326,11 @@ const apply = (step: Step, entry: Entry): Effect.Effect<void> | void => {
       if (parent !== null) self.collections.children.set(hashed(name), { id: name, position })
       self.send(Execution, name, new Start({ version: number, edition, payload: value, parent }))
       return step.append({ ...entry, value: "" })
+    case "cancel":
+      if (isChild(name)) {
+        self.send(Execution, name.slice(keys.child("").length), new Interrupt({ isUnsafe: false, parent: self.id }))
+      }
+      return step.append(entry)
     case "ending":
       step.append(entry)
       // on Effect 3, a body ends as interrupted if one of its children does

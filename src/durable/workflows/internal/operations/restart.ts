@@ -84,8 +84,12 @@ const fatesFrom = (entries: ReadonlyArray<Entry>, cut: number, end: number) => {
   const keptSleeps = namesOf(({ kind }, position) => kind === "sleep" && position < cut)
   // a child whose retention has ended would run a second time
   const keptChildren = namesOf(({ kind, value }) => kind === "child" && isSuccess(value))
+  const received = namesOf(({ kind }) => kind === "received")
   return (entry: Entry, position: number): Fate => {
-    const { kind, name } = entry
+    const { kind, name, value } = entry
+    // an item that was cancelled is offered anew
+    const isWithdrawal = kind === "signal" && isWork(entry) && value === interruptedExit
+    if (kind === "cancel" || (isWithdrawal && !received.has(keys.deferred(name)))) return "aside"
     // a step that is repeated must get the same name, from which its keys derive
     if (kind === "use" && position < end) return "stays"
     if (position < cut || isOutsideSignal(entry) || (kind === "timer" && keptSleeps.has(name))) return "stays"
@@ -130,9 +134,12 @@ export const restartOf = (
   if (shared !== undefined) {
     return `${quote(shared.name)} may belong to an undone activity or to a concurrent one. Finish its work by hand`
   }
+  const cancelled = new Set(entries.filter(({ kind }) => kind === "cancel").map(({ name }) => name))
   const child = all.find(({ isUndone, kind }) => isUndone && kind === "child") ??
     entries.slice(end).find(({ kind }) => kind === "start" || kind === "detach") ??
-    entries.slice(end).find(({ kind, value }) => kind === "child" && value === interruptedExit)
+    entries.find(({ kind, name, value }, position) =>
+      kind === "child" && value === interruptedExit && (position > end || cancelled.has(keys.child(name)))
+    )
   if (child !== undefined) {
     return `the child ${quote(child.name)} was compensated or is part of a compensation, and its id cannot ` +
       "execute again. Start a new execution with another key"

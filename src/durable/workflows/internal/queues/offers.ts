@@ -14,7 +14,7 @@ import { jsonWithin } from "../exits.js"
 import { inBody } from "../methods.js"
 import { digestOf, isSamePayload, otherPayloadOf } from "../payloads.js"
 import { persistently } from "../retries.js"
-import { nested } from "../run/operations.js"
+import { nested, watched } from "../run/operations.js"
 import { sceneOf } from "../run/Run.js"
 import { maxValueBytesOf } from "../settings.js"
 import { ask } from "./calls.js"
@@ -69,7 +69,7 @@ const sendFromBody = (node: Node, options: OfferOptions): Effect.Effect<boolean>
     const isHeld = !Context.get(instance.workflow.annotations, CaptureDefects)
     const once = send(node, options, unique, { execution: actorId, deferred, isHeld })
     const withdraw = ask(targetOf(node, Queue, options.name), new Withdraw({ key: hashed(unique), id: options.id }))
-    return Effect.gen(function*() {
+    const offered = Effect.gen(function*() {
       yield* check
       // a wait that outlasts an interruption still needs its item
       if ((yield* isInterruptible) && within === undefined && run.isRunning) {
@@ -78,6 +78,7 @@ const sendFromBody = (node: Node, options: OfferOptions): Effect.Effect<boolean>
       yield* nested(scene, run.ask(key, "write", run.turnOf(scene, instance), within))
       return history.results.has(key) || (yield* run.busy(Effect.orDie(persistently(once, { report: place.report }))))
     })
+    return watched(scene, key, () => run.items.has(key) || history.results.has(key), offered)
   })
 
 export const offer = (node: Node, options: OfferOptions): Effect.Effect<void, Error> =>

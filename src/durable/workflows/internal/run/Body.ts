@@ -260,7 +260,7 @@ export class Body {
         const stop = history.hasPresentRules && history.interruption === undefined ? this.stopFor(decided) : undefined
         if (stop?._tag === "Crash") return run.halt(stop)
         if (decided._tag === "Failure") run.reports.onFailure(decided.cause)
-        const name = history.hasPresentRules && !isInterrupted ? withChildren : ""
+        const name = history.hasPresentRules ? withChildren : ""
         const entry = entryOf("ending", { name, number: Number(isInterrupted), value })
         return isSuccess(value) ? Effect.void : run.record(entry)
       }
@@ -294,12 +294,7 @@ export class Body {
         yield* run.busy(run.withdrawItems)
         for (const key of run.items.keys()) run.reports.onItemLeft(key)
       }
-      for (const key of run.history.childrenAtEnding) {
-        const child = yield* run.ask(key, "wait", null, undefined)
-        if (child !== undefined && child.position >= run.firstLength && isSuccess(child.exit)) {
-          run.reports.onLateChild(key)
-        }
-      }
+      for (const key of run.history.childrenAtEnding) yield* run.ask(key, "wait", null, undefined)
       run.bursts.begin("driver")
       const closed = yield* Effect.exit(Scope.close(instance.scope, exit))
       const isClean = closed._tag === "Success" || !Cause.isDie(closed.cause)

@@ -4,6 +4,8 @@ import {
   type Compensation,
   type Entry,
   forces,
+  isChild,
+  isItem,
   isSleep,
   keys,
   presentRules,
@@ -46,7 +48,7 @@ export interface Pins {
 const isPatch = (key: string): boolean => key.startsWith(keys.patch(""))
 
 /** An activity counts once, with its result. An interruption and an ending must not take the room of compensations. */
-const uncounted = new Set<Entry["kind"]>(["begin", "cut", "use", "postpone", "interrupt", "ending"])
+const uncounted = new Set<Entry["kind"]>(["begin", "cut", "use", "postpone", "cancel", "interrupt", "ending"])
 
 export class History {
   length = 0
@@ -59,9 +61,11 @@ export class History {
   /** The names that uses have got where a replay may not count them (`Uses.ts`), by their places. */
   readonly uses = new Map<string, string>()
   readonly namesOfUses = new Set<string>()
-  /** The keys whose turns wait for running activities (`Postponement.ts`), and all that have ever done so. */
+  /** The keys whose turns wait for running work (`Postponement.ts`), and all that have ever done so. */
   readonly postponed = new Set<string>()
-  private readonly everPostponed = new Set<string>()
+  readonly everPostponed = new Set<string>()
+  /** The keys of the children and queue items that were told to end. */
+  readonly cancelled = new Set<string>()
   /** The keys of the children that must end before the compensations begin. */
   childrenAtEnding: ReadonlyArray<string> = []
   readonly results = new Map<string, Result>()
@@ -130,6 +134,9 @@ export class History {
         return
       case "postpone":
         return this.takeBack(name)
+      case "cancel":
+        this.cancelled.add(name)
+        return
       case "begin":
         this.postponed.clear()
         this.closeStart(name)
@@ -227,24 +234,23 @@ export class History {
   /** The keys of the children that are not detached, and have no result. */
   get openChildren(): ReadonlyArray<string> {
     return [...this.started].flatMap(([key, isAttached]) =>
-      isAttached && key.startsWith(keys.child("")) && !this.results.has(key) ? [key] : []
+      isAttached && isChild(key) && !this.results.has(key) ? [key] : []
     )
   }
 
-  /** True if the last of this many turns can be taken back. No recorded work may depend on it, and it happens once. */
+  /** True if the last of this many turns can be taken back. No recorded work may depend on it. */
   mayPostpone(taken: number): boolean {
     const later = [...this.turns.slice(taken), ...this.starts.values()]
-    return this.ending === undefined && !this.everPostponed.has(this.turns[taken - 1]!.key) &&
-      later.every(({ asked }) => asked < taken)
+    return this.ending === undefined && later.every(({ asked }) => asked < taken)
   }
 
-  /** Removes the turn of this key. Of the later turns only the successes of activities stay, which cannot depend on it. */
+  /** Removes the turn of this key. Of the later turns only the successes of steps stay, which cannot depend on it. */
   private takeBack(key: string): void {
     const index = this.turns.findLastIndex((one) => one.key === key)
     if (index < 0) return
     for (const trace of this.turns.splice(index)) {
-      const isActivity = trace.key.startsWith("activity ")
-      if (trace.key !== key && isActivity && isSuccess(this.results.get(trace.key)!.exit)) this.turns.push(trace)
+      const isStep = /^(activity|start) /.test(trace.key) || isChild(trace.key) || isItem(trace.key)
+      if (trace.key !== key && isStep && isSuccess(this.results.get(trace.key)!.exit)) this.turns.push(trace)
       else this.postpone(trace)
     }
     this.turnsOfBody = this.turns.length

@@ -171,12 +171,6 @@ export class Reports {
     )
   }
 
-  onLateChild(key: string): void {
-    this.log(
-      `${describeKey(key)} has succeeded after its parent ${this.subject} had failed. That step is not compensated`
-    )
-  }
-
   onEnding(): void {
     this.streaks.clear()
   }

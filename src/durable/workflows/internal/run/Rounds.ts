@@ -22,6 +22,13 @@ export interface Round {
 /** Provide this service to the body. The first round of a loop then differs from the code around it. */
 export const outsideOfLoops = [betweenTries[0], { ...betweenTries[1] }] as const
 
+/** Returns a round and those around it, the outermost last. */
+export const roundsAround = (round: Round): ReadonlyArray<Round> =>
+  round.outer === undefined ? [round] : [round, ...roundsAround(round.outer)]
+
+export const isInLoop = (round: Round, loop: Round["loop"]): boolean =>
+  roundsAround(round).some((one) => one.loop === loop || one === loop.first)
+
 export class Rounds {
   private readonly ofBody: Round = { iteration: outsideOfLoops[1], outer: undefined, loop: {}, repetitions: 0 }
   private readonly byContext = new WeakMap<Context.Context<never>, Round>()

@@ -16,8 +16,8 @@ import type { Instance } from "../../../../edition/Workflows.js"
 import type { Mode } from "../../../actors/internal/runtime/Mode.js"
 import type { Origin } from "../../../actors/internal/step/Origin.js"
 import { type Detail, details } from "../defects.js"
-import { type Entry, entryOf, isItem, isSleep, keys, type Turn, workflowIn } from "../execution/data.js"
-import type { AnyExit } from "../exits.js"
+import { type Entry, entryOf, isChild, isItem, keys, type Turn, workflowIn } from "../execution/data.js"
+import { type AnyExit, isSuccess } from "../exits.js"
 import { Bursts } from "./Bursts.js"
 import type { History, Result } from "./History.js"
 import { type Course, invariant, type Phase, type Stop, successors } from "./phases.js"
@@ -86,8 +86,8 @@ export class Run {
   realClock: Clock.Clock | undefined = undefined
   /** The number of calls and unrecorded sleeps that the body itself has under way. A suspension would cut them off. */
   busyCount = 0
-  /** The keys of the children and queue items that the body has asked for. */
-  readonly asked = new Set<string>()
+  /** The keys of the children and queue items whose failures the body has got. */
+  readonly failed = new Set<string>()
   /** False while the actor takes the execution for idle. No activity may begin then, or an interruption could miss it. */
   isActive = true
   readonly mode: Mode
@@ -327,15 +327,13 @@ export class Run {
    * After an interruption the body gets nothing that has arrived later. Its compensations do. An activity that was waiting then
    * gets nothing at all, because the next host would not know that it has to finish.
    */
-  readonly isAllowed = ({ isInActivity, key }: Question, { hasArrived, position }: Result): boolean => {
-    const { interruption, postponed } = this.history
-    if (!isInActivity && this.postponement.hasGivenUp) return false
-    // only a timeout may overtake a postponed turn, because it may have to end the activity for which that waits
-    const isLater = hasArrived && !isInActivity && !isSleep(key)
-    if ((isLater || postponed.has(key)) && this.postponement.isFinishing) return false
+  readonly isAllowed = ({ isInActivity, key }: Question, result: Result): boolean => {
+    const { history: { hasPresentRules, interruption }, postponement } = this
+    const { exit, hasArrived, position } = result
+    if (!isInActivity && (postponement.hasGivenUp || !postponement.lets(key, result))) return false
     if (!hasArrived || this.isEnding || interruption === undefined) return true
-    // the interruption has waited for that worker, as for an activity
-    if (isItem(key) && !isInActivity) return true
+    // the interruption has waited for that worker or child, as for an activity
+    if (!isInActivity && (isItem(key) || (isChild(key) && hasPresentRules && isSuccess(exit)))) return true
     return position < interruption.position && (!isInActivity || interruption.awaitsActivities)
   }
 
@@ -344,8 +342,8 @@ export class Run {
     const { history } = this
     if (!this.isRunning) return this.isEnding
     if (history.ending !== undefined) return false
-    if (!question.isInActivity && !this.starts.has(question) && this.postponement.isFinishing) return false
     if (isItem(question.key) && history.results.has(question.key)) return true
+    if (!question.isInActivity && !this.starts.has(question) && this.postponement.isFinishing) return false
     return history.interruption === undefined || question.isInActivity || this.starts.mustFinish(question)
   }
 

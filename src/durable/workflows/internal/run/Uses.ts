@@ -13,7 +13,7 @@ import { describeKey, entryOf, isSleep, keys, quote } from "../execution/data.js
 import type { Bursts } from "./Bursts.js"
 import type { Link } from "./Link.js"
 import type { Path } from "./Races.js"
-import { type Round, Rounds } from "./Rounds.js"
+import { isInLoop, type Round, Rounds, roundsAround } from "./Rounds.js"
 
 /** One use of the name of an activity, a sleep or a race. */
 export interface Use {
@@ -29,6 +29,8 @@ export interface Use {
   isDoubtful: boolean
   /** `Bursts.youngest` at its end. Older fibers may have been running beside it. */
   youngestAtEnd: number
+  /** The outermost loop that has led to its latest attempt, and the fiber that has asked for that. */
+  retry?: { readonly loop: Round["loop"]; readonly fiber: AnyFiber } | undefined
   /** Where it was made. */
   readonly section: Section
   readonly race: string | undefined
@@ -104,7 +106,7 @@ export class Uses {
   private section = new Section("")
   private readonly ofActivities = new WeakMap<Outer, Section>()
   /** The names that this run has given, and for each plain name a number below which none is free. */
-  private readonly given = new Set<string>()
+  private readonly given = new Map<string, Use>()
   private readonly firstFree = new Map<string, number>()
   private readonly payloads = new Map<string, Effect.Effect<string>>()
 
@@ -112,6 +114,14 @@ export class Uses {
 
   has(name: string): boolean {
     return this.given.has(name)
+  }
+
+  /** True if a loop retries the first of these activities, and the other is known to belong to a branch beside that loop. */
+  isBesideRetry(name: string, otherName: string): boolean {
+    const use = this.given.get(name)
+    const other = this.given.get(otherName)
+    if (use?.retry === undefined || other?.section !== use.section) return false
+    return other.fiber !== use.retry.fiber && !isInLoop(other.round, use.retry.loop)
   }
 
   /** Call it before each finalizer of an ending workflow. `label` must be the same in each replay. */
@@ -146,6 +156,8 @@ export class Uses {
       use.attempt = Math.max(attempt, use.attempt + Number(use.outcome !== "cut off"))
       use.outcome = "open"
       use.youngestAtEnd = Infinity
+      const loop = roundsAround(round).findLast((one) => one.repetitions > 0 && isInLoop(use.round, one.loop))?.loop
+      use.retry = loop && { loop, fiber: Fibers.current()! }
       section.unsettledIn(use.round, name).delete(use)
     } else {
       use.isDoubtful = found === "doubtful"
@@ -234,7 +246,6 @@ export class Uses {
     const slot = `${count + 1}${series}`
     const recorded = history.hasPresentRules ? history.uses.get(slot) : plain
     const name = recorded ?? this.freeName(plain)
-    this.given.add(name)
     if (recorded === undefined && !isCounted) this.record(slot, name, site)
 
     const use: Use = {
@@ -251,6 +262,7 @@ export class Uses {
       fiber,
       burst: bursts.number
     }
+    this.given.set(name, use)
     section.series.set(series, { count: count + 1, last: use })
     return use
   }

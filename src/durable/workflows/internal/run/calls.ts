@@ -11,7 +11,7 @@ import type { ActorType } from "../../../actors/internal/schemas/ActorType.js"
 import { ageOf } from "../../../actors/internal/schemas/manifests.js"
 import { type Callee, Origin, type RunningJob } from "../../../actors/internal/step/Origin.js"
 import { isDivergence } from "../../../actors/internal/step/Repetitions.js"
-import { compensations, entryOf, type Turn } from "../execution/data.js"
+import { compensations, entryOf, keys, type Turn } from "../execution/data.js"
 import { persistently } from "../retries.js"
 import type { Stop } from "./phases.js"
 import type { Run } from "./Run.js"
@@ -66,13 +66,20 @@ const pin = (
 const names = new WeakMap<Origin, string>()
 
 /**
- * Returns an activity that has begun to call after this one, and may have changed the same actor. If it has run before this run, only
- * the type of its actors is known.
+ * Returns an activity that may have undone a call of this one. It has begun between two attempts, in the code that retries them, and
+ * may have changed the same actor. If it has run before this run, only the type of its actors is known.
  */
-const laterCaller = ({ history: { pins }, origins }: Run, name: string, { key, type }: Callee): string | undefined => {
+const laterCaller = (run: Run, { attempt, name }: Caller, { key, type }: Callee): string | undefined => {
+  const { history: { firstStarts, pins, results }, origins, uses } = run
   const { position } = pins.get(name)!
+  const ends = Array.from({ length: attempt - 1 }, (_, i) => results.get(keys.activity(name, i + 1))?.position ?? -1)
+  const from = ends.find((end) => end > position) ?? position
+  const until = firstStarts.get(keys.activity(name, attempt)) ?? Infinity
   return [...pins].find(([other, its]) => {
     if (its.position <= position || !its.formats.some(([called]) => called === type.name)) return false
+    // an activity inside another one has no start
+    const began = firstStarts.get(keys.activity(other, 1)) ?? its.position
+    if (began < from || began > until || uses.isBesideRetry(name, other)) return false
     const known = origins.filter((origin) => names.get(origin) === other)
     return known.length === 0 || known.some(({ repetitions }) => repetitions?.mayHaveChanged(key))
   })?.[0]
@@ -94,7 +101,7 @@ const originOf = (run: Run, caller: Caller, halt: (stop: Stop) => Effect.Effect<
       return failures()
     },
     onRepetition: (callee) => {
-      const later = failures() === 0 ? undefined : laterCaller(run, name, callee)
+      const later = failures() === 0 ? undefined : laterCaller(run, caller, callee)
       if (later === undefined) return Effect.void
       return halt({ _tag: "Block", cause: `${undoneBy(name, later)}. Otherwise resume it with force` })
     },

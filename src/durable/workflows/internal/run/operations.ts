@@ -13,6 +13,8 @@ import {
   CompletedDeferred,
   countFinalizers,
   type Instance,
+  iterationOf,
+  repetitionsOf,
   type Result as Returned,
   WorkflowInstance
 } from "../../../../edition/Workflows.js"
@@ -29,8 +31,7 @@ import {
   signalSources,
   type Turn
 } from "../execution/data.js"
-import { type AnyExit, decodeResult, exitOf, hasDefects, interruptedExit } from "../exits.js"
-import { warnOfFutileRetry } from "./futileRetries.js"
+import { type AnyExit, decodeResult, exitOf, hasDefects, interruptedExit, isSuccess } from "../exits.js"
 import type { Result } from "./History.js"
 import type { Run, Scene } from "./Run.js"
 import type { Use } from "./Uses.js"
@@ -107,6 +108,30 @@ export const decoded = <A>(run: Run, key: string, decode: () => Effect.Effect<A,
 export const resultOf = ({ run, within }: Scene, key: string, turn: Turn | null): Effect.Effect<Result> =>
   run.ask(key, "wait", turn, within) as Effect.Effect<Result> // a wait ends only with one
 
+/** Lets a failure or an interruption wait for a child or a queue item of the body. One of an activity belongs to that activity. */
+export const watched = <A>({ run, within }: Scene, key: string, hasBegun: () => boolean, wait: Effect.Effect<A>) =>
+  within === undefined ? run.postponement.watch(key, hasBegun, wait) : wait
+
+/** Waits for a child or a queue item. It dies if the code expects another run of one, because each runs only once. */
+const resultOfWork = (scene: Scene, key: string, turn: Turn | null): Effect.Effect<Result> => {
+  const { run, run: { failed, history }, within } = scene
+  if (!history.hasPresentRules) return resultOf(scene, key, turn)
+  const refuse = (cause: string, remedy: string) =>
+    Effect.die(new Error(`${describeKey(key)} ${cause}, and never runs again under its idempotency key. ${remedy}`))
+
+  const iteration = iterationOf(Fibers.contextOf(Fibers.current()!)) // a fiber waits
+  if (failed.has(key) && (repetitionsOf(iteration) > 0 || (within?.attempt ?? 1) > 1)) {
+    const place = isItem(key) ? "the worker's function" : "the child"
+    return refuse("is retried after it has failed", `Put the retry into ${place}, or give each attempt its own key`)
+  }
+  return Effect.flatMap(resultOf(scene, key, turn), (result) => {
+    if (!isSuccess(result.exit)) failed.add(key)
+    return result.exit === interruptedExit && history.cancelled.has(key) && run.isRunning
+      ? refuse("was cancelled when a branch beside it failed", "Handle or retry that failure inside its own branch")
+      : Effect.succeed(result)
+  })
+}
+
 export const deferred = (scene: Scene, instance: Instance, given: AnyDeferred): Effect.Effect<AnyExit | undefined> =>
   given.name.startsWith(racePrefix)
     ? inTask(scene, () => lookUp(scene, instance, given))
@@ -118,7 +143,6 @@ const lookUp = (scene: Scene, instance: Instance, given: AnyDeferred): Effect.Ef
   if (typeof use === "string") return blockForOrder(scene, use)
   const [key, turn] = [keys.deferred(use?.name ?? given.name), run.turnOf(scene, instance)]
   run.reports.onStep(given.name)
-  if (isItem(key)) warnOfFutileRetry(scene, key)
   // Effect looks the result of a race up before the race begins. That is no wait
   if (given.name.startsWith(racePrefix)) {
     if (!history.results.has(key) || (history.racesToReplay.has(key) && !turns.hasPassed(key))) {
@@ -126,7 +150,10 @@ const lookUp = (scene: Scene, instance: Instance, given: AnyDeferred): Effect.Ef
       return Effect.succeed(undefined)
     }
   }
-  const stored = Effect.map(resultOf(scene, key, turn), ({ exit }) => exitOf(exit, "encoded"))
+  const result = isItem(key)
+    ? watched(scene, key, () => run.items.has(key) || history.results.has(key), resultOfWork(scene, key, turn))
+    : resultOf(scene, key, turn)
+  const stored = Effect.map(result, ({ exit }) => exitOf(exit, "encoded"))
   const checked = nested(scene, Effect.tap(stored, (exit) => decoded(run, key, () => checkExit(given, exit))))
   return use === undefined ? checked : Effect.ensuring(checked, Effect.sync(() => run.uses.end(use)))
 }
@@ -216,7 +243,9 @@ export const child = (scene: Scene, instance: Instance, given: Child): Effect.Ef
   const turn = run.turnOf(scene, instance)
   run.reports.onStep(actorId)
   const isBegun = () => isDetached ? started.has(key) : started.get(key) === true
+  let isWritten = false
   const write = (value: string) => {
+    isWritten = true
     const entry = entryOf(isDetached ? "detach" : "start", { name: actorId, number: version, value, turn })
     return run.mark(keys.start(actorId), turn, isBegun() ? undefined : entry)
   }
@@ -227,16 +256,16 @@ export const child = (scene: Scene, instance: Instance, given: Child): Effect.Ef
     )
   )
   if (!isAwaited) return start
-  warnOfFutileRetry(scene, key)
   const result = Effect.flatMap(
-    Effect.suspend(() => resultOf(scene, key, run.turnOf(scene, instance))),
+    Effect.suspend(() => resultOfWork(scene, key, run.turnOf(scene, instance))),
     ({ exit }) =>
       // Effect 3 would take the interruption for that of the activity, and run the activity again
       exit === interruptedExit && scene.within !== undefined
         ? Effect.succeed(Exit.die(new Error(`the execution ${actorId} was interrupted`)))
         : decoded(run, key, () => decodeResult(workflow, exit))
   )
-  return nested(scene, Effect.map(Effect.zipRight(start, result), (exit) => new Complete({ exit })))
+  const whole = Effect.map(Effect.zipRight(start, result), (exit) => new Complete({ exit }))
+  return nested(scene, watched(scene, key, () => isWritten, whole))
 }
 
 /**
