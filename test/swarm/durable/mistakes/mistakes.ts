@@ -12,6 +12,7 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as DurableActor from "../../../../src/durable/actors/DurableActor.js"
 import * as Task from "../../../../src/durable/tasks/Task.js"
@@ -146,12 +147,12 @@ class Trial implements Load {
     return this.insist(Bank.Payroll.execute({ id, people, concurrency }, { discard: true }))
   }
 
-  /** A key does not remember a task that has succeeded, so only one call adds it. */
+  /** A key does not remember a task that has succeeded, so only one call adds it, even if its caller is killed. */
   private readonly refund = (id: string) =>
-    Effect.map(this.insist(Effect.exit(Task.add(Bank.Refund, { id }, { key: id }))), (added) => {
+    Effect.map(this.cluster.at(caller, Effect.option(Task.add(Bank.Refund, { id }, { key: id }))), (added) => {
       const described = this.insist(Task.describe(Bank.Refund, { key: id }))
       this.judge("a retried task credits once", id, described, ({ _tag }, entries, expect) => {
-        if (_tag === "Unknown" && Exit.isFailure(added)) return expect(entries, [])
+        if (_tag === "Unknown" && Option.isNone(Option.flatten(added))) return expect(entries, [])
         if (_tag !== "Succeeded" && _tag !== "Failed") return `is ${_tag}`
         // it may be given up before a call has arrived
         if (_tag === "Failed" && entries.length === 0) return undefined
