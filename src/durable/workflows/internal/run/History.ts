@@ -186,11 +186,7 @@ export class History {
         this.addMark(keys.start(name), turn, position)
         return void this.started.set(keys.child(name), kind === "start" || this.started.get(keys.child(name)) === true)
       case "patch":
-        this.addMark(keys.patch(name), turn, position)
-        if (number === 1 && turn !== null) {
-          this.freshPatches = [...this.freshPatches, { ...turn, key: keys.patch(name), position }]
-        }
-        return void this.patches.set(name, this.patches.get(name) ?? number === 1)
+        return this.addPatch(entry, turn, position)
       case "calls":
         if (value === "[]") this.renewals.set(name, (this.renewals.get(name) ?? 0) + 1)
         this.addBegun(keys.activity(name, 1), turn, position)
@@ -297,6 +293,14 @@ export class History {
     if (turn === null || this.results.has(key)) return
     this.results.set(key, { exit: "", position, hasArrived: false })
     this.addTurn(key, turn, position)
+  }
+
+  private addPatch({ name, number }: Entry, turn: Turn | null, position: number): void {
+    this.addMark(keys.patch(name), turn, position)
+    if (number === 1 && turn !== null) {
+      this.freshPatches = [...this.freshPatches, { ...turn, key: keys.patch(name), position }]
+    }
+    this.patches.set(name, this.patches.get(name) ?? number === 1)
   }
 
   private addBegun(key: string, turn: Turn | null, position: number): void {
