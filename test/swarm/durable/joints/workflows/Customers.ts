@@ -95,12 +95,16 @@ export class Customers {
     })
   }
 
+  /** Each start of an execution must have the same payload. */
+  private readonly paddings = new Map<number, string>()
+
   /** A large entry makes the pages short in which a run reads its history. */
   private start(program: Program): Effect.Effect<unknown> {
     const isLarge = this.run.stage.draws.chance(0.1)
     if (isLarge) this.run.stage.count("a history is read in short pages")
     return this.insist(Effect.flatMap(DurableActors.DurableActors, ({ env }) => {
-      const padding = "x".repeat(isLarge ? maxValueBytesOf(env) / 4 : 0)
+      const padding = this.paddings.get(program.number) ?? "x".repeat(isLarge ? maxValueBytesOf(env) / 4 : 0)
+      this.paddings.set(program.number, padding)
       return workflowOf(program).execute({ number: program.number, padding }, { discard: true })
     }))
   }
@@ -157,7 +161,9 @@ export class Customers {
 
   /** Joins an execution that has started, and waits for its outcome. */
   resultOf(program: Program): Effect.Effect<string> {
-    const joined = workflowOf(program).execute({ number: program.number, padding: "" })
+    const joined = Effect.suspend(() =>
+      workflowOf(program).execute({ number: program.number, padding: this.paddings.get(program.number) ?? "" })
+    )
     return this.insist(Effect.matchCause(joined, { onSuccess: (value) => value, onFailure: outcomeOf }), caller)
   }
 }

@@ -89,7 +89,7 @@ const rate: Kind = {
       const { remaining } = yield* self.orDieLater(consume)
       // a suspension makes the activity begin again
       yield* nap(self)
-      yield* self.write(`${remaining}`)
+      yield* self.step(`${remaining}`)
       return yield* Effect.fail("again")
     })
     const once = Effect.gen(function*() {
