@@ -5,13 +5,14 @@
  * - A loop whose activities have one name pays each person once, also at a bank that goes by `Activity.idempotencyKey`.
  * - A retried task or activity whose message has the time credits once.
  * - A key that is repeated after days has no second effect, and another payload under a used key is refused.
- * - Each booking of a workflow whose other branch fails is cancelled.
+ * - Each booking of a workflow whose other branch fails is cancelled, also if a child has made it.
  * - A defect refunds nothing.
  * - Sends arrive in order, although their receiver fails for a while.
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as DurableActor from "../../../../src/durable/actors/DurableActor.js"
 import * as Task from "../../../../src/durable/tasks/Task.js"
@@ -34,6 +35,7 @@ const events = [
   "a start is repeated after its history has expired",
   "another payload is refused",
   "a booking beside a failed branch is cancelled",
+  "the booking of a child is cancelled",
   "a defect holds an execution",
   "a receiver fails for over a second"
 ] as const
@@ -145,12 +147,12 @@ class Trial implements Load {
     return this.insist(Bank.Payroll.execute({ id, people, concurrency }, { discard: true }))
   }
 
-  /** A key does not remember a task that has succeeded, so only one call adds it. */
+  /** A key does not remember a task that has succeeded, so only one call adds it, even if its caller is killed. */
   private readonly refund = (id: string) =>
-    Effect.map(this.insist(Effect.exit(Task.add(Bank.Refund, { id }, { key: id }))), (added) => {
+    Effect.map(this.cluster.at(caller, Effect.option(Task.add(Bank.Refund, { id }, { key: id }))), (added) => {
       const described = this.insist(Task.describe(Bank.Refund, { key: id }))
       this.judge("a retried task credits once", id, described, ({ _tag }, entries, expect) => {
-        if (_tag === "Unknown" && Exit.isFailure(added)) return expect(entries, [])
+        if (_tag === "Unknown" && Option.isNone(Option.flatten(added))) return expect(entries, [])
         if (_tag !== "Succeeded" && _tag !== "Failed") return `is ${_tag}`
         // it may be given up before a call has arrived
         if (_tag === "Failed" && entries.length === 0) return undefined
@@ -171,17 +173,20 @@ class Trial implements Load {
 
   private readonly trip = (id: string) => {
     const parts = ["flight", "hotel", "car"].slice(0, this.stage.draws.between(1, 3))
+    const hasChildren = this.stage.draws.pick([false, true])
     this.judge("a failed workflow cancels each booking", id, this.describe(Bank.Trip, id), (trip, entries, expect) => {
       if (trip.status !== "failed") return `is ${trip.status}`
       for (const part of parts) {
         const own = entries.filter((entry) => entry.endsWith(part))
         if (own.length === 0) continue
         expect(own, [part, `cancel ${part}`])
-        this.count("a booking beside a failed branch is cancelled")
+        this.count(
+          hasChildren ? "the booking of a child is cancelled" : "a booking beside a failed branch is cancelled"
+        )
       }
       return undefined
     })
-    return this.insist(Bank.Trip.execute({ id, parts }, { discard: true }))
+    return this.insist(Bank.Trip.execute({ id, parts, hasChildren }, { discard: true }))
   }
 
   private readonly charge = (id: string) =>
