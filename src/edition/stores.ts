@@ -25,8 +25,8 @@ export interface TakeOptions {
 
 export interface QueueStore {
   offer(options: OfferOptions): Effect.Effect<void, Error>
-  /** Surrounds an offer to a queue whose items have this Schema. */
-  withSchema<A, E, R>(offer: Effect.Effect<A, E, R>, schema: unknown): Effect.Effect<A, E, R>
+  /** Surrounds an offer to a queue whose items have this Schema. Returns the id of the item. */
+  withSchema<E, R>(offer: Effect.Effect<string, E, R>, schema: unknown): Effect.Effect<string, E, R>
   /** Runs before each `take`, with the Scope of the worker itself. `home` has the services with which its queue was made. */
   enter(home: Context.Context<never>): Effect.Effect<void>
   /** The exit of the Scope is that of the attempt. The first attempt has the number 1. */

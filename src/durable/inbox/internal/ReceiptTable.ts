@@ -40,6 +40,8 @@ export interface ReceiptTable {
   readonly insert: (key: string, work: string, idleMillis: number) => Effect.Effect<Inserted | undefined, SqlError>
   /** Returns the result in a receipt. */
   readonly read: (key: string) => Effect.Effect<string | undefined, SqlError>
+  /** Replaces the result in a receipt. */
+  readonly overwrite: (key: string, result: string) => Effect.Effect<void, SqlError>
   /** Returns receipts that are due for a review. */
   readonly due: (limit: number) => Effect.Effect<ReadonlyArray<readonly [key: string, work: string]>, SqlError>
   /** Deletes the receipts whose work has ended, and postpones the review of the others. */
@@ -60,6 +62,8 @@ const select = "SELECT result FROM synod_inbox.receipts WHERE key = $1::text"
 /** An UPDATE would read the index, and so make serializable transactions conflict that share no row. */
 const store = `INSERT INTO synod_inbox.receipts (key, work) VALUES ($1::text, '')
   ON CONFLICT (key) DO UPDATE SET result = $2::text`
+
+const overwrite = `UPDATE synod_inbox.receipts SET result = $2::text WHERE key = $1::text RETURNING ${durableCommit}`
 
 const setRole = "SELECT set_config('role', $1::text, true)"
 
@@ -116,6 +120,7 @@ const tableOn = (sql: SqlClient): ReceiptTable => {
         ([row]) => row && { complete: (result: string) => complete(sql, key, row[0], result) }
       ),
     read: (key) => Effect.map(query<[string]>(sql, select, [key]), ([row]) => row?.[0]),
+    overwrite: (key, result) => Effect.asVoid(query(sql, overwrite, [key, result])),
     // at a higher level, the sweep and the changes could make each other fail
     due: (limit) => readCommitted(sql, query<[string, string]>(sql, due, [String(limit)])),
     review: (verdicts) => Effect.asVoid(readCommitted(sql, query(sql, review, [JSON.stringify(verdicts)])))

@@ -118,11 +118,11 @@ const join: Inbox["join"] = (env, type, id, message) =>
     return true
   })
 
-const peek: Inbox["peek"] = (env, type, id, only) =>
+const peek: Inbox["peek"] = (env, type, id, { isOfHost = false, only } = {}) =>
   Effect.gen(function*() {
     const sql = yield* clientOf(env)
     if (sql === undefined || !isOpenOn(sql, yield* Effect.context<never>())) return undefined
-    return yield* inSchemaOf(env, peekAt(sql, prefixOf(type, id, only)))
+    return yield* inSchemaOf(env, peekAt(sql, prefixOf(type, id, only), isOfHost))
   })
 
 const transact: Inbox["transact"] = (env, activity) =>

@@ -4,15 +4,12 @@ import * as Effect from "effect/Effect"
 import type { Peeked } from "../../actors/internal/calls/Inbox.js"
 import { query, schemaName } from "./schema.js"
 
-/**
- * Returns a row if this transaction may read the table, and sees each commit. It asks the catalog, because a statement that fails
- * aborts the transaction. Above READ COMMITTED the snapshot may be old, and a read can cause serialization failures.
- */
+/** Returns a row if this transaction may read the table. It asks the catalog, because a statement that fails aborts the transaction. */
 const readable = `SELECT relname::text FROM pg_catalog.pg_class AS c
   JOIN pg_catalog.pg_namespace AS n ON n.oid = relnamespace
   WHERE nspname = $1::text AND relname = 'messages'
     AND has_schema_privilege(n.oid, 'USAGE') AND has_table_privilege(c.oid, 'SELECT')
-    AND current_setting('transaction_isolation') = 'read committed' AND NOT pg_is_in_recovery()`
+    AND NOT pg_is_in_recovery()`
 
 /**
  * Returns a committed row of an actor. A transaction also sees its own rows, whose `xmin` is its id or the later one of a
@@ -25,10 +22,13 @@ const committed = `SELECT seq::text FROM synod_inbox.messages AS m,
     AND CASE WHEN later < ${2 ** 31} THEN pg_xact_status((own + later)::text::xid8) = 'committed' ELSE true END
   LIMIT 1`
 
-export const peekAt = (sql: SqlClient, prefix: string): Effect.Effect<Peeked> =>
+/** Above READ COMMITTED the snapshot may be old, and a read can cause serialization failures. */
+const peek = `SELECT CASE WHEN current_setting('transaction_isolation') <> 'read committed' THEN 'unknown'
+  WHEN EXISTS (${committed}) THEN 'some' ELSE 'none' END`
+
+export const peekAt = (sql: SqlClient, prefix: string, isReadable: boolean): Effect.Effect<Peeked> =>
   Effect.gen(function*() {
-    const tables = yield* query(sql, readable, [yield* schemaName])
-    if (tables.length === 0) return "unknown"
-    const rows = yield* query(sql, committed, [prefix])
-    return rows.length === 0 ? "none" : "some"
+    if (!isReadable && (yield* query(sql, readable, [yield* schemaName])).length === 0) return "unknown"
+    const [row] = yield* query<[Peeked]>(sql, peek, [prefix])
+    return row![0]
   }).pipe(Effect.orElseSucceed(() => "unknown" as const))

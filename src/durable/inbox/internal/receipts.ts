@@ -22,7 +22,7 @@ import { endedAmong, type Running, type Work } from "./work.js"
 /** A lost connection, a server that restarts or lacks resources, a conflict, a timeout, or a former primary. */
 const transientStates = /^(08|40|53|55P03|57014|57P|25P03|25006)/
 
-const isTransient = (error: unknown): boolean => {
+export const isTransient = (error: unknown): boolean => {
   const code = codeOf(error)
   return !isSqlState(code) || transientStates.test(code)
 }
@@ -69,18 +69,23 @@ const keyOf = (work: Work, { part }: Running, name: string | null): string =>
 const changeWithReceipt = Effect.fnUntraced(function*<E, R>(
   table: ReceiptTable,
   running: Running,
-  { idleMillis, key, work }: { readonly key: string; readonly work: Work; readonly idleMillis: number },
+  { idleMillis, isNested, key, work }: {
+    readonly key: string
+    readonly work: Work
+    readonly idleMillis: number
+    readonly isNested: boolean
+  },
   change: Effect.Effect<string, E, R>
 ) {
   const inserted = yield* table.insert(key, JSON.stringify(work), idleMillis)
   if (inserted === undefined) {
     const stored = yield* table.read(key)
-    if (stored !== undefined) return { result: stored, isSkipped: true }
+    if (stored !== undefined) return { key, result: stored, isSkipped: true }
     return yield* Effect.fail(new NotYet("the transaction of another attempt at the same work is still open"))
   }
   // a cancellation that has left the table is handled during this read, so the store must be asked after it
   const isCancelled = Effect.mapError(
-    running.isCancelled ?? Effect.succeed(false),
+    running.isCancelled?.(isNested) ?? Effect.succeed(false),
     (error) => new NotYet(briefOf(error))
   )
   if (yield* isCancelled) return yield* Effect.fail(ended)
@@ -91,7 +96,7 @@ const changeWithReceipt = Effect.fnUntraced(function*<E, R>(
     Effect.catchAllCause((cause) => Effect.zipRight(table.checkConnection, Effect.fail(new Rollback(cause))))
   )
   yield* inserted.complete(result)
-  return { result, isSkipped: false }
+  return { key, result, isSkipped: false }
 })
 
 /**
@@ -117,7 +122,12 @@ export const exactlyOnceOn = Effect.fnUntraced(function*<E, R>(
       if (work === undefined) return yield* Effect.fail(ended)
       const body = Effect.suspend(() => {
         beganAt = tasks.now()
-        return changeWithReceipt(table, running, { key: keyOf(work, running, name), work, idleMillis }, change)
+        return changeWithReceipt(
+          table,
+          running,
+          { key: keyOf(work, running, name), work, idleMillis, isNested },
+          change
+        )
       })
       const transaction = table.transaction(body, isolation)
       return yield* share?.withPermit(env, transaction) ?? transaction

@@ -83,7 +83,8 @@ export const attemptOf = (task: Definition, code: Code) =>
       yield* askShard(targetOf(node, type, id), new Begin({ ...run, job: key, epoch: epoch.epoch, isFirst }))
     }
     if (job !== undefined) begun.add(job)
-    const work = lifted(code(run.payload, { key }))
+    // an operator has accepted the success of its last attempt
+    const work = attempt?.mayOmit === true ? Effect.void : lifted(code(run.payload, { key }))
     refusePromise(work, title)
     yield* work
     const isAwaited = hasLane(run) || attempt?.remote !== undefined || !calmShardsOf(epoch).has(actorKey)

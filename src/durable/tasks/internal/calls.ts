@@ -1,8 +1,7 @@
 /** Finds the shard of a task, and reaches it by a call or through the SQL inbox. */
-import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
 import type { Tagged } from "../../../actor/internal/types.js"
+import { isOpen } from "../../../edition/OpenTransactions.js"
 import { call, type Mode, targetOf } from "../../actors/internal/calls/calls.js"
 import { deliverWaiting } from "../../actors/internal/calls/deliverWaiting.js"
 import { joinOr, mayOnlyRead } from "../../actors/internal/calls/openTransactions.js"
@@ -10,15 +9,12 @@ import { Refused } from "../../actors/internal/errors.js"
 import { contentOf } from "../../actors/internal/keys/digest.js"
 import { DurableActors, type Node } from "../../actors/internal/node.js"
 import { typeOf } from "../../actors/internal/schemas/ActorType.js"
-import { CurrentOrigin, type RunningJob } from "../../actors/internal/step/Origin.js"
+import { type RunningJob, runningOrigin } from "../../actors/internal/step/Origin.js"
 import type { Definition, Of, Status } from "./declaration.js"
 import { hasLane, type Keys, shardOf, shardOfKeys } from "./names.js"
 import { addOf, type AddOptions, type Address, keysOf } from "./options.js"
 
-/**
- * Only its shard can recognize an addition that a job repeats. So a task without keys is placed by the name of its content from
- * which the call gets its idempotency key. That name outlasts a change of the Schema.
- */
+/** Places a task without keys by its content. A `job` names that as its idempotency key does, which outlasts a change of the Schema. */
 export const shardOfAdd = ({ type: { declared } }: Definition, add: Of<"Add">, job?: RunningJob): string => {
   if (hasLane(add)) return shardOfKeys(add)
   const type = typeOf(declared)
@@ -34,7 +30,10 @@ export const callInTurn = (node: Node, { type }: Definition, message: Keys & Tag
       deliverWaiting(node, type.name, shard.id),
       ({ detail }) => new Refused({ reason: "Unreachable", detail })
     )
-    return yield* call(shard, message, mode, undefined)
+    // a job may add other tasks in each attempt, and a handler is recognized by the positions of its calls
+    const isOfJob = message.key !== "" && (yield* runningOrigin)?.job !== undefined
+    const target = isOfJob ? { ...shard, subject: JSON.stringify([message.serialKey, message.key]) } : shard
+    return yield* call(target, message, mode, undefined)
   })
 
 export const cancel = Effect.fnUntraced(function*(task: Definition, address: Address) {
@@ -53,19 +52,24 @@ export const add = Effect.fnUntraced(function*(task: Definition, payload: unknow
   const message = addOf(task, payload, options)
   const node = yield* DurableActors
   const context = yield* Effect.context<never>()
-  if (mayOnlyRead(context)) {
-    const { id } = targetOf(node, task.type, shardOfAdd(task, message))
-    const row = { type: task.type, id, message: Effect.succeed(message), needsKey: true }
-    return yield* joinOr(node.env, { ...row, title: `the addition of ${task.title}`, explicit: "addTask" }, Effect.void)
-  }
-  if (hasLane(message)) return void (yield* callInTurn(node, task, message, "execute"))
-  const origin = Option.getOrUndefined(Context.getOption(context, CurrentOrigin))
-  const job = origin?.isEnded === false ? origin.job : undefined
-  const once = Effect.suspend(() => {
-    const shard = targetOf(node, task.type, shardOfAdd(task, message, job))
-    return call(shard, message, "execute", undefined, undefined, true)
-  })
-  if (job?.around === undefined) return void (yield* once)
-  // an activity can name the content of a call only inside `around`
-  yield* job.around(once, [typeOf(task.type.declared)], false)
+  const direct = hasLane(message) ? callInTurn(node, task, message, "execute") : addWithoutLane(node, task, message)
+  if (!isOpen(context) && !mayOnlyRead(context)) return yield* Effect.asVoid(direct)
+
+  const { id } = targetOf(node, task.type, shardOfAdd(task, message))
+  const row = { type: task.type, id, message: Effect.succeed(message), needsKey: true }
+  yield* joinOr(node.env, { ...row, title: `the addition of ${task.title}`, explicit: "addTask" }, direct)
 })
+
+/** Only a shard can tell that an attempt repeats an addition with another payload. So all additions of one piece of work go to one. */
+const addWithoutLane = (node: Node, task: Definition, message: Of<"Add">) =>
+  Effect.flatMap(runningOrigin, (origin) => {
+    const job = origin?.job
+    const once = Effect.suspend(() => {
+      const id = origin === undefined || origin.hasEarlierRules
+        ? shardOfAdd(task, message, job)
+        : shardOf(origin.workName)
+      return call(targetOf(node, task.type, id), message, "execute", undefined, undefined, true)
+    })
+    // an activity can name the content of a call only inside `around`
+    return job?.around?.(once, [typeOf(task.type.declared)], false) ?? once
+  })

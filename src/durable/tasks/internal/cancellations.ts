@@ -19,7 +19,7 @@ import type { Keys } from "./names.js"
  * For each attempt that a row can cancel, a read for an open transaction. It gives true if the table has that row. Otherwise it
  * waits until the shard has handled the rows that have left the table.
  */
-export const cancellations = new WeakMap<Attempt, Effect.Effect<boolean, OperationRefused>>()
+export const cancellations = new WeakMap<Attempt, (isNested: boolean) => Effect.Effect<boolean, OperationRefused>>()
 
 /** Waits until the shard has handled its committed rows. If the inbox cannot be read, the attempt ends without a failure. */
 export const takeRows = (
@@ -29,9 +29,9 @@ export const takeRows = (
   attempt: Attempt,
   { key, serialKey }: Keys
 ): Effect.Effect<void, Parked> => {
-  const isCancelled = Effect.gen(function*() {
+  const isCancelled = Effect.fnUntraced(function*(isNested: boolean) {
     const cancel = type.write("message", messages.Cancel._tag, new messages.Cancel({ key, serialKey }))
-    const peeked = yield* inbox.peek(env, type.name, id, cancel)
+    const peeked = yield* inbox.peek(env, type.name, id, { only: cancel, isOfHost: !isNested })
     if (peeked !== "some") yield* deliverWaiting(node, type.name, id, { peeked })
     return peeked === "some"
   })

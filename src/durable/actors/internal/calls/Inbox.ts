@@ -31,6 +31,13 @@ export interface DeliveryRequest extends Address {
 /** Whether the table has committed rows for an actor, as far as an open transaction can tell. */
 export type Peeked = "none" | "some" | "unknown"
 
+export interface PeekOptions {
+  /** Only a row with this message counts. */
+  readonly only?: Value
+  /** True if a host has just begun the transaction. Its start has checked that it may read the table. */
+  readonly isOfHost?: boolean
+}
+
 export interface Inbox {
   readonly figuresOf: (env: Environment) => InboxFigures
   /** Dies with the remedy if a host with this store could not use the inbox. */
@@ -38,7 +45,12 @@ export interface Inbox {
   /** Does the work of `deliverWaiting` at the host of the relay. */
   readonly deliver: (epoch: Epoch, request: DeliveryRequest) => Effect.Effect<void, string>
   /** Reads in the transaction of the running fiber. Returns undefined if that has none on the client of the inbox. */
-  readonly peek: (env: Environment, type: string, id: string, only?: Value) => Effect.Effect<Peeked | undefined>
+  readonly peek: (
+    env: Environment,
+    type: string,
+    id: string,
+    options?: PeekOptions
+  ) => Effect.Effect<Peeked | undefined>
   /** Adds a message to the transaction of the running fiber. Returns false if that has none on the client of the inbox. */
   readonly join: (
     env: Environment,

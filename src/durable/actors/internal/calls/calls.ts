@@ -20,19 +20,17 @@ import { type ActorType, typeOf } from "../schemas/ActorType.js"
 import type { Kind } from "../schemas/manifests.js"
 import { isTaskType } from "../schemas/taskNames.js"
 import { maxNameLength } from "../settings.js"
-import { CurrentOrigin, type DerivedKey, type Origin } from "../step/Origin.js"
+import { type Callee, CurrentOrigin, type DerivedKey, type Origin } from "../step/Origin.js"
 import type { Type } from "../types.js"
 import type { OutgoingCall } from "./Caller.js"
+import { awaitJoinedRows } from "./joinedRows.js"
 import { joinTell, mayOnlyRead } from "./openTransactions.js"
 import { Witness, witnessAsk } from "./Witness.js"
 
 /** An actor, as a node reaches it. */
-export interface Target {
+export interface Target extends Callee {
   readonly node: Node
-  readonly type: ActorType
   readonly id: string
-  readonly key: string
-  readonly partition: number
 }
 
 /**
@@ -178,9 +176,9 @@ const resultOf = (
 /** The types behind workflows. Their messages have the ids of executions and items, or are meant to count each time. */
 const engineTypes: ReadonlySet<string> = new Set(["WorkflowExecution", "WorkflowQueue", "WorkflowRateLimit"])
 
-/** True if the message says itself which operation it is, as that for a task with a key does. */
-const namesItself = ({ node: { env }, type: { name } }: Target, request: Tagged): boolean =>
-  engineTypes.has(name) || ("key" in request && request.key !== "" && isTaskType(env, name))
+/** True if the message says itself which operation it is, so that its call is not compared with those of earlier attempts. */
+const namesItself = ({ node: { env }, subject, type: { name } }: Target, request: Tagged): boolean =>
+  subject === undefined && (engineTypes.has(name) || ("key" in request && request.key !== "" && isTaskType(env, name)))
 
 /** Returns `resultOf` for a call. A gateway may want to see the answer of an ask. */
 const witnessed = (
@@ -278,11 +276,14 @@ export const call = (
       })
     const blocked = current?.blockedBy(fiber, isAsk)
     const result = witnessed(context, target, request, message, mode, caller)
+    // a handler joins no rows, and those that it waited for might need its actor
+    const rows = origin?.isOfStep === true ? undefined : awaitJoinedRows(target, fiber, timeout)
     if (origin === undefined || derived === undefined) {
       const body = bodyWith(key)
-      return Effect.flatMap(exchange(target, mode, { partition, callee: target.key, body, timeout, blocked }), result)
+      const sent = exchange(target, mode, { partition, callee: target.key, body, timeout, blocked })
+      return Effect.flatMap(rows === undefined ? sent : Effect.zipRight(rows, sent), result)
     }
-    const keyed = { target, request, mode, key: key!, timeout, blocked, bodyWith }
+    const keyed = { target, request, mode, key: key!, timeout, blocked, bodyWith, rows }
     return Effect.flatMap(exchangeFrom(origin, derived, fiber, keyed), result)
   })
 
@@ -293,11 +294,13 @@ interface KeyedCall extends Pick<OutgoingCall, "blocked" | "timeout"> {
   readonly mode: Mode
   readonly key: records.Key
   readonly bodyWith: (key: records.Key) => Uint8Array
+  /** Waits for the rows of the SQL inbox that it must follow. */
+  readonly rows: Effect.Effect<void, Refused> | undefined
 }
 
 /** Makes a call in its turn, and tells its origin what has become of its automatic key. */
 const exchangeFrom = (origin: Origin, derived: DerivedKey, fiber: AnyFiber, keyed: KeyedCall) => {
-  const { blocked, bodyWith, key, mode, request, target, timeout } = keyed
+  const { blocked, bodyWith, key, mode, request, rows, target, timeout } = keyed
   const { key: callee, node: { env: { tasks } }, partition } = target
   const deadline = tasks.now() + timeout
   let isFirst = true
@@ -309,10 +312,11 @@ const exchangeFrom = (origin: Origin, derived: DerivedKey, fiber: AnyFiber, keye
     return exchange(target, mode, { partition, callee, from: origin.actorKey, body, timeout: left, blocked })
   }
   const isCompared = key.isDerived && !namesItself(target, request)
-  return origin.gate(derived, deadline, blocked).pipe(
-    Effect.flatMap(() =>
-      isCompared ? origin.send(derived, { fiber, needsAnswer: mode === "ask", timeout }, send) : send()
-    ),
+  // the answer about a task or an item says only what the call has done, so no later call can outdate it
+  const needsAnswer = mode === "ask" && target.subject === undefined
+  const gate = origin.gate(derived, deadline, blocked)
+  return (rows === undefined ? gate : Effect.zipRight(rows, gate)).pipe(
+    Effect.flatMap(() => isCompared ? origin.send(derived, { fiber, needsAnswer, timeout }, send) : send()),
     Effect.onExit((exit) =>
       Effect.sync(() => {
         if (exit._tag === "Failure" || exit.value._tag === "Crashed") origin.reuse(derived)

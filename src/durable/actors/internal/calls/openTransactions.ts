@@ -5,17 +5,28 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import { withFiber } from "../../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
 import { isOpen } from "../../../../edition/OpenTransactions.js"
 import type { Environment } from "../partition/Environment.js"
 import * as records from "../rows/records.js"
+import { actorKey } from "../rows/rowKeys.js"
 import { CurrentOrigin, StartedIn } from "../step/Origin.js"
 import type { Type } from "../types.js"
 import { inboxOf, InReceipt } from "./Inbox.js"
+import { noteJoinedRow } from "./joinedRows.js"
+
+/** These rules must not fail a job or an execution that has begun without them. */
+const isExempt = (context: Context.Context<never>): boolean =>
+  Option.exists(Context.getOption(context, CurrentOrigin), (origin) => origin.hasEarlierRules)
+
+/** The rows that such work joins if it can. It makes all other calls directly. */
+const joinedByExempt: ReadonlySet<string> = new Set(["addTask", "start"])
 
 /** True inside a SQL transaction, and in the handler of a call that comes from one. */
 export const mayOnlyRead = (context: Context.Context<never>): boolean =>
-  isOpen(context) || Option.exists(Context.getOption(context, StartedIn), (step) => step.isReadOnly)
+  (isOpen(context) || Option.exists(Context.getOption(context, StartedIn), (step) => step.isReadOnly)) &&
+  !isExempt(context)
 
 const refusal = (what: string, remedy: string): Error =>
   new Error(`${what} is refused inside a SQL transaction, because a rollback would not undo it. ${remedy}`)
@@ -45,7 +56,12 @@ export const joinOr = <A, E>(
   direct: Effect.Effect<A, E>
 ): Effect.Effect<A | void, E> =>
   Effect.flatMap(Effect.context<never>(), (context): Effect.Effect<A | void, E> => {
-    if (!mayOnlyRead(context)) return direct
+    if (!mayOnlyRead(context)) {
+      const inbox = isOpen(context) && joinedByExempt.has(explicit) ? inboxOf(env) : undefined
+      if (inbox === undefined) return direct
+      return Effect.flatMap(inbox.join(env, type, id, message), (isJoined) => isJoined ? Effect.void : direct)
+    }
+
     const refuse = (remedy: string) => Effect.die(refusal(title, remedy))
     if (!isOpen(context)) return refuse(`${moveOut} from which this handler is called`)
 
@@ -76,11 +92,9 @@ export const joinTell = (
 ): Effect.Effect<void> => {
   const title = `the tell of ${message._tag} to ${type.name}`
   if (key !== undefined) return Effect.die(refusedWrite(`${title}, which has a key,`))
-  return joinOr(
-    env,
-    { type, id, message: Effect.succeed(message), title, explicit: "send", needsKey: true },
-    Effect.void
-  )
+  const row = { type, id, message: Effect.succeed(message), title, explicit: "send", needsKey: true }
+  const note = withFiber((fiber) => Effect.sync(() => noteJoinedRow(env, actorKey(type.name, id), fiber)))
+  return Effect.zipRight(joinOr(env, row, Effect.void), note)
 }
 
 const readingActions: ReadonlyArray<records.BodyOf<"Operate">["action"]> = ["report", "describe", "deliver"]

@@ -16,7 +16,7 @@ import type { ActorType } from "../schemas/ActorType.js"
 import type { Gated } from "../step/gate.js"
 import { jobRecordOf } from "../step/journal.js"
 import { type Callee, Origin, type RunningJob } from "../step/Origin.js"
-import { isDivergence } from "../step/Repetitions.js"
+import { isDivergence, isOmission, Omission } from "../step/Repetitions.js"
 import { isAbandoned, runWithin, TimedOut } from "../step/timeouts.js"
 import { attempt, Hopeless, Parked } from "./attempts.js"
 import { callsByContent, contentIn, gateAtOwner, isUncounted, type KeyUse } from "./callKeys.js"
@@ -57,6 +57,7 @@ export class Attempt implements RunningJob {
   diagnose?: () => Diagnosis | undefined
   readonly failures: number
   readonly isUncounted: boolean
+  readonly mayOmit: boolean
   private readonly isByContent: boolean
   /** Set if its handler has returned a Stream. */
   private elements: Elements | undefined = undefined
@@ -69,6 +70,8 @@ export class Attempt implements RunningJob {
     this.since = job.epoch.env.tasks.now()
     this.failures = job.failures?.count ?? 0
     this.isUncounted = isUncounted(job.row.key)
+    // a retried dead letter has its cause as the last error
+    this.mayOmit = isOmission("job", job.lastError ?? "")
     this.isByContent = callsByContent(job)
     this.origin = new Origin(job.epoch, job.actorKey, () => ({ name: job.row.key }), undefined, this)
   }
@@ -175,6 +178,8 @@ export class Attempt implements RunningJob {
   private whyHopeless(cause: Cause.Cause<unknown>): string | undefined {
     if (!this.isByContent) return this.origin.isLastKeyReused ? `${briefOf(cause)}. ${remedy}` : undefined
     if (this.origin.repetitions === undefined) return undefined
+    const error = Cause.squash(cause)
+    if (error instanceof Omission) return error.causeFor("job")
     const text = textOf(cause)
     return isDivergence(text) ? text : undefined
   }

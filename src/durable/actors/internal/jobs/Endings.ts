@@ -7,6 +7,7 @@ import type { Environment } from "../partition/Environment.js"
 import type { Delivery, Row, Send } from "../partition/Epoch.js"
 import { jobRecordOf } from "../step/journal.js"
 import { chargeOfResult, type Outbox } from "../step/Outbox.js"
+import { isOmission } from "../step/Repetitions.js"
 import { stamped, usedKeys } from "../step/UsedKeys.js"
 import { lastMessage, noMessage } from "./attempts.js"
 import { fetchFormats } from "./formats.js"
@@ -43,7 +44,8 @@ export class Endings {
     counters.jobsGivenUp++
     const cause = text.slice(0, settings.maxStepBytes / 16)
     // such a job has done its work, so `onGiveUp` must not tell its actor the opposite
-    const hasLastMessage = job.options?.onGiveUp !== undefined && !text.includes(noMessage)
+    const hasSucceeded = text.includes(noMessage) || isOmission("job", text)
+    const hasLastMessage = job.options?.onGiveUp !== undefined && !hasSucceeded
     whileWaiting(job, hasLastMessage ? lastMessage(job, cause) : Effect.fail("none"), (exit) => {
       const sends = exit._tag === "Success" ? exit.value : []
       journal?.add(jobRecordOf(this.env, job.row, "given up", { detail: briefOf(cause), sends }))

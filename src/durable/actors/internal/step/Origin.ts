@@ -22,10 +22,16 @@ import { hashed } from "../rows/rowKeys.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import { cached } from "../schemas/manifests.js"
 import { earlierSteps } from "./gate.js"
-import { Repetitions } from "./Repetitions.js"
+import { Omission, Repetitions } from "./Repetitions.js"
 
 export class CurrentOrigin extends Context.Tag("synod/DurableActors/Origin")<CurrentOrigin, Origin>() {}
 Requests.addService(CurrentOrigin)
+
+/** The step or the job of the running fiber, unless that has ended. */
+export const runningOrigin: Effect.Effect<Origin | undefined> = Effect.map(
+  Effect.serviceOption(CurrentOrigin),
+  (origin) => Option.isSome(origin) && !origin.value.isEnded ? origin.value : undefined
+)
 
 /** Call it before a read of the stored data of actors. A running step notes it, and first waits for its actor's earlier steps. */
 export const noteOutsideRead = (what: string): Effect.Effect<void> =>
@@ -111,6 +117,8 @@ export interface RunningJob {
   readonly failures?: number
   /** True if its calls are not compared with those of its earlier attempts. */
   readonly isUncounted?: boolean
+  /** True if an operator has accepted that it leaves out calls of its earlier attempts. */
+  readonly mayOmit?: boolean | undefined
   work(): Work
   /** Returns a name of the content of a message, or undefined if the job gets its keys by position. */
   contentOf(type: ActorType, message: Value): string | undefined
@@ -129,6 +137,8 @@ export interface Callee {
   readonly type: ActorType
   readonly key: string
   readonly partition: number
+  /** The part of the actor that a call is about, such as the key of a task. The calls about each part are compared separately. */
+  readonly subject?: string
 }
 
 /** An automatic key, and the actor that stores it. */
@@ -184,6 +194,8 @@ export class Origin {
   private usedKeys = 0
   /** Set once it has made a call that is compared with those of earlier attempts. */
   repetitions: Repetitions | undefined = undefined
+  /** True if its job or execution is from before Synod 0.9.0, and finishes under the rules of that time. */
+  hasEarlierRules: boolean
   private origin: string | undefined = undefined
   private fiber: AnyFiber | undefined = undefined
   private series: Map<string, Series> | undefined = undefined
@@ -196,7 +208,15 @@ export class Origin {
     private readonly identity: () => Identity,
     private readonly step?: RunningStep,
     readonly job?: RunningJob
-  ) {}
+  ) {
+    this.hasEarlierRules = job?.isUncounted === true
+  }
+
+  /** The name of its message or job, which is the same in all attempts. */
+  get workName(): string {
+    const { name, stable = name } = this.identity()
+    return stable
+  }
 
   /** The time of day at which the reminder of its step was due. */
   get dueAt(): number | undefined {
@@ -250,8 +270,8 @@ export class Origin {
   /** Runs an attempt of a job or an activity. It dies instead of succeeding if it has relied on a call that may have been undone. */
   attempt<A, E, R>(work: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
     return Effect.flatMap(this.enter(work), (result) => {
-      const omission = this.repetitions?.omission
-      return omission === undefined ? Effect.succeed(result) : Effect.die(new Error(omission))
+      const omission = this.job?.mayOmit === true ? undefined : this.repetitions?.omission
+      return omission === undefined ? Effect.succeed(result) : Effect.die(new Omission(omission))
     })
   }
 
@@ -381,12 +401,11 @@ export class Origin {
   ): Effect.Effect<A, E> {
     const { epoch, job, step } = this
     const obstacle = step?.input.source === "wake" ? onWakeDetail : step?.input.call?.key?.obstacle?.()
-    if (obstacle !== undefined || scope === undefined || job?.isUncounted === true) return exchange({ obstacle })
-    const { name, stable = name } = this.identity()
+    if (obstacle !== undefined || scope === undefined || this.hasEarlierRules) return exchange({ obstacle })
     const call = {
       callee,
       tag,
-      work: `${stable}/${scope}`,
+      work: `${this.workName}/${scope}${callee.subject ?? ""}`,
       failures: job?.failures ?? 0,
       // a position recognizes the call of a handler, unless the next run can have its effect at an earlier one
       isCounted: step === undefined || (series.unused?.size ?? 0) > 0,

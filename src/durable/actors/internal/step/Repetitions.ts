@@ -35,6 +35,22 @@ const skippedDetail = (actor: string): string =>
   `${earlierAttempt} made calls to ${actor}, and this attempt has repeated one of them without those that followed. If ` +
   "they have undone it, its effect is missing. Undo a call only after the last attempt, or give the calls a `key` of your own"
 
+/** The defect of an attempt that has succeeded, but may rely on a call that an earlier attempt has undone. */
+export class Omission extends Error {
+  /** Returns the cause of its dead letter. */
+  causeFor(kind: "item" | "job"): string {
+    return `${
+      inDoubt(kind)
+    }. Check that actor. A discard accepts the outcome. A retry accepts it too, and runs the code ` +
+      `again unless it is that of a task. The reason: ${this.message}`
+  }
+}
+
+const inDoubt = (kind: string): string => `the ${kind} has succeeded, but an effect of its calls may be missing`
+
+/** True for a text from `causeFor`. */
+export const isOmission = (kind: "item" | "job", cause: string): boolean => cause.includes(inDoubt(kind))
+
 const unrepeatedPattern = new RegExp(`^${earlierAttempt} made (\\d+) `)
 
 /** Returns the number of calls that must have been repeated before a refused one may take effect. */
@@ -73,8 +89,8 @@ interface Calls {
 export class Repetitions {
   private readonly attempt: string
   private readonly classes = new Map<string, Calls>()
-  /** By actor: how many calls of earlier attempts were repeated, and how many there are from the first of those on. */
-  private readonly actors = new Map<string, { repeated: number; due: number }>()
+  /** By row: how many calls of earlier attempts were repeated, and how many there are from the first of those on. */
+  private readonly progress = new Map<string, { readonly actorKey: string; repeated: number; due: number }>()
 
   constructor(private readonly env: Environment) {
     this.attempt = env.unique()
@@ -88,9 +104,9 @@ export class Repetitions {
 
   /** Says why the attempt must not succeed, if it has relied on a call that an earlier attempt may have undone. */
   get omission(): string | undefined {
-    const [actorKey] = [...this.actors].find(([, { due, repeated }]) => repeated < due) ?? []
-    if (actorKey === undefined) return undefined
-    const { id, type } = addressOf(actorKey)
+    const lagging = [...this.progress.values()].find(({ due, repeated }) => repeated < due)
+    if (lagging === undefined) return undefined
+    const { id, type } = addressOf(lagging.actorKey)
     return skippedDetail(nameOf(type, id))
   }
 
@@ -141,9 +157,9 @@ export class Repetitions {
     if (outcome === undefined) calls.unknown++
     if (outcome !== undefined && outcome._tag !== "Crashed" && outcome.isKeyUnused !== true) calls.known++
     if (outcome?.callsFromHere !== undefined) {
-      const actor = cached(this.actors, calls.actorKey, () => ({ repeated: 0, due: 0 }))
-      actor.repeated++
-      actor.due = Math.max(actor.due, outcome.callsFromHere)
+      const progress = cached(this.progress, calls.row, () => ({ actorKey: calls.actorKey, repeated: 0, due: 0 }))
+      progress.repeated++
+      progress.due = Math.max(progress.due, outcome.callsFromHere)
     }
 
     const { waiting } = calls

@@ -20,6 +20,7 @@ import {
   type Target,
   tooLarge
 } from "../calls/calls.js"
+import { awaitJoinedRows } from "../calls/joinedRows.js"
 import { answerExpired, Refused, StepFailed } from "../errors.js"
 import { digestOf, isSameMessage } from "../keys/digest.js"
 import { nameOfParts } from "../keys/marks.js"
@@ -133,7 +134,14 @@ const exchange = (
 }
 
 /** Each part follows the earlier sends of the job's actor. A key without a result is given to the next equal transaction. */
-const inJob = (request: Request, body: Uint8Array, origin: Origin, derived: DerivedKey, fiber: AnyFiber): Answers => {
+const inJob = (
+  request: Request,
+  body: Uint8Array,
+  origin: Origin,
+  derived: DerivedKey,
+  fiber: AnyFiber,
+  first: Effect.Effect<void, Refused>
+): Answers => {
   const { begin, deadline, node, node: { env: { tasks } }, parts } = request
   const timeout = deadline - tasks.now()
   const gates = Effect.forEach(
@@ -153,7 +161,8 @@ const inJob = (request: Request, body: Uint8Array, origin: Origin, derived: Deri
       return exchange(next, records.body.encode(next.begin), origin.actorKey)
     })
   )
-  return gates.pipe(
+  return first.pipe(
+    Effect.zipRight(gates),
     Effect.zipRight(begin.key.isDerived ? counted : exchange(request, body, origin.actorKey)),
     Effect.flatMap((outcome) => Effect.map(compared(request, outcome), (outcomes) => ({ outcome, outcomes }))),
     Effect.onExit((exit) =>
@@ -232,7 +241,10 @@ export const transact = (
     const [body, most] = [records.body.encode(begin), Math.floor(settings.maxStepBytes / 4)]
     if (body.length > most) return tooLarge("the transaction", body.length, most, "bytes")
     const request = { node, parts, begin, deadline: tasks.now() + timeout }
-    const answers = origin !== undefined ? inJob(request, body, origin, derived!, fiber) : exchange(request, body).pipe(
+    const rows = parts.flatMap((part) => awaitJoinedRows(targetOf(node, part), fiber, timeout) ?? [])
+    const first = rows.length === 0 ? Effect.void : Effect.all(rows, { discard: true })
+    const answers = origin !== undefined ? inJob(request, body, origin, derived!, fiber, first) : first.pipe(
+      Effect.zipRight(exchange(request, body)),
       Effect.flatMap((outcome) => compared(request, outcome)),
       Effect.flatMap((outcomes) => answersOf(request, outcomes))
     )

@@ -3,8 +3,9 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { safe, safeLines } from "../../../../core/internal/safeText.js"
 import { briefOf } from "../../../actors/internal/errors.js"
-import { generationPrefix } from "../../../actors/internal/rows/rowKeys.js"
+import { generationPrefix, hashed } from "../../../actors/internal/rows/rowKeys.js"
 import { sortKeyOf } from "../../../actors/internal/rows/sortKeys.js"
+import { isOmission } from "../../../actors/internal/step/Repetitions.js"
 import { draftOf } from "../../../actors/internal/step/self.js"
 import { queuePrefix } from "../execution/data.js"
 import { Execution, ItemTroubled, Signal } from "../execution/declaration.js"
@@ -55,7 +56,18 @@ export class Step {
     this.givenUp = new GivenUp(self, this)
   }
 
-  offer({ delay, digest, element, id, key, reopens, waiter }: Offer): Effect.Effect<boolean | string> {
+  offer(offer: Offer): Effect.Effect<boolean | string> {
+    if (offer.key !== "") return this.offerWithId(offer)
+    const id = draftOf(this.self).actor.epoch.env.unique()
+    return Effect.map(this.offerWithId({ ...offer, id, key: hashed(id) }), (isStored) => isStored && id)
+  }
+
+  private offerWithId(
+    { delay, digest, element, id, key, reopens, waiter }: Pick<
+      Offer,
+      "delay" | "digest" | "element" | "id" | "key" | "reopens" | "waiter"
+    >
+  ): Effect.Effect<boolean | string> {
     return Effect.gen(this, function*() {
       const known = yield* this.load(key, true)
       if (known !== undefined && !(reopens && hasEnded(known))) return answerToRepetition(known.digest, digest)
@@ -76,10 +88,15 @@ export class Step {
     return Effect.gen(this, function*() {
       const known = yield* this.load(key, true)
       if (known !== undefined && known.status !== "failed") return
+      const mayOmit = Option.exists(
+        yield* this.self.collections.failed.get(key),
+        ({ cause }) => isOmission("item", cause)
+      )
       yield* this.reopen(key)
       yield* this.add(
         { delay: 0, digest: known?.digest, element, id, key, waiter: null },
-        known?.position ?? this.next()
+        known?.position ?? this.next(),
+        mayOmit ? { mayOmit } : {}
       )
     })
   }
@@ -92,9 +109,20 @@ export class Step {
 
   private add(
     { delay, digest, element, id, key, waiter }: Pick<Offer, "delay" | "digest" | "element" | "id" | "key" | "waiter">,
-    position: number
+    position: number,
+    leave: Pick<Item, "mayOmit"> = {}
   ): Effect.Effect<void> {
-    const item: Item = { id, status: "delayed", position, lease: 0, attempts: 0, maxAttempts: 0, waiter, digest }
+    const item: Item = {
+      id,
+      status: "delayed",
+      position,
+      lease: 0,
+      attempts: 0,
+      maxAttempts: 0,
+      waiter,
+      digest,
+      ...leave
+    }
     this.self.collections.elements.set(key, element)
     this.state = { ...this.state, unfinished: this.state.unfinished + 1 }
     return delay > 0 ? Effect.sync(() => this.keep(key, item, delay)) : this.makeReady(key, item)
@@ -124,6 +152,7 @@ export class Step {
           waiter: item.waiter,
           position: item.position,
           row: this.rowOf(key),
+          mayOmit: attempt === 1 ? item.mayOmit : undefined,
           element: Option.getOrThrow(yield* elements.get(key))
         },
         event

@@ -14,6 +14,7 @@ import { type Target, targetOf } from "../../../actors/internal/calls/calls.js"
 import { textOf } from "../../../actors/internal/errors.js"
 import type { Node } from "../../../actors/internal/node.js"
 import { cached } from "../../../actors/internal/schemas/manifests.js"
+import { Omission } from "../../../actors/internal/step/Repetitions.js"
 import { Claim, release } from "./Claim.js"
 import { type Lease, Queue, Take } from "./declaration.js"
 import { Loop } from "./Loop.js"
@@ -140,7 +141,7 @@ export class Workers {
     if (Exit.isFailure(exit) && Cause.isInterruptedOnly(exit.cause)) return release(queue, taken)
     const { attempt, id, key, lease } = taken
     return Effect.gen(this, function*() {
-      const fatal = Exit.isFailure(exit) ? fatalIn?.(exit.cause) : undefined
+      const fatal = Exit.isFailure(exit) ? omissionIn(exit.cause) ?? fatalIn?.(exit.cause) : undefined
       const message = Exit.isFailure(exit)
         ? {
           outcome: "failure" as const,
@@ -154,4 +155,10 @@ export class Workers {
       return Effect.sync(() => queue.node.env.tasks.warn(`queue ${queue.id}`, text, Cause.fail(error)))
     }))
   }
+}
+
+/** Each further attempt would do the work again, and leave out the same calls. */
+const omissionIn = (cause: Cause.Cause<unknown>): Error | undefined => {
+  const error = Cause.squash(cause)
+  return error instanceof Omission ? new Error(error.causeFor("item")) : undefined
 }

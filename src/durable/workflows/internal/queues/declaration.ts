@@ -34,7 +34,9 @@ const Item = Schema.Struct({
   /** The most `renewals` of an attempt that was lost. */
   mostRenewals: Schema.optional(Int),
   /** That of its payload, if the application has chosen its id. */
-  digest: Schema.optional(Text)
+  digest: Schema.optional(Text),
+  /** True if an operator has accepted that it leaves out calls of its earlier attempts. */
+  mayOmit: Schema.optional(Flag)
 })
 export type Item = typeof Item.Type
 
@@ -47,13 +49,14 @@ const Lease = Schema.Struct({
   waiter: Waiter,
   /** These two tell it from any other item with its id. `row` is the key of its row in the store. */
   position: Schema.optional(Int),
-  row: Schema.optional(Text)
+  row: Schema.optional(Text),
+  mayOmit: Schema.optional(Flag)
 })
 export type Lease = typeof Lease.Type
 
 /**
  * `key` is a hash that stands for the id. It answers with false if the queue is full, and with the digest of the first payload if
- * the id has another one.
+ * the id has another one. If `key` is empty, the queue chooses the id, and answers with that.
  */
 export class Offer extends Request("Offer", {
   payload: {

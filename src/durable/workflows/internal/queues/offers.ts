@@ -5,10 +5,11 @@ import * as Option from "effect/Option"
 import { withFiber } from "../../../../actor/internal/fiber.js"
 import type { OfferOptions } from "../../../../edition/stores.js"
 import { CaptureDefects, isInterruptible } from "../../../../edition/Workflows.js"
-import { targetOf } from "../../../actors/internal/calls/calls.js"
+import { call, targetOf } from "../../../actors/internal/calls/calls.js"
 import { briefOf } from "../../../actors/internal/errors.js"
 import type { Node } from "../../../actors/internal/node.js"
 import { hashed } from "../../../actors/internal/rows/rowKeys.js"
+import { runningOrigin } from "../../../actors/internal/step/Origin.js"
 import { keys, queuePrefix } from "../execution/data.js"
 import { jsonWithin } from "../exits.js"
 import { inBody } from "../methods.js"
@@ -21,23 +22,41 @@ import { ask } from "./calls.js"
 import { Offer, Queue, Withdraw } from "./declaration.js"
 import { uniqueIdOf } from "./owners.js"
 
-/** The Schema of the items of the queue to which a fiber offers. Effect gives a store only the encoded item. */
-class ItemSchema extends Context.Tag("synod/ActorQueues/Schema")<ItemSchema, unknown>() {}
+/** The offer that a fiber makes. Effect gives a store only the encoded item, and takes no id from it. */
+class CurrentOffer extends Context.Tag("synod/ActorQueues/Offer")<CurrentOffer, {
+  readonly schema: unknown
+  /** Set if the queue has chosen the id. */
+  id?: string
+}>() {}
 
-export const withSchema = <A, E, R>(effect: Effect.Effect<A, E, R>, schema: unknown): Effect.Effect<A, E, R> =>
-  Effect.provideService(effect, ItemSchema, schema)
+export const withSchema = <E, R>(effect: Effect.Effect<string, E, R>, schema: unknown): Effect.Effect<string, E, R> =>
+  Effect.suspend(() => {
+    const current: typeof CurrentOffer.Service = { schema }
+    return Effect.map(Effect.provideService(effect, CurrentOffer, current), (id) => current.id ?? id)
+  })
 
 /** Dies unless an item differs from the first one with its id only by fields that its Schema has got since. */
 const expectSame = Effect.fnUntraced(function*({ id, name }: OfferOptions, json: unknown, firstDigest: string) {
-  const schema = yield* Effect.serviceOption(ItemSchema)
-  if (Option.isSome(schema) && (yield* isSamePayload(schema.value, json, firstDigest))) return true
+  const current = yield* Effect.serviceOption(CurrentOffer)
+  if (Option.isSome(current) && (yield* isSamePayload(current.value.schema, json, firstDigest))) return true
   const subject = `the item ${JSON.stringify(id)} of the queue ${JSON.stringify(name)}`
   return yield* Effect.die(new Error(`an offer was refused, because ${otherPayloadOf(subject, "id")}`))
 })
 
+/** Effect generates another id in each attempt of a job or a handler. Without one, the automatic key of the call recognizes the offer. */
+const sendWithoutId = Effect.fnUntraced(function*(node: Node, { delay, name, reopens }: OfferOptions, element: string) {
+  const message = new Offer({ key: "", id: "", element, delay, reopens, waiter: null })
+  const target = { ...targetOf(node, Queue, name), subject: "" }
+  const id = yield* (call(target, message, "ask", undefined) as Effect.Effect<string | false, Error>) // its Schema has decoded it
+  if (id === false) return false
+  const current = yield* Effect.serviceOption(CurrentOffer)
+  if (Option.isSome(current)) current.value.id = id
+  return true
+})
+
 /** An item that cannot be stored is a defect, because `DurableQueue` would repeat a failure without end. */
 const send = (node: Node, options: OfferOptions, key: string, waiter: Offer["waiter"]) =>
-  Effect.suspend(() => {
+  Effect.flatMap(runningOrigin, (origin) => {
     const { delay, element: value, id, isCustomId, name, reopens } = options
     let element: string
     try {
@@ -45,6 +64,10 @@ const send = (node: Node, options: OfferOptions, key: string, waiter: Offer["wai
     } catch (error) {
       return Effect.die(new Error(`an item of the queue ${name} cannot be stored as JSON: ${briefOf(error)}`))
     }
+    if (!isCustomId && waiter === null && origin?.hasEarlierRules === false) {
+      return sendWithoutId(node, options, element)
+    }
+
     // the history of its execution remembers an item that has a waiter
     const hasDigest = isCustomId && waiter === null
     const { value: json }: { readonly value?: unknown } = hasDigest ? JSON.parse(element) : {}

@@ -10,6 +10,7 @@ export const originOfItem = ({ key: actorKey, node: { env }, partition }: Target
   const { attempt, key, position, row = key } = item
   const job: RunningJob = {
     failures: attempt - 1,
+    mayOmit: item.mayOmit,
     // the keys last as long as this row
     work: () => ({ partition, actor: row }),
     contentOf: (type, message) => contentOf(type, message, undefined),
