@@ -146,5 +146,5 @@ export const originOfBody = (run: Run): Origin =>
   })
 
 /** Returns an origin that gives calls no keys. The engine's own messages can be repeated without. */
-export const keyless = ({ actorKey, epoch }: Origin): Origin =>
-  Object.assign(new Origin(epoch, actorKey, () => ({ name: "" })), { isEnded: true })
+export const keyless = ({ actorKey, epoch, hasEarlierRules }: Origin): Origin =>
+  Object.assign(new Origin(epoch, actorKey, () => ({ name: "" })), { isEnded: true, hasEarlierRules })
