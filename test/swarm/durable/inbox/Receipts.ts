@@ -119,6 +119,7 @@ export class Receipts {
           this.statement(process, (open) => void (open.receipt = { key, work, result }))
         return this.statement(process, (open) => this.insert(open, key, work, idleMillis) ? { complete } : undefined)
       },
+      overwrite: () => Effect.die("no work of the swarm uses a name twice"),
       read: (key) =>
         this.statement(process, () => {
           count(this.receipts.has(key) ? events.found : events.locked)
