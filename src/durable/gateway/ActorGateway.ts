@@ -61,7 +61,7 @@ export type Attempt<T extends Exposed, U = User> =
   )
 
 /**
- * The result of `authorize`. With `true`, a user gets the events of an actor from its first subscription on.
+ * The result of `authorize`. With `true`, a user gets the events of an actor from its subscription on, and across brief gaps.
  * `{ eventsAfter }` allows the attempt too, and names the number after which the user may read events. 0 grants all.
  *
  * @since 0.9.0

@@ -1,5 +1,5 @@
 /** A client gets only what `authorize` allows it now, and no event from before its access. */
-import { Effect, Option, Schema } from "effect"
+import { Effect, Option, Schema, Stream } from "effect"
 import { Actor, ActorGateway, DurableActor, DurableActors } from "synod"
 import { targetOf } from "synod/durable/actors/internal/calls/calls"
 import { admit } from "synod/durable/actors/internal/rechecks/calls"
@@ -99,14 +99,60 @@ story("a user who is removed and added again does not get the time between", fun
   expect([first, greedy, second].map(brief)).toEqual([["Forbidden"], ["EventsLost"], ["after"]])
 })
 
+/** The members are kept outside of the actors. Bob has subscribed and has closed his tab. */
+const afterVisit = function*(stage, options = {}) {
+  const members = new Set(["ann", "bob"])
+  const site = yield* rooms(stage, Effect.sync(() => [...members]), options)
+  const bob = yield* site.page({ token: "bob" })
+  yield* Effect.timeoutOption(Stream.runDrain(bob.events(Rooms, "x")), 1_000)
+  yield* Effect.sleep(1_000)
+  return { ...site, bob, members }
+}
+
+const absences = {
+  "a recheck": ({ host }) => host.run(ActorGateway.recheck(Rooms, "x")),
+  "a denied call": ({ bob }) => Effect.flip(bob.tell(Rooms, "x", new Post({ text: "hi" }))),
+  "a denied watch": ({ bob }) => Effect.flip(Stream.runDrain(bob.watch(Rooms, "x", new Last()))),
+  "five minutes": () => Effect.sleep(300_000)
+}
+
+for (const [name, absence] of Object.entries(absences)) {
+  story(`a user whose tab is closed does not get the time of a removal, after ${name}`, function*(stage) {
+    const site = yield* afterVisit(stage)
+    site.members.delete("bob")
+    yield* Effect.zipRight(absence(site), site.post("between"))
+    site.members.add("bob")
+    expect(brief(yield* site.events("bob", 0))).toEqual(["EventsLost"])
+  })
+}
+
+story("a user who may read and not write keeps the past after a denied call", function*(stage) {
+  const { bob, events, post } = yield* afterVisit(stage, { authorize: ({ action }) => action !== "call" })
+  yield* Effect.zipRight(absences["a denied call"]({ bob }), post("missed"))
+  expect(brief(yield* events("bob", 0))).toEqual(["missed"])
+})
+
+for (const name of ["a recheck", "five minutes"]) {
+  story(`an open stream outlasts a restart of its gateway, after ${name}`, function*(stage) {
+    const site = yield* rooms(stage, both)
+    const ann = yield* site.events("ann")
+    yield* Effect.zipRight(absences[name](site), Effect.sleep(1_000))
+    site.net.isDown = true
+    yield* Effect.zipRight(site.g1.stop, site.post("missed"))
+    site.net.isDown = false
+    yield* Effect.sleep(20_000)
+    expect(brief(ann)).toEqual(["missed"])
+  })
+}
+
 story("new admissions delete those that have expired", function*(stage) {
   const host = yield* stage.host("a", [Room])
   const node = yield* host.run(DurableActors.DurableActors)
   const target = targetOf(node, Room, "x")
-  const admitAll = (name, count) => host.run(Effect.forEach(range(count), (i) => admit(target, name + i, 0)))
+  const admitAll = (name, count) => host.run(Effect.forEach(range(count), (i) => admit(target, name + i, 0, 300_000)))
   yield* admitAll("old", 10)
   const now = node.env.time.now.bind(node.env.time)
-  node.env.time.now = () => now() + 91 * 86_400_000
+  node.env.time.now = () => now() + 301_000
   yield* Effect.zipRight(admitAll("new", 40), Effect.sleep(500))
   const all = { table: "events", partition: target.partition, after: "", before: undefined, limit: 100 }
   const [{ rows }] = yield* host.run(node.env.store.scan([all]))

@@ -7,7 +7,7 @@ import type { Target } from "../calls/calls.js"
 import { Refused } from "../errors.js"
 import type { Node } from "../node.js"
 import * as records from "../rows/records.js"
-import { actorKey, hashed } from "../rows/rowKeys.js"
+import { actorKey, hashed, partitionOf } from "../rows/rowKeys.js"
 import { CurrentOrigin } from "../step/Origin.js"
 import { pollMillis } from "./Ring.js"
 
@@ -31,7 +31,11 @@ export const recheck = Effect.fnUntraced(function*(node: Node, type: string, id:
   const caller = env.tasks.mode.outside(node.caller)
   if (caller === undefined) return
   const body = records.body.encode({ _tag: "Recheck", actor: digestOf(type, id) })
-  yield* caller.call({ partition, body, timeout: env.settings.timeout })
+  const { timeout } = env.settings
+  // in this order, because the streams that pass the recheck renew their admissions
+  const ended = yield* Effect.exit(caller.call({ ...admissionOf(node, actorKey(type, id)), timeout }))
+  yield* caller.call({ partition, body, timeout })
+  yield* ended
 })
 
 /** Waits for the rechecks after those that a gateway has `known`. */
@@ -45,19 +49,28 @@ export const awaitRechecks = (
   return Effect.map(outcome, (news) => news as News) // such a poll has no other outcome
 }
 
-/** Returns the number after which a user may read. For a user without an admission that is `last`, from now on. */
-export const admit = (target: Target, user: string, last: number): Effect.Effect<number, Refused> =>
-  Effect.map(askAdmission(target, user, last), (outcome) => outcome._tag === "Events" ? outcome.after : last)
+/**
+ * Returns the number after which a user may read, and keeps it for `millis`. For a user without an admission that is `last`.
+ */
+export const admit = (target: Target, user: string, last: number, millis: number): Effect.Effect<number, Refused> => {
+  const { caller, env } = target.node
+  const call = admissionOf(target.node, target.key, user, last, millis)
+  return Effect.mapBoth(caller.call({ ...call, timeout: pollMillis + 3 * env.settings.lostAfter }), {
+    onSuccess: (outcome) => outcome._tag === "Events" ? outcome.after : last,
+    onFailure: (error) =>
+      error._tag === "Refused" ? error : new Refused({ reason: "Unreachable", detail: error.message })
+  })
+}
 
-/** Ends the admission of a user, so that a later one does not open the time in between. */
-export const dismiss = (target: Target, user: string): Effect.Effect<void> =>
-  Effect.ignore(askAdmission(target, user, undefined))
+/** Ends the admission of a user, so that a later one does not open the time in between. If that fails, it still expires. */
+export const dismiss = ({ key, node }: Target, user: string): Effect.Effect<void> =>
+  Effect.ignore(node.caller.call({ ...admissionOf(node, key, user), timeout: 3 * node.env.settings.lostAfter }))
 
-const askAdmission = ({ key, node: { caller, env }, partition }: Target, user: string, last: number | undefined) => {
-  const name = hash("sha256", JSON.stringify([key, user]), "base64url")
-  const body = records.body.encode({ _tag: "Admission", name, last })
-  return Effect.mapError(
-    caller.call({ partition, body, timeout: pollMillis + 3 * env.settings.lostAfter }),
-    (error) => error._tag === "Refused" ? error : new Refused({ reason: "Unreachable", detail: error.message })
-  )
+const admissionOf = ({ env }: Node, key: string, user?: string, last?: number, millis = 0) => {
+  const nameOf = (...parts: ReadonlyArray<string>) => hash("sha256", JSON.stringify(parts), "base64url")
+  const names = { actor: nameOf(key), user: user === undefined ? undefined : nameOf(key, user) }
+  return {
+    partition: partitionOf(key, env.store.partitions),
+    body: records.body.encode({ _tag: "Admission", ...names, last, millis })
+  }
 }

@@ -123,8 +123,11 @@ const LaterBody = Union(
   TaggedStruct("Recheck", { actor: Text }),
   /** Waits while the owner has this `ring`, and no recheck `after` this serial. It gets `Rechecks`. */
   TaggedStruct("AwaitRechecks", { gateway: Text, ring: UndefinedOr(Text), after: Num }),
-  /** Admits a user to the events after `last` at the latest, and gets `Events`. Without `last` it ends the admission. */
-  TaggedStruct("Admission", { name: Text, last: UndefinedOr(Num) })
+  /**
+   * Admits a user to the events after `last` at the latest, for `millis`, and gets `Events`. Without `last` it ends the
+   * admission, and without a `user` all those to the actor.
+   */
+  TaggedStruct("Admission", { actor: Text, user: UndefinedOr(Text), last: UndefinedOr(Num), millis: Num })
 )
 export type Body =
   | Exclude<typeof Body.Type, { readonly _tag: "Message" }>

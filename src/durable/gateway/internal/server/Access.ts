@@ -10,6 +10,7 @@ import { textOf } from "../../../actors/internal/errors.js"
 import type { Tasks } from "../../../actors/internal/runtime/Tasks.js"
 import { maxNameLength } from "../../../actors/internal/settings.js"
 import { type Failures, overLimit, refusal } from "./failures.js"
+import type { Lease } from "./Lease.js"
 import type { Settings } from "./limits.js"
 import type { Counts } from "./metrics.js"
 import type { Failure, Session, Upload, Visitor } from "./types.js"
@@ -31,8 +32,8 @@ export interface Claim {
   readonly attempt: Attempt
   /** True for a watcher who can apply events to its view. Without the right to them it gets whole views. */
   readonly wantsEvents?: boolean
-  /** Called when `authorize` denies the stream. */
-  readonly onDenial?: () => void
+  /** Only a stream of events has one. */
+  readonly lease?: Lease
 }
 
 /** What `authorize` allows a stream of the events of its actor. */
@@ -279,7 +280,7 @@ export class Access {
   }
 
   /** A no refuses no request, so it is neither logged nor counted. A rule that cannot decide allows nothing. */
-  private rightsToEvents(session: Session, { id, type }: Attempt): Effect.Effect<Rights> {
+  rightsToEvents(session: Session, { id, type }: Attempt): Effect.Effect<Rights> {
     return Effect.match(this.verdictOn(session, { type, id, action: "events", message: undefined }), {
       onSuccess: (verdict) => rightsIn(verdict) ?? withoutEvents,
       onFailure: () => withoutEvents

@@ -21,11 +21,12 @@ import { Pumps, sweepMillis } from "../links/Pump.js"
 import { Rooms } from "../presence/Rooms.js"
 import { isVersion } from "../rpc/frames.js"
 import type { Payload } from "../rpc/group.js"
-import { Access, type Claim, type Rights, type Rules } from "./Access.js"
+import { Access, type Attempt, type Claim, type Rights, type Rules } from "./Access.js"
 import { Doubts } from "./Doubts.js"
 import { Failures, refusal } from "./failures.js"
 import { type Admission, Follower } from "./Follower.js"
 import { byName, decode, type Fields, notExposed } from "./input.js"
+import { Lease } from "./Lease.js"
 import { type Limits, type Settings, settingsOf } from "./limits.js"
 import { type Counts, reporter } from "./metrics.js"
 import { Place } from "./Place.js"
@@ -144,24 +145,17 @@ export class Gateway {
       const { after, id, type } = request
       if (exposed?.event === undefined) return notExposed("events")
       const attempt = { type, id, action: "events", message: undefined } as const
-      const target = calls.targetOf(this.node, exposed.type, id)
       const user = session.user.id
+      const lease = new Lease(calls.targetOf(this.node, exposed.type, id), user, this.limits.recheckAfter)
       const readerOf: ReaderOf = (feed, { eventsAfter }, from = after) => {
         if (eventsAfter === undefined) {
-          return admittedReader(feed, from, (last) => this.limitOf(target, user, from, last))
+          return admittedReader(feed, from, (last) => this.limitOf(lease.begin(last), type, user, from))
         }
         return (from ?? eventsAfter) >= eventsAfter
           ? eventReader(feed, from)
           : admittedReader(feed, from, () => Effect.succeed(eventsAfter))
       }
-      let isDenied = false
-      const onDenial = (): void => {
-        isDenied = true
-      }
-      return Effect.zipRight(
-        Effect.addFinalizer(() => isDenied ? admissions.dismiss(target, user) : Effect.void),
-        this.follow(session, { attempt, onDenial }, sourceOf(exposed, id), readerOf)
-      )
+      return this.follow(session, { attempt, lease }, sourceOf(exposed, id), readerOf)
     })
 
   readonly watch = (session: Session, request: Payload<"Watch">) =>
@@ -230,7 +224,7 @@ export class Gateway {
     return Effect.flatMap(decoded, (message) =>
       Effect.flatMap(
         this.unlessExecuted(
-          this.access.authorize(session, { type, id, action: codecs.isView ? "watch" : "call", message }),
+          this.authorize(session, { type, id, action: codecs.isView ? "watch" : "call", message }),
           session,
           exposed,
           call
@@ -243,6 +237,13 @@ export class Gateway {
             )
             : this.execute(exposed, codecs, message, { ...call, user, age: this.now() - begun })
       ))
+  }
+
+  private authorize(session: Session, attempt: Attempt): Effect.Effect<Rights, Failure> {
+    return Effect.tapError(
+      this.access.authorize(session, attempt),
+      (failure) => isForbidden(failure) ? this.dismiss(session, attempt) : Effect.void
+    )
   }
 
   /** The user may have lost a right since the original of a copy, perhaps by that very call. The actor's owner knows. */
@@ -371,24 +372,38 @@ export class Gateway {
       const { access } = this
       const doubt = yield* this.doubts.track(source)
       const grounds = yield* this.premises.open(doubt, source)
+      let isDenied = false
+      const dismiss = () => Effect.zipRight(claim.lease?.stop() ?? Effect.void, this.dismiss(session, claim.attempt))
+      yield* Effect.addFinalizer(() => isDenied ? dismiss() : Effect.void)
       const checkBy = (rule: Access["confirm"]) =>
-        Effect.tapError(
-          grounds.record((witness) => rule.call(access, session, claim, witness)),
-          (failure) => Effect.sync(() => isForbidden(failure) && claim.onDenial?.())
-        )
+        Effect.tapBoth(grounds.record((witness) => rule.call(access, session, claim, witness)), {
+          onSuccess: () => Effect.sync(() => claim.lease?.renew()),
+          onFailure: (failure) => Effect.sync(() => isDenied ||= isForbidden(failure))
+        })
       const rights = yield* checkBy(access.authorizeStream)
       return { session, doubt, grounds, rights, check: checkBy(access.confirm) }
     })
   }
 
+  /** Ends the admission of a user who was denied something at an actor, unless the events are still allowed. */
+  private dismiss(session: Session, attempt: Attempt): Effect.Effect<void> {
+    const exposed = this.types.get(attempt.type)
+    if (exposed?.event === undefined) return Effect.void
+    const end = admissions.dismiss(calls.targetOf(this.node, exposed.type, attempt.id), session.user.id)
+    if (attempt.action === "events") return end
+    return Effect.flatMap(
+      this.access.rightsToEvents(session, attempt),
+      ({ hasEvents }) => hasEvents ? Effect.void : end
+    )
+  }
+
   /** Returns the number after which a user may read the events, if `authorize` names none. */
-  private limitOf(target: calls.Target, user: string, after: number | undefined, last: number) {
-    const { name } = target.type
+  private limitOf<E>(admitted: Effect.Effect<number, E>, name: string, user: string, after: number | undefined) {
     const remedy =
       `the user ${JSON.stringify(user)} has asked for events of ${name} from before its access, and gets ` +
       "EventsLost. To grant the past, let authorize return { eventsAfter: 0 } instead of true"
     return Effect.tap(
-      admissions.admit(target, user, last),
+      admitted,
       (limit) => (after ?? limit) < limit ? this.failures.note(`past of ${name}`, remedy) : Effect.void
     )
   }
