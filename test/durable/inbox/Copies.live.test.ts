@@ -1,12 +1,14 @@
 /** A restored or copied store does not pass for the owner of its source's inbox. */
+import { PgClient } from "@effect/sql-pg"
 import { Effect, Layer, Redacted, Stream } from "effect"
 import { execFileSync } from "node:child_process"
 import { join } from "node:path"
 import { ActorArchive, DurableActors, Network } from "synod"
+import { tableOf } from "synod/durable/inbox/internal/Table"
 import * as PostgresActorStore from "synod/durable/PostgresActorStore"
 import * as SqlInbox from "synod/durable/SqlInbox"
-import { describe, expect, it } from "vitest"
-import { binaries } from "../../../benchmarks/suites/commit/postgres.js"
+import { describe, expect, it, onTestFinished } from "vitest"
+import { binaries, start } from "../../../benchmarks/suites/commit/postgres.js"
 import { quiet } from "../../services/support.js"
 import { Account, ask, Balance, Deposit } from "../actors/bank.js"
 import { databases, until } from "./live.js"
@@ -71,6 +73,30 @@ describe.skipIf(binaries() === undefined)("the inbox of production", { concurren
     expect(await deposit(storeIn(staging), staging)).toBe(2)
     await expect(deposit(storeIn(staging), db)).rejects.toThrow(refusal)
     expect(await deposit(storeIn(db), db)).toBe(2)
+  })
+
+  it("differs from an inbox with the same OIDs on another server, and not from that of a promoted standby", async () => {
+    const serverOf = async (options = {}) => {
+      const server = await start(options)
+      onTestFinished(() => void server.stop())
+      return server
+    }
+    const inspect = Effect.gen(function*() {
+      yield* SqlInbox.migrate
+      const sql = yield* PgClient.PgClient
+      const [{ oid }] = yield* sql`SELECT 'synod_inbox.owner'::regclass::oid::text AS oid`
+      return { oid, number: (yield* tableOf(sql).identity).number }
+    })
+    const urlOf = ({ port }) => `postgres://synod@127.0.0.1:${port}/postgres`
+    const at = (server) =>
+      Effect.runPromise(Effect.provide(inspect, PgClient.layer({ url: Redacted.make(urlOf(server)) })))
+    const primary = await serverOf()
+    const [own, other] = [await at(primary), await at(await serverOf())]
+    expect([other.oid, other.number === own.number]).toEqual([own.oid, false])
+
+    const standby = await serverOf({ standbyOf: primary })
+    run("psql", [urlOf(standby), "-c", "SELECT pg_promote()"])
+    expect(await at(standby)).toEqual(own)
   })
 
   it("stays with a store that is restored in the place of its owner", async () => {

@@ -3,9 +3,9 @@ import type { SqlClient } from "@effect/sql/SqlClient"
 import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
 import { Buffer } from "node:buffer"
+import { hash } from "node:crypto"
 import { sqlError } from "../../../edition/Postgres.js"
-import { server } from "../../../postgres/sql.js"
-import { durableCommit } from "../../../postgres/sql.js"
+import { durableCommit, server } from "../../../postgres/sql.js"
 import { cannotTell, startTime } from "../../../postgres/timeline.js"
 import { inSchema, query, readCommitted, schemaName } from "./schema.js"
 
@@ -40,10 +40,12 @@ export type Range = readonly [first: string, last: string]
 
 export const maxSeq = String(2n ** 63n - 1n)
 
-/** `number` is the OID of the table `owner`, which a failover and `pg_upgrade` keep, and a dump does not. */
 export interface Identity {
+  /** A hash of the system identifier, and of the OIDs of the database and of the table `owner`. Only a physical copy shares it. */
   readonly number: number
-  /** The comment on that table. */
+  /** Names the run of the server, if that tells it. */
+  readonly started?: number | undefined
+  /** The comment on the table `owner`. */
   readonly comment: string | null
 }
 
@@ -54,8 +56,6 @@ export interface Table {
   readonly identity: Effect.Effect<Identity, SqlError>
   /** Does nothing if the table has another claim than `replaced`. */
   readonly claim: (text: string, replaced?: string) => Effect.Effect<void, SqlError>
-  /** `place` differs in a dump of the table, and `started` names the run of its server. Undefined if the server does not tell. */
-  readonly site?: Effect.Effect<{ readonly place: string; readonly started: number } | undefined, SqlError>
   readonly backlog: Effect.Effect<Backlog, SqlError>
   /** Returns the oldest rows in order. It ends with the row at which they reach `maxBytes`. It skips the bodies that begin with one of `except`. */
   readonly oldest: (
@@ -120,14 +120,12 @@ const remove = `WITH removed AS (
 
 const claim = `INSERT INTO synod_inbox.owner (token) SELECT $1::text FROM ${durableCommit} ON CONFLICT DO NOTHING`
 
-const identity =
-  `SELECT oid::text, obj_description(oid, 'pg_class') FROM pg_catalog.pg_class WHERE oid = $1::text::regclass`
-
 const reclaim = "UPDATE synod_inbox.owner SET token = $1::text WHERE token = $2::text"
 
-const site = `SELECT concat_ws('/', (pg_control_system()).system_identifier, d.oid, c.oid), ${startTime}::text
-  FROM pg_catalog.pg_database AS d, pg_catalog.pg_class AS c JOIN pg_catalog.pg_namespace AS n ON n.oid = relnamespace
-  WHERE datname = current_database() AND nspname = $1::text AND relname = 'owner'`
+const identity = (system: string, started: string) =>
+  `SELECT concat_ws('/', ${system}, d.oid, c.oid), obj_description(c.oid, 'pg_class'), ${started}::text
+  FROM pg_catalog.pg_database AS d, pg_catalog.pg_class AS c
+  WHERE datname = current_database() AND c.oid = $1::text::regclass`
 
 /** The default isolation level of each client, as its last read has found it. */
 const levels = new WeakMap<SqlClient, string>()
@@ -159,21 +157,27 @@ const read = Effect.fnUntraced(function*<Row extends readonly [string, ...Array<
   return rows.map(([, , ...columns]) => columns).filter(([first]) => first !== null)
 })
 
+/** Only the OIDs remain if the server does not tell its system identifier. */
+const identityAt = Effect.fnUntraced(function*(sql: SqlClient) {
+  const table = inSchema(yield* schemaName, "synod_inbox.owner")
+  const ask = (text: string) => read<[string, string | null, string | null]>(sql, text, [table])
+  const rows = yield* Effect.catchIf(
+    ask(identity("(pg_control_system()).system_identifier", startTime)),
+    cannotTell,
+    () => ask(identity("NULL", "NULL"))
+  )
+  const [place, comment, started] = rows[0]!
+  const number = Number.parseInt(hash("sha256", place).slice(0, 12), 16)
+  return { number, comment, started: started === null ? undefined : Number(started) }
+})
+
 const bySeq = (a: Row, b: Row): number => Number(BigInt(a.seq) - BigInt(b.seq))
 
 export const tableOf = (sql: SqlClient): Table => ({
   owner: Effect.map(read<[string]>(sql, "SELECT token FROM synod_inbox.owner"), ([row]) => row?.[0]),
-  identity: Effect.flatMap(schemaName, (name) =>
-    Effect.map(
-      read<[string, string | null]>(sql, identity, [inSchema(name, "synod_inbox.owner")]),
-      ([row]) => ({ number: Number(row![0]), comment: row![1] })
-    )),
+  identity: identityAt(sql),
   claim: (text, replaced) =>
     Effect.asVoid(replaced === undefined ? execute(sql, claim, [text]) : execute(sql, reclaim, [text, replaced])),
-  site: Effect.flatMap(schemaName, (name) => read<[string, string]>(sql, site, [name])).pipe(
-    Effect.map(([row]) => row && { place: row[0], started: Number(row[1]) }),
-    Effect.catchIf(cannotTell, () => Effect.succeed(undefined))
-  ),
   backlog: Effect.map(
     read<[string, string]>(sql, backlog),
     ([row]) => ({ rows: Number(row![0]), seconds: Math.max(0, Number(row![1])) })

@@ -18,7 +18,7 @@ interface Claim {
   readonly token: string
   /** When the store was last restored, recovered or copied. */
   readonly copied: string
-  /** The `place` of the inbox. */
+  /** The identity of the inbox. */
   readonly inbox: string
   /** The name of the store, if it is on the server of the inbox. Only one store there can have it. */
   readonly store: string
@@ -43,7 +43,7 @@ const inboxOfSource = (schema: string): string =>
 
 const refusalOf = (found: Claim, own: Claim): ((schema: string) => string) | undefined => {
   if (found.token !== own.token) return foreignInbox
-  const isInboxCopied = found.inbox !== "" && own.inbox !== "" && found.inbox !== own.inbox
+  const isInboxCopied = found.inbox !== "" && found.inbox !== own.inbox
   const hasReplacedOwner = own.store !== "" && found.store === own.store
   return found.copied === own.copied || isInboxCopied || hasReplacedOwner ? undefined : inboxOfSource
 }
@@ -53,18 +53,18 @@ export const standingOf = Effect.fnUntraced(function*(store: ActorStoreService, 
   const schema = spelled(yield* schemaName)
   const view = yield* store.coordinate([], [])
   const server = store.timelineOf?.(view)
-  const site = table.site && (yield* table.site)
+  const identity = yield* table.identity
   const own: Claim = {
     token,
     copied: String(copiedAt(view) || ""),
-    inbox: site?.place ?? "",
-    store: server !== undefined && server.started === site?.started ? server.store : ""
+    inbox: String(identity.number),
+    store: server !== undefined && server.started === identity.started ? server.store : ""
   }
   const errorAt = (found: string | undefined): Error | undefined => {
     const refusal = found === undefined ? undefined : refusalOf(claimIn(found), own)
     return refusal && new Error(refusal(schema))
   }
-  return { claim: textOf(own), errorAt, view }
+  return { claim: textOf(own), errorAt, identity, view }
 })
 
 const noteKey = (view: View<Uint8Array>): string => `#inbox/${copiedAt(view)}`
@@ -75,7 +75,7 @@ export const recordedIn = (view: View<Uint8Array>): number => noteIn(view, noteK
 export const ownStore = "A preview or a test needs a store of its own: set SYNOD_POSTGRES_SCHEMA or SYNOD_DATA"
 
 /**
- * Fails if the store has recorded another inbox. A new database can repeat an identity, but it has no owner.
+ * Fails if the store has recorded another inbox. Without a system identifier a new database can repeat an identity, but it has no owner.
  * The comment that allows a move names both inboxes, so it is void in a dump.
  */
 export const checkIdentity = Effect.fnUntraced(function*(recorded: number, own: Identity, owner: string | undefined) {
@@ -97,7 +97,7 @@ export const checkIdentity = Effect.fnUntraced(function*(recorded: number, own: 
 export const claim = Effect.fnUntraced(function*(store: ActorStoreService, table: Table, token: string) {
   const standing = yield* standingOf(store, table, token)
   const recorded = recordedIn(standing.view)
-  const identity = yield* table.identity
+  const { identity } = standing
   let found = yield* table.owner
   yield* checkIdentity(recorded, identity, found)
 
