@@ -162,7 +162,7 @@ describe.skipIf(!isInstalled)(`a branch in PostgreSQL${isInstalled ? "" : " (not
       })
   )
 
-  it.scopedLive("the transactions that a previous process was preparing end before the next one begins", () =>
+  it.scopedLive("a preparation of a previous process is listed, and only its abort ends it", () =>
     Effect.gen(function*() {
       const { participant, sql } = yield* fresh
       const stopWaiting = Effect.zipRight(
@@ -180,12 +180,35 @@ describe.skipIf(!isInstalled)(`a branch in PostgreSQL${isInstalled ? "" : " (not
       yield* Effect.repeat(preparedIn(sql), { until: (all) => all.length > 0, schedule: Schedule.spaced(10) })
       const recovery = yield* Effect.fork(Stream.runCollect(participant.recover))
       const preparing = sql`SELECT 1 FROM pg_stat_activity WHERE query LIKE ${"PREPARE%"} AND state = 'active'`
-      yield* Effect.repeat(preparing, { until: (rows) => rows.length === 0, schedule: Schedule.spaced(10) })
+      const waiting = sql`SELECT 1 FROM pg_stat_activity WHERE wait_event = 'SyncRep'`
+      yield* Effect.repeat(waiting, { until: (rows) => rows.length > 1, schedule: Schedule.spaced(10) })
+      expect(yield* preparing).toHaveLength(1)
       yield* stopWaiting // the recovery waits for it too
       expect([...yield* Fiber.join(recovery)]).toEqual([tx])
       yield* participant.abort(tx)
       expect(yield* preparedIn(sql)).toEqual([])
       yield* Fiber.join(left)
+    }))
+
+  it.scopedLive("a preparation that waits for a lock survives a recovery, and not its abort", () =>
+    Effect.gen(function*() {
+      const { participant, sql } = yield* fresh
+      yield* sql`INSERT INTO item VALUES ('parent')`
+      const execute = Effect.fnUntraced(function*(...texts: ReadonlyArray<string>) {
+        const connection = yield* (yield* connect(server.port, "postgres")).reserve
+        for (const text of texts) yield* connection.executeUnprepared(text, [], undefined)
+        return connection
+      })
+      const holder = yield* execute("BEGIN", "SELECT FROM item FOR UPDATE")
+      const former = yield* execute("BEGIN", "INSERT INTO item VALUES ('x', 'parent')")
+      const left = yield* Effect.fork(Effect.exit(former.executeRaw("PREPARE TRANSACTION 'synod:a:p:a:1:1'", [])))
+      const waiting = sql`SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock'`
+      yield* Effect.repeat(waiting, { until: (rows) => rows.length > 0, schedule: Schedule.spaced(10) })
+      expect([[...yield* Stream.runCollect(participant.recover)], (yield* waiting).length]).toEqual([[tx], 1])
+
+      yield* participant.abort(tx)
+      yield* holder.executeUnprepared("ROLLBACK", [], undefined)
+      expect([(yield* Fiber.join(left))._tag, yield* preparedIn(sql)]).toEqual(["Failure", []])
     }))
 
   it.scopedLive("a branch that another client has ended is logged", () =>

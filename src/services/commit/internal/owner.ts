@@ -24,7 +24,7 @@ import type { Participants } from "./participants.js"
 
 export interface Owner {
   readonly name: string
-  /** The transactions that are prepared under this name now. */
+  /** The transactions that are prepared under this name now, or are being prepared. */
   readonly prepared: Effect.Effect<ReadonlyArray<TxId>, unknown>
 }
 

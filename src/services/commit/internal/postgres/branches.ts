@@ -10,7 +10,7 @@ import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Durations from "../../../../edition/time/Durations.js"
-import { integer, optionalRow, reading, text } from "../../../../postgres/columns.js"
+import { optionalRow, reading, text } from "../../../../postgres/columns.js"
 import { codeOf, quoted, reasonOf, unquoted } from "../../../../postgres/sql.js"
 import type { TxId } from "../../AtomicCommit.js"
 import { Transient, VoteNo } from "../../AtomicCommit.js"
@@ -26,6 +26,8 @@ const watchMillis = 5_000
 
 /** The least number of branches whose outcome is remembered. */
 const keptOutcomes = 20_000
+
+const activeBackend = backendOf("pid", "xact_start")
 
 export class Branches {
   /** The branches that have begun, and whose decision has not arrived. */
@@ -78,40 +80,41 @@ export class Branches {
 
   abort(tx: TxId): Effect.Effect<void, Transient> {
     return Effect.suspend(() => {
-      const stopped = this.unsure.has(tx)
-        ? terminate(this.access, `${backendOf("pid", "xact_start")} = $1`, this.unsure.get(tx))
-        : Effect.void
-      return Effect.map(Effect.zipRight(stopped, this.end("ROLLBACK", tx)), () => void this.unsure.delete(tx))
+      const backend = this.unsure.get(tx)
+      return Effect.zipRight(
+        backend === undefined ? Effect.void : terminate(this.access, backend),
+        this.end("ROLLBACK", tx)
+      )
     })
   }
 
+  /** The branches that are prepared, or are being prepared by any process. */
   get listed(): Effect.Effect<ReadonlyArray<TxId>, SqlError> {
-    return Effect.map(this.access.prepared, (all) => this.own(all))
+    return Effect.zipWith(this.running(), this.access.prepared, (running, all) => [...running.keys(), ...this.own(all)])
   }
 
-  /** Returns the branches of former processes of this node. Their preparations that still run are ended first. */
+  /**
+   * Returns the branches of former processes of this node, with the preparations that still run. Only `abort` ends those,
+   * because this node may yet turn out to be a copy.
+   */
   recover(): Effect.Effect<ReadonlyArray<TxId>, Transient> {
     const { access, names } = this
     return Effect.gen(this, function*() {
       yield* access.examine
-      const running = yield* reading(
-        access.run(
-          "SELECT pid::text, query FROM pg_stat_activity WHERE datname = current_database() AND state = 'active' AND query LIKE $1",
-          `${preparing}%`
-        ),
-        (rows) => rows.map((row) => ({ pid: integer(row, "pid"), query: text(row, "query") }))
-      )
-      const left = running.filter(({ query }) => names.txOf(unquoted(query.slice(preparing.length))) !== undefined)
-      if (left.length > 0) yield* terminate(access, "pid = ANY($1::int[])", left.map(({ pid }) => pid))
+      const running = [...yield* this.running()].filter(([tx]) => !this.undecided.has(tx) || this.unsure.has(tx))
       const all = this.own(yield* access.durable)
+      for (const [tx, backend] of running) {
+        this.undecided.add(tx)
+        this.unsure.set(tx, backend)
+      }
       for (const tx of all) {
         this.undecided.add(tx)
         this.prepared.add(tx)
         access.found(names.of(tx), tx)
       }
       this.isRecovered = true
-      return all
-    }).pipe(Effect.mapError((error) => error instanceof Transient ? error : transient(error)))
+      return [...new Set([...all, ...running.map(([tx]) => tx)])]
+    }).pipe(Effect.mapError(transient))
   }
 
   /**
@@ -136,7 +139,10 @@ export class Branches {
     }
     const attempt = (tx: TxId) =>
       Effect.catchAll(settle(tx), (error) => this.report(this.names.of(tx), transient(error)))
-    const search = Effect.flatMap(this.listed, (all) => Effect.forEach(all, attempt, { discard: true }))
+    const search = Effect.flatMap(
+      this.access.prepared,
+      (all) => Effect.forEach(this.own(all), attempt, { discard: true })
+    )
     return Effect.forever(
       Effect.zipRight(
         Durations.sleep(watchMillis),
@@ -145,7 +151,19 @@ export class Branches {
     )
   }
 
+  /** Returns the preparations that the server is executing, each with its backend. */
+  private running(): Effect.Effect<ReadonlyMap<TxId, string>, SqlError> {
+    const statement = `SELECT ${activeBackend} AS backend, query FROM pg_stat_activity
+      WHERE datname = current_database() AND state = 'active' AND xact_start IS NOT NULL AND query LIKE $1`
+    return reading(this.access.run(statement, `${preparing}%`), (rows) =>
+      new Map(rows.flatMap((row) => {
+        const tx = this.names.txOf(unquoted(text(row, "query").slice(preparing.length)))
+        return tx === undefined ? [] : [[tx, text(row, "backend")] as const]
+      })))
+  }
+
   private ended(tx: TxId, isCommitted: boolean): void {
+    this.unsure.delete(tx)
     this.access.ended(this.names.of(tx))
     this.waiters.end(tx, isCommitted)
   }
@@ -227,9 +245,9 @@ export const endPrepared = (access: Access, command: string, name: string): Effe
 /** The delay between attempts to roll back a branch: 50 ms, doubling up to 1 second. */
 const patience = Schedule.union(Schedule.exponential(50), Schedule.spaced(1_000))
 
-/** Terminates backends, and returns when they have ended. */
-const terminate = (access: Access, which: string, value: unknown): Effect.Effect<void, Transient> =>
-  access.run(`SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE ${which}`, value).pipe(
+/** Terminates a backend, and returns when it has ended. */
+const terminate = (access: Access, backend: string): Effect.Effect<void, Transient> =>
+  access.run(`SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE ${activeBackend} = $1`, backend).pipe(
     Effect.mapError(transient),
     Effect.flatMap((rows) =>
       rows.length === 0
