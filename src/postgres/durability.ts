@@ -11,7 +11,7 @@ import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
 import { boolean, onlyRow, reading, type Row } from "./columns.js"
 import { Refusal } from "./refusal.js"
-import { mistake, reasonOf } from "./sql.js"
+import { codeOf, mistake, reasonOf } from "./sql.js"
 import { cannotTell, lookup } from "./timeline.js"
 
 const wayOut = "For a database whose data you can afford to lose, as in a test, give its server the setting " +
@@ -32,12 +32,17 @@ export const checkFsync = (sql: SqlClient): Effect.Effect<boolean, SqlError> =>
     )
   })
 
-/** Also fails if the server does not tell its timeline, without which nodes can commit on both sides of a failover. */
+const notAllowed = "42501"
+
+/**
+ * Also fails if the role may not read the timeline, without which nodes can commit on both sides of a failover. A server that
+ * lacks the functions starts, because nobody can mend that. `TimelineWatch` warns of it.
+ */
 export const checkDurability = (sql: SqlClient): Effect.Effect<void, Refusal | SqlError> =>
   Effect.gen(function*() {
     if (yield* checkFsync(sql)) return
     yield* Effect.catchIf(sql.unsafe(lookup), cannotTell, (error) =>
-      new Refusal({
+      codeOf(error) !== notAllowed ? Effect.void : new Refusal({
         reason: "Permission",
         detail: `the server does not tell its timeline (${reasonOf(error)}), so a node could go on committing on ` +
           "a former primary. Grant EXECUTE on pg_control_system, pg_current_wal_lsn, pg_walfile_name and " +

@@ -35,6 +35,12 @@ const tlsRemedy = (code: string): string =>
     "; check sslpassword in the URL, or the option ssl.passphrase"
     : "; check the option ssl, sslmode in the URL, and PGSSLMODE"
 
+/** `pg_hba.conf` has no rule that admits the role with TLS. libpq would try again without it. */
+const refusedWithTls = /pg_hba\.conf.*\bSSL (encryption|on)\b/
+
+const plainRemedy = "check the user and the rules in pg_hba.conf. If they admit this user only without TLS " +
+  "(hostnossl), add sslmode=disable to the URL"
+
 /** Returns undefined for an error that may pass. `module` is the public module that has `migrate`. */
 export const refusalOf = (error: unknown, module: string): Refusal | undefined => {
   const code = codeOf(error)
@@ -46,7 +52,7 @@ export const refusalOf = (error: unknown, module: string): Refusal | undefined =
     ? "Authentication"
     : undefined
   if (reason === undefined) return undefined
-  const remedy = remedies(module)[reason]
+  const remedy = refusedWithTls.test(detail) ? plainRemedy : remedies(module)[reason]
   return new Refusal({ reason, detail: remedy === undefined ? detail : `${detail}; ${remedy}` })
 }
 
