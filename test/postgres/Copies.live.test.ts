@@ -9,6 +9,7 @@ import { ActorNode, DistributedLock, KeyValue } from "synod/cluster"
 import { recoverDatabase } from "synod/durable/actors/internal/actor-node/recovery"
 import * as DurableActors from "synod/durable/DurableActors"
 import * as Clocks from "synod/edition/Clocks"
+import { refusalOf } from "synod/postgres/refusal"
 import { binaries, type Server, start } from "../../benchmarks/suites/commit/postgres.js"
 import { on } from "../cluster/support.js"
 import { Account, ask, Balance, Deposit, tell } from "../durable/actors/bank.js"
@@ -102,6 +103,21 @@ describe.skipIf(binaries() === undefined)("a store in PostgreSQL", { concurrent:
     expect(yield* isPausedAt(name)).toBe(true)
   })
 
+  story("pauses on a server that has only replayed an archive, also with commits from after its start", function*() {
+    const source = yield* production
+    const archive = join(psql(source, "SHOW data_directory"), "pg_wal")
+    psql(source, `ALTER SYSTEM SET restore_command = 'cp ${archive}/%f %p'; ALTER SYSTEM SET wal_keep_size = '1GB'`)
+    psql(source, "SELECT pg_reload_conf()")
+    const copy = yield* serverOf({
+      standbyOf: source,
+      settings: ["primary_conninfo=", "wal_retrieve_retry_interval=100"]
+    })
+    psql(source, "CREATE TABLE later (); SELECT pg_switch_wal()")
+    yield* until(copy, "pg_last_xact_replay_timestamp() > pg_postmaster_start_time()")
+    psql(copy, "SELECT pg_promote()")
+    expect(yield* isPausedAt(copy)).toBe(true)
+  })
+
   story("continues on a promoted standby at a new address, although no node has run meanwhile", function*() {
     const standby = yield* serverOf({ standbyOf: yield* production })
     yield* until(standby, "pg_last_wal_receive_lsn() IS NOT NULL")
@@ -153,6 +169,22 @@ describe.skipIf(binaries() === undefined)("a store in PostgreSQL", { concurrent:
     expect([second.lock > first.lock, second.revision]).toEqual([true, first.revision + 1])
   })
 
+  story("repeats no fencing token without durable actors, in a dump or after recover", function*() {
+    const [source, copy] = [yield* blank, yield* blank]
+    const node = (server: Server) => on(DistributedLock.layer(), { postgresUrl: urlOf(server), listen: "127.0.0.1:0" })
+    const token = DistributedLock.withLock("x")(({ token }) => Effect.succeed(token))
+    const tokenAt = (server: Server) => Effect.provide(token, node(server))
+    yield* tokenAt(source)
+    psql(copy, run("pg_dump", [urlOf(source, "synod")]))
+    const lost = yield* tokenAt(source)
+    expect([lost < 2n ** 53n, (yield* tokenAt(copy)) > 2n ** 53n]).toEqual([true, true])
+
+    const recover = recoverDatabase({ _tag: "Postgres", url: Redacted.make(urlOf(source)) })
+    const refusal = yield* Effect.provide(Effect.zipRight(token, Effect.flip(recover)), node(source))
+    expect(refusal.message).toContain("nodes are running")
+    expect([yield* recover, (yield* tokenAt(source)) > 2n ** 53n]).toEqual([false, true])
+  })
+
   story("lets a node keep its lock while a later one makes the tokens of a copy jump", function*() {
     const [source, copy] = [yield* production, yield* blank]
     psql(copy, run("pg_dump", [urlOf(source, "synod")]))
@@ -191,5 +223,17 @@ describe.skipIf(binaries() === undefined)("a store in PostgreSQL", { concurrent:
     const durable = yield* serverOf({ fsync: true })
     psql(durable, "CREATE ROLE bank LOGIN; REVOKE EXECUTE ON FUNCTION pg_control_system FROM PUBLIC")
     expect(yield* startOf(storeOf({ url: Redacted.make(urlOf(durable)) }))).toContain("does not tell its timeline")
+    psql(durable, "ALTER FUNCTION pg_control_system RENAME TO absent; GRANT CREATE ON DATABASE postgres TO bank")
+    expect(yield* startOf(storeOf({ url: Redacted.make(urlOf(durable)) }))).toBe("started")
+  })
+
+  story("names sslmode=disable if the rules of the server refuse a login with TLS", function*() {
+    const refused = (how: string) => {
+      const error = new Error(`no pg_hba.conf entry for host "127.0.0.1", user "bank", database "bank", ${how}`)
+      return refusalOf(Object.assign(error, { code: "28000" }), "PostgresActorStore")!.detail.includes(
+        "sslmode=disable"
+      )
+    }
+    expect(["SSL encryption", "SSL on", "no encryption", "SSL off"].map(refused)).toEqual([true, true, false, false])
   })
 })

@@ -154,6 +154,8 @@ export class Services {
   backUp: BackupRegistry["stream"] | undefined = undefined
   /** Has the time of the last backup if the node runs no durable actors. Only a `ClusterNode` sets it. */
   backupNote: BackupNote | undefined = undefined
+  /** See `ClusterNodeService.copiedAt`. */
+  copiedAt = 0
 
   /** `patienceMillis` is more than the start of a replicated service takes in a cluster where all members run it. */
   constructor(

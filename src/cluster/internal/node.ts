@@ -139,6 +139,7 @@ const start = (
     return Context.make(ClusterNode, {
       name: NodeId.make(plan.id),
       hasDisk: plan.store._tag !== "Postgres",
+      copiedAt: node.services.copiedAt,
       members: Effect.sync(() => membership.present),
       health: Effect.sync(() => node.services.health()),
       lostAfter: node.lostAfter,
@@ -178,6 +179,7 @@ const replication = (node: Foundation, membership: Membership, journals: Journal
     const consensus: Listing = shared.consensus
     const { refresh } = yield* discover(node, consensus, membership, shared.guard.admitted)
     node.services.backupNote = shared.backupNote
+    node.services.copiedAt = shared.copiedAt
     node.services.serverProblem = shared.guard.problemAt
     yield* shared.guard.start({ ...node, members: () => membership.present, refresh })
     return { consensus, removal: undefined, findings: undefined, isShared: true, stored: shared.storedMachines }

@@ -15,6 +15,7 @@ import { Consensus, type ConsensusService } from "../../services/consensus/Repli
 import { SharedLog } from "../../services/consensus/SharedLog.js"
 import type { LogError } from "../../services/consensus/SharedLogError.js"
 import { stretched, usualLostAfter } from "../../services/internal/lostAfter.js"
+import { settleLogs } from "./backup/postgresCopy.js"
 import { backupNoteIn } from "./backup/postgresNote.js"
 import { skippingTokens, timeOfCopy } from "./backup/postgresTokens.js"
 import type { StoredNames } from "./backup/take.js"
@@ -52,6 +53,7 @@ export const sharedLogOf = (
 ): Effect.Effect<
   {
     readonly consensus: ConsensusService
+    readonly copiedAt: number
     readonly guard: LogGuard
     readonly storedMachines: StoredNames
     readonly backupNote: BackupNote
@@ -62,7 +64,9 @@ export const sharedLogOf = (
   Effect.gen(function*() {
     yield* Effect.provide(checkActorStore(schema, cluster), client)
     const { server, service } = yield* Effect.provide(logsOf({ schema, ...timesFor(lostAfter) }), client)
-    const guard = new LogGuard(NodeId.make(id), server)
+    const sql = (yield* Effect.provide(PgClients.PgClient, client)).withoutTransforms()
+    const copiedAt = yield* Effect.mapError(settleLogs(sql, schema), failure)
+    const guard = new LogGuard(NodeId.make(id), { ...server, reset: "synod actors recover" })
     // A schema has one set of logs, which records the name of its cluster. If that name chose the logs instead, a node
     // with a misspelt name would begin with an empty state.
     const layer = LogConsensus.layer({
@@ -80,9 +84,9 @@ export const sharedLogOf = (
       })
     )
     const backupNote = yield* Effect.provide(backupNoteIn(schema), client)
-    const copiedAt = yield* Effect.provide(timeOfCopy(schema), client)
-    const consensus = copiedAt === undefined ? plain : skippingTokens(plain, copiedAt)
-    return { consensus, guard, backupNote, storedMachines: Effect.provide(machinesIn(schema), client) }
+    const jumpedAt = Math.max(copiedAt, (yield* Effect.provide(timeOfCopy(schema), client)) ?? 0)
+    const consensus = jumpedAt === 0 ? plain : skippingTokens(plain, jumpedAt)
+    return { consensus, copiedAt, guard, backupNote, storedMachines: Effect.provide(machinesIn(schema), client) }
   })
 
 /** The machines of the application that have data, also those that no node runs now. */

@@ -74,6 +74,12 @@ export interface ClusterNodeService {
    * @internal
    */
   readonly hasDisk: boolean
+  /**
+   * When its logs in PostgreSQL were last copied or recovered, in milliseconds. Otherwise 0.
+   *
+   * @internal
+   */
+  readonly copiedAt: number
   /** The members of the cluster as this node last saw them, sorted by name. On PostgreSQL, the nodes that run. */
   readonly members: Effect.Effect<ReadonlyArray<NodeId>>
   /** The health of all services of this node together. */

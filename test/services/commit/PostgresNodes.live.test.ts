@@ -1,8 +1,10 @@
 /** Replicated commit on nodes that keep everything in a real PostgreSQL server, and have a new name at each start. */
 import { Effect } from "effect"
-import { execFile } from "node:child_process"
+import { execFile, execFileSync } from "node:child_process"
+import { join } from "node:path"
 import process from "node:process"
 import { ClusterNode, TwoPhaseCommit } from "synod/cluster"
+import { make as txId } from "synod/protocols/two-phase-commit/TxId"
 import { describe, expect, it, onTestFinished } from "vitest"
 import { binaries, start as startPostgres } from "../../../benchmarks/suites/commit/postgres.js"
 import { start } from "../../cluster/live.js"
@@ -35,7 +37,7 @@ describe.skipIf(binaries() === undefined)("commit on PostgreSQL nodes", () => {
           process.execPath,
           [program, String(port), "shop", moment],
           { timeout: 120_000 },
-          (error) => resolve(error?.signal ?? error)
+          (error) => resolve(error?.signal ?? error?.message)
         )
       )
       expect(end).toBe("SIGKILL")
@@ -58,5 +60,27 @@ describe.skipIf(binaries() === undefined)("commit on PostgreSQL nodes", () => {
     await expect(other.runPromise(Effect.scoped(owned))).rejects.toThrow(/without an owner/)
     const { table } = await other.runPromise(Till)
     expect(() => TwoPhaseCommit.layer({ node: "a", nodes: ["a"], participants: [table] })).toThrow(/has no owner/)
+  }, 300_000)
+
+  it("leaves the branches of its source alone in a dump", async () => {
+    const { port, stop } = await startPostgres()
+    onTestFinished(() => void stop())
+    const run = (program, database, args, input = "") =>
+      execFileSync(join(binaries()!, program), [...args, `postgres://synod@127.0.0.1:${port}/${database}`], { input })
+    run("psql", "postgres", [], "CREATE TABLE sales (item text); CREATE DATABASE staging")
+    const source = start(till(port, "shop"))
+    await source.runPromise(sell("first"))
+    run("psql", "staging", ["-v", "ON_ERROR_STOP=1"], run("pg_dump", "postgres", ["-n", "shop"]).toString())
+    const { table } = await source.runPromise(Till)
+    await source.runPromise(table.prepare(txId("slow", 1, 1), "book"))
+    await source.dispose()
+
+    const copy = start(till(port, "shop", undefined, "staging"))
+    await copy.runPromise(
+      soon(Effect.map(Effect.zip(reported, prepared), ([count, left]) => count === 1 || left === 0))
+    )
+    expect(await copy.runPromise(prepared)).toBe(1)
+    await copy.dispose()
+    await start(till(port, "shop")).runPromise(soon(Effect.map(prepared, (count) => count === 0)))
   }, 300_000)
 })

@@ -12,7 +12,12 @@ export class Till extends Context.Tag("Till")<Till, {
   readonly sql: SqlClient.SqlClient
 }>() {}
 
-export const till = (port: number, postgresSchema: string, reach: (moment: Moment) => void = () => {}) =>
+export const till = (
+  port: number,
+  postgresSchema: string,
+  reach: (moment: Moment) => void = () => {},
+  database = "postgres"
+) =>
   Layer.provideMerge(
     Layer.unwrapScoped(Effect.gen(function*() {
       const sql = yield* connect(port, "postgres")
@@ -33,8 +38,9 @@ export const till = (port: number, postgresSchema: string, reach: (moment: Momen
       )
     })),
     ClusterNode.layer({
-      postgresUrl: `postgres://synod@127.0.0.1:${port}/postgres`,
+      postgresUrl: `postgres://synod@127.0.0.1:${port}/${database}`,
       postgresSchema,
+      create: true,
       listen: "127.0.0.1:0",
       replicas: { timeout: "1 minute" }
     })

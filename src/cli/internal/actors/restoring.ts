@@ -96,11 +96,14 @@ export const recover = ({ json, ...given }: Pick<OfFile & Target, "json" | "post
       try: () => import("../../../durable/actors/internal/actor-node/recovery.js"),
       catch: (cause) => new CheckFailed({ message: `install the peer dependency @effect/sql-pg: ${String(cause)}` })
     })
-    yield* recoverDatabase(store).pipe(
+    const isPaused = yield* recoverDatabase(store).pipe(
       Logger.withMinimumLogLevel(LogLevel.None),
       Effect.mapError(({ message }) => new CheckFailed({ message: `cannot recover ${databaseOf(store)}: ${message}` }))
     )
-    report(json, { paused: true }, [`The store in ${databaseOf(store)}, is ready. Start the hosts.`, pauseNotice])
+    report(json, { paused: isPaused }, [
+      `The store in ${databaseOf(store)}, is ready. Start the hosts.`,
+      ...isPaused ? [pauseNotice] : []
+    ])
   })
 
 /** An option for one kind of store hides the variables of the other kind, which may name the source of a move. */

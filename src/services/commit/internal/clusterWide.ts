@@ -12,7 +12,7 @@ import { clusterWideKey } from "./participantKeys.js"
 export interface Place {
   readonly node: NodeId
   readonly hasDisk: boolean
-  /** Identifies the log of decisions. Another cluster has another id, and so has one that was restored from a backup. */
+  /** Identifies the log of decisions. Another cluster has another id, and so has one that was restored or copied. */
   readonly logId: Effect.Effect<string>
 }
 

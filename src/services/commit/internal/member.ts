@@ -23,7 +23,7 @@ export const needsOfMember = ({ participants }: Pick<Settings, "participants">):
 
 export const startMember = (given: Settings) =>
   Effect.gen(function*() {
-    const { followMembers, hasDisk } = yield* ClusterNode
+    const { copiedAt, followMembers, hasDisk } = yield* ClusterNode
     const config = { ...given.config, mayForget: !needsOfMember(given).needsDisk }
     const settings = { ...given, config, member: { hasDisk, removal: new OwnRemoval() } }
     yield* followMembers((members) =>
@@ -33,8 +33,10 @@ export const startMember = (given: Settings) =>
       })
     )
     const decider = yield* decisionLog
+    // a copy of the log has the id of its source
+    const logId = Effect.map(decider.id, (id) => copiedAt > 0 ? `${id}.${copiedAt.toString(36)}` : id)
     for (const one of given.participants) {
-      yield* clusterWideOf(unshared(one))?.join({ node: given.node, hasDisk, logId: decider.id }) ?? Effect.void
+      yield* clusterWideOf(unshared(one))?.join({ node: given.node, hasDisk, logId }) ?? Effect.void
     }
     const starting = start(settings, decider)
     const node = yield* hasDisk ? starting : Effect.provide(starting, yield* Layer.build(Layer.fresh(layerMemory)))

@@ -5,6 +5,7 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { ActorArchiveError } from "../../../../cluster/internal/backup/error.js"
+import { markLogsCopied } from "../../../../cluster/internal/backup/postgresCopy.js"
 import { marginMillis, perSecond, reachedAt, slowClock } from "../../../../cluster/internal/backup/tokens.js"
 import { built } from "../../../../cluster/internal/foundation.js"
 import { defaultSchema, type Plan } from "../../../../cluster/internal/settings/plan.js"
@@ -23,34 +24,51 @@ import { ActorStore, ActorStoreError } from "../stores/types.js"
  * The state machines of a `ClusterNode` have their own notes about the server. Those of its accepted runs refuse nothing.
  * The terms of their leaders are fencing tokens, so they jump.
  */
-const recoverMachines = (schema: string) =>
+const recoverMachines = (sql: SqlClient, schema: string) =>
   Effect.gen(function*() {
-    const sql = (yield* PgClients.PgClient).withoutTransforms()
-    const found = yield* sql.unsafe("SELECT 1 FROM pg_tables WHERE schemaname = $1 AND tablename = 'piece'", [schema])
-    if (found.length === 0) return
+    yield* markLogsCopied(sql, schema)
     yield* sql.unsafe(`DELETE FROM ${identifier(schema)}.piece WHERE log = 0 AND data NOT LIKE '#server/%'`)
     const term = reachedAt(yield* Clock.currentTimeMillis, perSecond.term)
     yield* sql.unsafe(`UPDATE ${identifier(schema)}.lease SET term = greatest(term + 1, ${term})`)
+  }).pipe(Effect.mapError(failure))
+
+const hasRows = (sql: SqlClient, statement: string, ...values: ReadonlyArray<string>) =>
+  Effect.mapBoth(sql.unsafe(statement, values), { onFailure: failure, onSuccess: (rows) => rows.length > 0 })
+
+/** Without durable actors, only the leases of the logs show that nodes run. */
+const checkStopped = (sql: SqlClient, schema: string) =>
+  Effect.gen(function*() {
+    if (
+      !(yield* hasRows(sql, `SELECT 1 FROM ${identifier(schema)}.lease WHERE until > clock_timestamp() LIMIT 1`))
+    ) return
+    const detail = "nodes are running on this store. Stop all of them, wait 15 seconds, and run this command again"
+    return yield* new ActorArchiveError({ reason: "InUse", detail })
   })
 
 /** The new fencing tokens follow from the clock of this machine. */
 const checkClock = (sql: SqlClient) =>
   Effect.gen(function*() {
     const latest = (yield* Clock.currentTimeMillis) + marginMillis
-    const late = sql.unsafe(`SELECT 1 WHERE now() > to_timestamp(${latest / 1_000})`)
-    if ((yield* Effect.mapError(late, failure)).length === 0) return
+    if (!(yield* hasRows(sql, `SELECT 1 WHERE now() > to_timestamp(${latest / 1_000})`))) return
     return yield* new ActorStoreError({ detail: slowClock("that of the database") })
   })
 
-/** It creates no store, because the operator would then believe that the real one is paused. */
+/**
+ * Returns whether it has paused durable actors. It creates no store, because the operator would then believe that the real
+ * one is paused.
+ */
 export const recoverDatabase = (
   { schema = defaultSchema, url }: Extract<Plan["store"], { _tag: "Postgres" }>
-): Effect.Effect<void, Failure> =>
+): Effect.Effect<boolean, Failure> =>
   Effect.gen(function*() {
     const sql = (yield* PgClients.PgClient).withoutTransforms()
     yield* checkClock(sql)
+    const hasLogs = yield* hasRows(sql, "SELECT 1 FROM pg_tables WHERE schemaname = $1 AND tablename = 'piece'", schema)
     if (!(yield* Effect.mapError(exists(sql, schema), startFailure))) {
-      const detail = "it has no store of durable actors; check the database and the schema"
+      if (hasLogs) {
+        return yield* Effect.as(Effect.zipRight(checkStopped(sql, schema), recoverMachines(sql, schema)), false)
+      }
+      const detail = "it has no store; check the database and the schema"
       return yield* new ActorArchiveError({ reason: "Unused", detail })
     }
     const layer = PostgresActorStore.layer({ node: "recovery", schema, startTimeout: 0 })
@@ -61,5 +79,8 @@ export const recoverDatabase = (
       return yield* new ActorArchiveError({ reason: "Unused", detail })
     }
     yield* recover(store)
-    yield* Effect.mapError(recoverMachines(schema), failure)
+    if (hasLogs) {
+      yield* recoverMachines(sql, schema)
+    }
+    return true
   }).pipe(Effect.scoped, Effect.provide(Layer.mapError(layerClient({ url }, 0), failure)))

@@ -2,7 +2,7 @@
  * The branches of a participant without an owner, which all nodes of a cluster share.
  *
  * In their names the owner is `LOG@HOST`: the id of the log that decides them, and a hash of the name of the node. So
- * no cluster ends a branch of another one, also not of the cluster from whose backup it was restored.
+ * no cluster ends a branch of another one, also not of the cluster from which it was restored or copied.
  *
  * @internal
  */
@@ -95,4 +95,4 @@ export class ClusterBranches implements ClusterWide {
 }
 
 const foreign = (name: string): string =>
-  `PostgreSQL has the prepared transaction ${name}, which keeps its locks and which this node will not end. It belongs to a participant with an owner, to another cluster, or to this cluster before a restore. If that is gone, look at the other participants, and end it with COMMIT PREPARED or ROLLBACK PREPARED.`
+  `PostgreSQL has the prepared transaction ${name}, which keeps its locks and which this node will not end. It belongs to a participant with an owner, to another cluster, or to this cluster before a restore or a copy. If that is gone, look at the other participants, and end it with COMMIT PREPARED or ROLLBACK PREPARED.`

@@ -8,7 +8,7 @@
  * A comment on the table of versions records where the store was opened. It is a hash, so that it survives when somebody
  * replaces the name in a dump. A dump without comments gets it again when its owner opens the store.
  *
- * A row of `members` records the server and the OIDs, by which `place.ts` tells a copy under any name. Stores of version 1
+ * A row of `members` records the server and the OIDs, by which `postgres/place.ts` tells a copy under any name. Stores of version 1
  * have only the OIDs, in a comment on the table `schemas`. Without either, a store that has moved counts as a copy.
  *
  * A copy of the server's files keeps its identity. Its hosts then still compare it with its source, and make way for that.
@@ -23,6 +23,16 @@ import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
 import * as Durations from "../../../../../edition/time/Durations.js"
 import { boolean, onlyRow, orNull, reading, type Row, text } from "../../../../../postgres/columns.js"
+import {
+  type Copy,
+  copyAt,
+  followMillis,
+  Place,
+  placeOf,
+  pollMillis,
+  runsIn,
+  serverOf
+} from "../../../../../postgres/place.js"
 import { Refusal } from "../../../../../postgres/refusal.js"
 import type { Layout } from "../../../../../postgres/schema.js"
 import { exclusively } from "../../../../../postgres/schema.js"
@@ -31,7 +41,6 @@ import { isNote, type Write } from "../../../../../protocols/durable-actors/Rows
 import { markRow } from "../../rows/records.js"
 import { pauseKey } from "../../rows/rowKeys.js"
 import { eventOffsetKey, identityKey, markCopied, note, noteIn, successorOf } from "../lineage.js"
-import { type Copy, copyAt, Place, placeOf, runsIn, serverOf } from "./place.js"
 
 const origins: { readonly [copy in Copy]: string } = {
   "dump": "was copied from another server, database or schema",
@@ -45,10 +54,6 @@ const pausedCopy = "It begins paused, because its source may run the same waitin
 
 /** The partition of the row with the place. No host reads it, and no backup has it. */
 const placePartition = -3
-
-/** A running host finds a new server within this time, and accepts it unless it is a copy. */
-const followMillis = 3_000
-const pollMillis = 250
 
 const decodePlace = Schema.decodeUnknownOption(Place)
 

@@ -3,7 +3,7 @@
  *
  * ```
  * a dump               other OIDs, or another system identifier
- * a point in time      a new timeline, on a server that has not followed its primary to the end
+ * a point in time      a new timeline, on a server that has not streamed from its primary to the end
  * a copy of the files  another data directory, or a server that has replayed its WAL and is reached at a new address
  * ```
  * A restart, a crash, a new address and a promoted standby each show at most a part of these signs. Nor is a server a copy
@@ -17,13 +17,13 @@ import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
 import * as Redacted from "effect/Redacted"
 import * as Schema from "effect/Schema"
-import { boolean, integer, onlyRow, orNull, reading, type Row, text } from "../../../../../postgres/columns.js"
-import { ownClients } from "../../../../../postgres/driver.js"
-import { cannotTell, label } from "../../../../../postgres/timeline.js"
+import { boolean, integer, onlyRow, orNull, reading, type Row, text } from "./columns.js"
+import { ownClients } from "./driver.js"
+import { cannotTell, label } from "./timeline.js"
 
 /** Where a store was last opened. A null is something that the role may not read. */
 export const Place = Schema.Struct({
-  /** The OIDs of the database and of the table of versions. A rename keeps them. */
+  /** The OIDs of the database and of one table. A rename keeps them. */
   oids: Schema.String,
   system: Schema.NullOr(Schema.String),
   timeline: Schema.NullOr(Schema.Number),
@@ -46,13 +46,17 @@ export interface Server extends Run {
   readonly directory: string | null
   /** The address in the settings of this node. That of the server itself changes with each restart of a container. */
   readonly address: string | null
-  /** Whether it has followed a primary in this run, and had no target of recovery. */
+  /** Whether it has streamed from a primary in this run, and had no target of recovery. A restore only replays an archive. */
   readonly wasStandby: boolean
   /** When it last discarded its statistics, in microseconds. It does that whenever it replays its WAL at a start. */
   readonly replayed: number
 }
 
 export type Copy = "dump" | "point in time" | "files"
+
+/** A running host finds a new server within this time, and accepts it unless it is a copy. */
+export const followMillis = 3_000
+export const pollMillis = 250
 
 /** A server has discarded its statistics within this time after its start. */
 const startMicros = 60_000_000
@@ -105,7 +109,7 @@ export const runsIn = (key: string): ReadonlyArray<Run> => {
 /** All branches of a database at Neon have one system identifier, so the id of the branch is added to it. */
 const lookup = `SELECT ${label} AS label, coalesce(current_setting('neon.timeline_id', true), '') AS branch,
   (SELECT setting FROM pg_settings WHERE name = 'data_directory') AS directory,
-  coalesce(pg_last_wal_receive_lsn() IS NOT NULL OR pg_last_xact_replay_timestamp() > pg_postmaster_start_time(), false)
+  pg_last_wal_receive_lsn() IS NOT NULL
     AND NOT EXISTS (SELECT FROM pg_settings WHERE name ~ '^recovery_target(_lsn|_name|_time|_xid)?$' AND setting <> '')
     AS was_standby,
   (SELECT coalesce(extract(epoch FROM stats_reset) * 1000000, 0)::bigint::text FROM pg_stat_get_archiver()) AS replayed`
