@@ -227,7 +227,7 @@ describe.skipIf(binaries() === undefined)("a store in PostgreSQL", { concurrent:
     expect(yield* startOf(storeOf({ url: Redacted.make(urlOf(durable)) }))).toBe("started")
   })
 
-  story("names sslmode=disable if the rules of the server refuse a login with TLS", function*() {
+  it("names sslmode=disable if the rules of the server refuse a login with TLS", () => {
     const refused = (how: string) => {
       const error = new Error(`no pg_hba.conf entry for host "127.0.0.1", user "bank", database "bank", ${how}`)
       return refusalOf(Object.assign(error, { code: "28000" }), "PostgresActorStore")!.detail.includes(

@@ -376,10 +376,10 @@ export class Gateway {
       const dismiss = () => Effect.zipRight(claim.lease?.stop() ?? Effect.void, this.dismiss(session, claim.attempt))
       yield* Effect.addFinalizer(() => isDenied ? dismiss() : Effect.void)
       const checkBy = (rule: Access["confirm"]) =>
-        Effect.tapBoth(grounds.record((witness) => rule.call(access, session, claim, witness)), {
-          onSuccess: () => Effect.sync(() => claim.lease?.renew()),
-          onFailure: (failure) => Effect.sync(() => isDenied ||= isForbidden(failure))
-        })
+        grounds.record((witness) => rule.call(access, session, claim, witness)).pipe(
+          Effect.tap(() => Effect.sync(() => claim.lease?.renew())),
+          Effect.tapError((failure) => Effect.sync(() => isDenied ||= isForbidden(failure)))
+        )
       const rights = yield* checkBy(access.authorizeStream)
       return { session, doubt, grounds, rights, check: checkBy(access.confirm) }
     })
