@@ -142,7 +142,8 @@ story("a recheck that overtakes the first authorization still counts", function*
   rights.members = []
   yield* host.run(recheck)
   yield* Effect.sleep(2_000)
-  expect([brief(bob), rights.checks]).toEqual([["Forbidden"], 3])
+  // the third denies it, and the fourth asks whether its user has also lost the events
+  expect([brief(bob), rights.checks]).toEqual([["Forbidden"], 4])
 })
 
 story("a recheck reaches the gateways through a new owner", function*(stage) {
