@@ -44,7 +44,7 @@ export const guardUnused = (
 /** Returns a store that runs a check before each call of `coordinate`, until that has passed. */
 export const checkedFirst = (
   store: ActorStoreService,
-  check: Effect.Effect<void, Effect.Effect.Error<ReturnType<ActorStoreService["coordinate"]>>>
+  check: Effect.Effect<void, ActorStoreError>
 ): ActorStoreService => {
   let hasPassed = false
   const once = Effect.map(Effect.suspend(() => hasPassed ? Effect.void : check), () => {

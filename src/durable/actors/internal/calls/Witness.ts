@@ -18,10 +18,9 @@ export interface Read {
 }
 
 /** It is called when a read begins, and its result gets the answer. Equal answers have equal texts. */
-export class Witness extends Context.Tag("synod/DurableActors/Witness")<
-  Witness,
-  (read: Read) => (answer: string) => void
->() {}
+export type OnRead = (read: Read) => (answer: string) => void
+
+export class Witness extends Context.Tag("synod/DurableActors/Witness")<Witness, OnRead>() {}
 Requests.addService(Witness)
 
 /** The answer of a request that could not be repeated, because its handler writes. */
@@ -29,7 +28,7 @@ export const handlerWrites = "the handler writes"
 
 /** Tells a witness of an ask. Returns the function that takes its outcome. */
 export const witnessAsk = (
-  witness: Context.Tag.Service<Witness>,
+  witness: OnRead,
   target: Read["target"],
   message: records.Value,
   caller: string | undefined,

@@ -23,7 +23,7 @@ import { maxNameLength } from "../settings.js"
 import { type Callee, CurrentOrigin, type DerivedKey, type Origin } from "../step/Origin.js"
 import type { Type } from "../types.js"
 import type { OutgoingCall } from "./Caller.js"
-import { awaitJoinedRows } from "./joinedRows.js"
+import { awaitJoinedRows } from "./deliverWaiting.js"
 import { joinTell, mayOnlyRead } from "./openTransactions.js"
 import { Witness, witnessAsk } from "./Witness.js"
 

@@ -3,8 +3,9 @@
  * also one that lacks the inbox in its list.
  */
 import * as Effect from "effect/Effect"
+import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import * as Durations from "../../../../edition/time/Durations.js"
-import { briefOf, OperationRefused } from "../errors.js"
+import { briefOf, OperationRefused, Refused } from "../errors.js"
 import { releaseOf } from "../hosts/Membership.js"
 import type { Environment } from "../partition/Environment.js"
 import type { Delivery, Epoch } from "../partition/Epoch.js"
@@ -13,6 +14,7 @@ import { actorKey, partitionOf } from "../rows/rowKeys.js"
 import { nameOf } from "../runtime/Waits.js"
 import type { Caller } from "./Caller.js"
 import { inboxOf, type Peeked, relayId, relayType } from "./Inbox.js"
+import { joinedRowsOf } from "./joinedRows.js"
 
 /** A node knows the types of the hosts. It reads the store only while it knows no owner of the partition, or not its release. */
 const mayHaveInbox = (env: Environment, partition: number, timeout: number) => {
@@ -46,6 +48,11 @@ const reasonOf = (cause: unknown): string => typeof cause === "string" ? cause :
 /** The `target` of a request that leaves the table alone. */
 const onlyOutbox = "outbox"
 
+interface Sender {
+  readonly caller: Caller
+  readonly env: Environment
+}
+
 export interface DeliveryOptions {
   /** A message that the relay sends in the same step as the rows, if it takes any. The caller must still send it afterwards. */
   readonly followUp?: records.Value | undefined
@@ -59,7 +66,7 @@ export interface DeliveryOptions {
  * and at once if such a row waits in a paused store. Returns false if it had nobody to ask: the cluster has no inbox.
  */
 export const deliverWaiting = (
-  { caller, env }: { readonly caller: Caller; readonly env: Environment },
+  { caller, env }: Sender,
   type: string,
   id: string,
   { followUp, peeked, timeout = env.settings.timeout }: DeliveryOptions = {}
@@ -100,6 +107,19 @@ export const deliverWaiting = (
     const detail = `rows for ${nameOf(type, id)} may wait in the SQL inbox, and could not be delivered first: ${reason}`
     return new OperationRefused({ reason: "Conflict", detail })
   }))
+
+/** Delivers the rows that this node has joined to transactions for an actor. Returns undefined if none can wait. */
+export const awaitJoinedRows = (
+  { id, key, node, type }: { node: Sender; type: { readonly name: string }; id: string; key: string },
+  fiber: AnyFiber,
+  timeout: number
+): Effect.Effect<void, Refused> | undefined => {
+  const onSuccess = joinedRowsOf(node.env, key, fiber)
+  return onSuccess && Effect.mapBoth(deliverWaiting(node, type.name, id, { timeout }), {
+    onFailure: ({ detail }) => new Refused({ reason: "Unreachable", detail }),
+    onSuccess
+  })
+}
 
 /** The host gives up a little before its caller, who then learns the reason. */
 const patienceShare = 0.9

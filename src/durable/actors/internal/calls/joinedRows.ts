@@ -5,15 +5,11 @@
  * A delivery finds no row of an open transaction, and Effect does not report the end of one. So an actor is forgotten after a delivery
  * that was begun outside of a transaction by the only fiber that has joined rows, or a long time after the last row.
  */
-import * as Effect from "effect/Effect"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import { isOpen } from "../../../../edition/OpenTransactions.js"
-import { Refused } from "../errors.js"
 import type { Environment } from "../partition/Environment.js"
 import { cached } from "../schemas/manifests.js"
-import type { Target } from "./calls.js"
-import { deliverWaiting } from "./deliverWaiting.js"
 
 /** The last row for an actor. */
 interface Joined {
@@ -45,20 +41,13 @@ export const noteJoinedRow = (env: Environment, actorKey: string, fiber: AnyFibe
   if (actors.size > maxActors) actors.delete(actors.keys().next().value!)
 }
 
-/** Returns undefined if no row of this node can wait for the actor. */
-export const awaitJoinedRows = (
-  { id, key, node, node: { env }, type }: Target,
-  fiber: AnyFiber,
-  timeout: number
-): Effect.Effect<void, Refused> | undefined => {
+/** Returns undefined if no row of this node can wait for the actor. Otherwise the result must be called after a delivery. */
+export const joinedRowsOf = (env: Environment, actorKey: string, fiber: AnyFiber): (() => void) | undefined => {
   const actors = nodes.get(env)
-  const joined = actors?.get(key)
+  const joined = actors?.get(actorKey)
   if (actors === undefined || joined === undefined) return undefined
   const hasEnded = !isOpen(Fibers.contextOf(fiber)) && !isOfOthers(env, joined, fiber)
-  return Effect.mapBoth(deliverWaiting(node, type.name, id, { timeout }), {
-    onFailure: ({ detail }) => new Refused({ reason: "Unreachable", detail }),
-    onSuccess: () => {
-      if (hasEnded && actors.get(key) === joined) actors.delete(key)
-    }
-  })
+  return () => {
+    if (hasEnded && actors.get(actorKey) === joined) actors.delete(actorKey)
+  }
 }

@@ -575,5 +575,7 @@ export const reuseOf = (
     ? `an earlier run of the caller has made another ${message.tag} at this position among its calls, and ` +
       "that one has taken effect. Give each call a key of its own, or use self.send, which takes effect only if " +
       "the step commits"
-    : `the key ${JSON.stringify(key.text)} belongs to another message. If this is a repetition, keep changing values such as ` +
+    : `the key ${
+      JSON.stringify(key.text)
+    } belongs to another message. If this is a repetition, keep changing values such as ` +
       "the time out of the message. Otherwise give it a new key"

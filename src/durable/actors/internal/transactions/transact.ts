@@ -20,7 +20,7 @@ import {
   type Target,
   tooLarge
 } from "../calls/calls.js"
-import { awaitJoinedRows } from "../calls/joinedRows.js"
+import { awaitJoinedRows } from "../calls/deliverWaiting.js"
 import { answerExpired, Refused, StepFailed } from "../errors.js"
 import { digestOf, isSameMessage } from "../keys/digest.js"
 import { nameOfParts } from "../keys/marks.js"

@@ -5,7 +5,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Durations from "../../../../edition/time/Durations.js"
-import { Witness } from "../../../actors/internal/calls/Witness.js"
+import { type OnRead, Witness } from "../../../actors/internal/calls/Witness.js"
 import { textOf } from "../../../actors/internal/errors.js"
 import type { Tasks } from "../../../actors/internal/runtime/Tasks.js"
 import { maxNameLength } from "../../../actors/internal/settings.js"
@@ -209,7 +209,7 @@ export class Access {
   authorizeStream(
     session: Session,
     { attempt, wantsEvents = false }: Claim,
-    witness: Context.Tag.Service<Witness>
+    witness: OnRead
   ): Effect.Effect<Rights, Failure> {
     const rules = Effect.flatMap(
       Effect.suspend(() => this.permit(session, attempt)),
@@ -225,7 +225,7 @@ export class Access {
   }
 
   /** Checks an open stream again. A check that takes long does not extend the credentials. */
-  confirm(session: Session, claim: Claim, witness: Context.Tag.Service<Witness>): Effect.Effect<Rights, Failure> {
+  confirm(session: Session, claim: Claim, witness: OnRead): Effect.Effect<Rights, Failure> {
     return Effect.suspend(() => {
       const check = Effect.catchAllDefect(this.authorizeStream(session, claim, witness), this.failures.broken)
       const rules = claim.wantsEvents === true ? 3 : 2

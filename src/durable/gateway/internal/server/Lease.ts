@@ -1,7 +1,6 @@
 /** The admission of one stream of events, which lets its user continue after a reconnection. See `rechecks/admissions.ts`. */
 import * as Effect from "effect/Effect"
-import * as Fiber from "effect/Fiber"
-import type { AnyFiber } from "../../../../actor/internal/fiber.js"
+import { type AnyFiber, ended } from "../../../../actor/internal/fiber.js"
 import type { Target } from "../../../actors/internal/calls/calls.js"
 import type { Refused } from "../../../actors/internal/errors.js"
 import { admit } from "../../../actors/internal/rechecks/calls.js"
@@ -41,7 +40,7 @@ export class Lease {
   /** Waits for a renewal that runs, which would otherwise undo a dismissal. */
   stop(): Effect.Effect<void> {
     this.limit = undefined
-    return this.fiber === undefined ? Effect.void : Effect.asVoid(Fiber.await(this.fiber))
+    return this.fiber === undefined ? Effect.void : ended(this.fiber)
   }
 
   private admit(last: number): Effect.Effect<number, Refused> {

@@ -4,12 +4,11 @@
  * A premise says that one question to one actor has one answer. All streams whose check has got that answer share it. After a
  * change of the actor the gateway asks once more, and only another answer makes those streams run `authorize` again.
  */
-import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import { type AnyFiber, interrupt } from "../../../../actor/internal/fiber.js"
 import * as Durations from "../../../../edition/time/Durations.js"
-import { handlerWrites, type Read, Witness } from "../../../actors/internal/calls/Witness.js"
+import { handlerWrites, type OnRead, type Read, Witness } from "../../../actors/internal/calls/Witness.js"
 import { Refused } from "../../../actors/internal/errors.js"
 import type { Revision } from "../../../actors/internal/rows/records.js"
 import { actorKey, hashed } from "../../../actors/internal/rows/rowKeys.js"
@@ -111,7 +110,7 @@ export class Grounds {
   }
 
   /** Runs a check. If it succeeds, the stream rests on what it has read. */
-  record<A>(check: (witness: Context.Tag.Service<Witness>) => Effect.Effect<A, Failure>): Effect.Effect<A, Failure> {
+  record<A>(check: (witness: OnRead) => Effect.Effect<A, Failure>): Effect.Effect<A, Failure> {
     return Effect.suspend(() => {
       const answers: Array<Answered> = []
       const verdict = check((read) => {
