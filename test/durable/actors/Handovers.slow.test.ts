@@ -281,7 +281,7 @@ story(
       job: ({ id }, name) =>
         Effect.gen(function*() {
           const attempt = attempts.set(name, (attempts.get(name) ?? 0) + 1).get(name)
-          for (const step of attempt % 2 === 0 ? [1, 2] : [2, 1]) {
+          for (const step of Number(name) % 2 === 0 ? [1, 2] : [2, 1]) {
             yield* Effect.delay(post(Shop, id, `note ${name} step ${step}`), 700 * (1 + Number(name) % 3))
           }
           return attempt === 1 && Number(name) % 4 === 0 ? yield* Effect.fail("broken") : `${name} done`

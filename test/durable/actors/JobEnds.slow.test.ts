@@ -26,20 +26,28 @@ const planned = (plans, retry = Schedule.spaced(1_000)) => {
 }
 
 describe("an equal call of a job takes effect once", () => {
-  const cases = [[["AB", "CD"], "ABCD"], [["AB", "B"], "AB"], [["AB", "CBA"], "ABC"], [["A", "AA", "BAAA"], "AABA"]]
-  for (const [plans, handled] of cases) {
+  // a new call that comes before the earlier ones have been repeated is refused, and the job is given up
+  const cases = [
+    [["AB", "B"], "AB", ["done"]],
+    [["AB", "BAC"], "ABC", ["done"]],
+    [["A", "AA", "AABA"], "AABA", ["done"]],
+    [["AB", "CD"], "AB", []],
+    [["A", "AA", "BAAA"], "AA", []]
+  ]
+  for (const [plans, handled, result] of cases) {
     story(`if its attempts call ${plans} at one owner after another`, function*({ host, keys }) {
       const { Shop } = planned(plans)
       const a = yield* host("a", [Shop, Bank])
       yield* a.run(call(Shop, "x", "run"))
       yield* Effect.all([Effect.delay(a.stop, 500), a.restart(), Effect.sleep(3_000)])
       expect(yield* a.run(Effect.all([notes(Shop, "x"), notes(Bank, "x")]))).toEqual([["done"], [...handled]])
-      expect(yield* jobNotes(keys)).toEqual([])
+      if (result.length > 0) expect(yield* jobNotes(keys)).toEqual([])
+      else expect(yield* keys("dead_letters")).toHaveLength(1)
     })
   }
 
   story("if it makes its first call after a restore", function*({ host, restore }) {
-    const { Shop } = planned(["", "AB", "CB"])
+    const { Shop } = planned(["", "AB", "BAC"])
     const a = yield* host("a", [Shop, Bank])
     yield* Effect.all([a.run(call(Shop, "x", "run")), Effect.delay(a.stop, 100), restore])
     const b = yield* Effect.tap(host("b", [Shop, Bank]), () => Effect.sleep(4_000))

@@ -94,7 +94,7 @@ const printer = DurableQueue.worker(
   ({ id }) => fateOf(id) === "misprinted" ? Effect.fail("jam") : Effect.succeed(id)
 )
 
-const engine = ActorWorkflows.engine({ concurrency: { Job: 2 } })
+const engine = ActorWorkflows.engine({ concurrency: { Job: 2 }, earlySignalLifetime: "1 day" })
 const shop = Layer.provideMerge(
   Layer.mergeAll(shipping, packing, Layer.unwrapEffect(Effect.as(DurableActors.ready, printer))),
   DurableActors.layer([Ledger, Wallet, Order, Cart, engine, ActorQueues.store(), ActorRateLimits.store()])

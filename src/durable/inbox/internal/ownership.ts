@@ -26,8 +26,10 @@ interface Claim {
 
 const textOf = ({ copied, inbox, store, token }: Claim): string => [token, copied, inbox, store].join(" ").trimEnd()
 
-const claimIn = (text: string): Claim => {
-  const [token = "", copied = "", inbox = "", store = ""] = text.split(" ")
+/** Returns undefined for the claim of another token. */
+const claimIn = (text: string, token: string): Claim | undefined => {
+  if (!`${text} `.startsWith(`${token} `)) return undefined
+  const [copied = "", inbox = "", store = ""] = text.slice(token.length + 1).split(" ")
   return { token, copied, inbox, store }
 }
 
@@ -41,8 +43,8 @@ const inboxOfSource = (schema: string): string =>
   `database of its own, or another inbox with ${schemaVariable}. If it replaces its source, stop that, and run ` +
   `DELETE FROM ${schema}.owner`
 
-const refusalOf = (found: Claim, own: Claim): ((schema: string) => string) | undefined => {
-  if (found.token !== own.token) return foreignInbox
+const refusalOf = (found: Claim | undefined, own: Claim): ((schema: string) => string) | undefined => {
+  if (found === undefined) return foreignInbox
   const isInboxCopied = found.inbox !== "" && found.inbox !== own.inbox
   const hasReplacedOwner = own.store !== "" && found.store === own.store
   return found.copied === own.copied || isInboxCopied || hasReplacedOwner ? undefined : inboxOfSource
@@ -61,7 +63,7 @@ export const standingOf = Effect.fnUntraced(function*(store: ActorStoreService, 
     store: server !== undefined && server.started === identity.started ? server.store : ""
   }
   const errorAt = (found: string | undefined): Error | undefined => {
-    const refusal = found === undefined ? undefined : refusalOf(claimIn(found), own)
+    const refusal = found === undefined ? undefined : refusalOf(claimIn(found, token), own)
     return refusal && new Error(refusal(schema))
   }
   return { claim: textOf(own), errorAt, identity, view }
