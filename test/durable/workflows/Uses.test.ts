@@ -113,6 +113,8 @@ story("Activity.retry does not take the use of an earlier round for its own", fu
 
 const doubts = {
   "a loop that ignores a failure": (pay) => Effect.forEach(people, (one) => Effect.ignore(pay(one))),
+  "a repeat that gets a failure as a value": (pay) =>
+    Effect.zipRight(pay("ann"), Effect.repeat(Effect.exit(pay("bob")), { times: 1 })),
   "a retry around a loop": (pay) => Effect.retry(Effect.forEach(people, pay), { times: 1 })
 }
 
@@ -125,8 +127,9 @@ for (const [name, doubt] of Object.entries(doubts)) {
         return String(yield* doubt(pay))
       })
     )
-    const { trouble } = yield* a.run(Effect.zipRight(start(), Effect.delay(stateOf(), 5_000)))
-    expect([trouble?.text, paid()]).toEqual([expect.stringMatching(/needs idempotency keys/), ["ann", "bob"]])
+    const state = yield* a.run(Effect.zipRight(start(), Effect.delay(stateOf(), 5_000)))
+    expect([state, paid()])
+      .toMatchObject([{ status: "blocked", detail: expect.stringMatching(/needs idempotency keys/) }, ["ann", "bob"]])
   }, { crashes: true })
 }
 
@@ -145,7 +148,7 @@ story("branches whose order depends on a promise block their execution", functio
     .toMatchObject([{ status: "blocked", detail: expect.stringMatching(/Give each use its own name/) }, ["pay"]])
 })
 
-story("each use of a sleep sleeps, and one signal ends each wait for it", function*({ host, step }) {
+story("each use of a sleep sleeps, and a later use makes the same tokens", function*({ host, step }) {
   const a = yield* host(
     "a",
     body(function*() {
@@ -159,10 +162,10 @@ story("each use of a sleep sleeps, and one signal ends each wait for it", functi
         "ask",
         Effect.flatMap(token, (token) => DurableDeferred.succeed(signalOf("go"), { token, value: "yes" }))
       )
-      return `${Math.floor((ended - began) / 30_000)} ${yield* wait("go")} ${yield* wait("go")}`
+      return `${Math.floor((ended - began) / 30_000)} ${yield* wait("go")}`
     })
   )
-  expect(yield* a.run(finish())).toBe("10 yes yes")
+  expect(yield* a.run(finish())).toBe("10 yes")
 })
 
 story("equal calls of a loop and of its compensations each take effect once", function*({ host, step }) {

@@ -110,6 +110,9 @@ const convert = (
       (errors) => Exit.failCause(causeOf(errors, [...Cause.defects(exit.cause)]))
     )
 
+export const encodeValue = (schema: unknown, value: unknown): Effect.Effect<unknown, unknown> =>
+  Effect.suspend(() => Schema.encodeUnknown(jsonOf(schema))(value))
+
 export const decodeResult = (workflow: AnyWorkflow, text: string): Effect.Effect<AnyExit, unknown> =>
   convert(workflow, exitOf(text), (schema) => Schema.decodeUnknown(schema))
 

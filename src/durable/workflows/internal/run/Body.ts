@@ -136,6 +136,7 @@ export class Body {
     },
     onFailure: (fiber, cause) => {
       if (isOfBody(fiber)) this.run.bursts.onFailure(fiber, cause)
+      this.run.uses.rounds.onFailure(fiber, cause)
     }
   }
 

@@ -15,10 +15,29 @@ export class Compensations {
   /** The last step among the first `turns` turns, and the number of finalizers that were added since. */
   private last: { turns: number; step: Trace | undefined; count: number } = { turns: 0, step: undefined, count: 0 }
 
+  /** The latest compensation of each use, by its name and by the number of those that were added after its result. */
+  private readonly ofUses = new Map<string, Finalizer>()
+  private readonly counts = new WeakMap<object, number>()
+
   /** `origin` is that of the calls which compensations make outside of activities. */
   constructor(private readonly run: Run, private readonly origin: Origin) {
     // `withCompensation` adds its finalizer in an uninterruptible region, and `Workflow.addFinalizer` does not
-    intercept(run.setup.instance.scope, (finalizer, isInterruptible) => this.watch(finalizer, !isInterruptible))
+    intercept(
+      run.setup.instance.scope,
+      (finalizer, isInterruptible) => isInterruptible ? this.watch(finalizer, false) : this.oncePerUse(finalizer)
+    )
+  }
+
+  /** The attempts of a use share their keys, so they have one effect. The last one's compensation runs in the place of the first. */
+  private oncePerUse(compensation: Finalizer): Finalizer {
+    const { counts, ofUses, run: { history, isEnding, uses: { lastStep } } } = this
+    if (lastStep === undefined || isEnding || !history.hasPresentRules) return this.watch(compensation, true)
+    const count = counts.get(lastStep) ?? 0
+    counts.set(lastStep, count + 1)
+    const key = `${count} ${lastStep.name}`
+    const isRepeated = ofUses.has(key)
+    ofUses.set(key, compensation)
+    return isRepeated ? () => Effect.void : this.watch((exit) => ofUses.get(key)!(exit), true)
   }
 
   /** The fields of `End` for an execution that has failed. */

@@ -2,6 +2,7 @@
  * Finds out in which round of `Effect.retry` or `Effect.repeat` a fiber is. Effect puts the metadata of each round into the
  * context, but gives a loop no identity. So this follows each fiber from one context to the next.
  */
+import * as Cause from "effect/Cause"
 import type * as Context from "effect/Context"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import * as Fibers from "../../../../edition/Fibers.js"
@@ -17,7 +18,15 @@ export interface Round {
   readonly loop: { readonly first?: Round }
   /** The number of rounds before it. */
   readonly repetitions: number
+  /** How the round before it has ended. `Effect.repeat` may get a failure as a value, in order to try again or to go on. */
+  readonly follows?: "failure" | "failure as a value" | "success"
 }
+
+/** A fiber may handle this many further errors between the failure of a round and the next one, as in its Schedule. */
+const maxErrors = 8
+
+/** The tags of what `Effect.exit`, `Effect.option` and the like make of a failure. */
+const failureTags = new Set<unknown>(["Failure", "Left", "None"])
 
 /** Provide this service to the body. The first round of a loop then differs from the code around it. */
 export const outsideOfLoops = [betweenTries[0], { ...betweenTries[1] }] as const
@@ -36,12 +45,19 @@ export class Rounds {
   private readonly fibers = new WeakMap<AnyFiber, { readonly round: Round; readonly left: Round | undefined }>()
   /** A compensation brings the metadata of its round back, which begins no further round. */
   private readonly seen = new WeakSet<Iteration>()
+  /** The latest errors of each fiber since it has last begun a further round. */
+  private readonly errors = new WeakMap<AnyFiber, ReadonlyArray<unknown>>()
   private lastFiber: AnyFiber | undefined = undefined
   private lastContext: Context.Context<never> | undefined = undefined
 
   of(fiber: AnyFiber): Round {
     this.onOperation(fiber)
     return this.fibers.get(fiber)?.round ?? this.ofBody
+  }
+
+  onFailure(fiber: AnyFiber, cause: Cause.Cause<unknown>): void {
+    const errors = new Set([...Cause.failures(cause), ...this.errors.get(fiber) ?? []])
+    if (errors.size > 0) this.errors.set(fiber, [...errors].slice(0, maxErrors))
   }
 
   onOperation(fiber: AnyFiber): void {
@@ -57,12 +73,12 @@ export class Rounds {
     const round = iteration === this.ofBody.iteration
       ? this.ofBody
       : this.byContext.get(context) ??
-        (iteration === current.iteration ? current : this.enter(context, current, own?.left))
+        (iteration === current.iteration ? current : this.enter(fiber, context, current, own?.left))
     if (round !== this.ofBody) this.byContext.set(context, round)
     if (round !== current) this.fibers.set(fiber, { round, left: current })
   }
 
-  private enter(context: Context.Context<never>, outer: Round, left: Round | undefined): Round {
+  private enter(fiber: AnyFiber, context: Context.Context<never>, outer: Round, left: Round | undefined): Round {
     const iteration = iterationOf(context)
     const repetitions = this.seen.has(iteration) ? 0 : repetitionsOf(iteration)
     if (repetitions === 0) {
@@ -70,6 +86,11 @@ export class Rounds {
     }
     this.seen.add(iteration)
     const isNext = left?.outer === outer && left.repetitions === repetitions - 1
-    return { iteration, outer, loop: isNext ? left.loop : { first: outer }, repetitions }
+    // the input of the Schedule is the error in a retry, and the value in `Effect.repeat`
+    const { input } = iteration
+    const isRetry = this.errors.get(fiber)?.includes(input) === true
+    this.errors.delete(fiber)
+    const follows = isRetry ? "failure" : failureTags.has(Object(input)._tag) ? "failure as a value" : "success"
+    return { iteration, outer, loop: isNext ? left.loop : { first: outer }, repetitions, follows }
   }
 }

@@ -88,6 +88,8 @@ export class Run {
   busyCount = 0
   /** The keys of the children and queue items whose failures the body has got. */
   readonly failed = new Set<string>()
+  /** By the keys of signals, the waits that are open or have got the signal. */
+  readonly receivers = new Map<string, Set<Pick<Scene, "within">>>()
   /** False while the actor takes the execution for idle. No activity may begin then, or an interruption could miss it. */
   isActive = true
   readonly mode: Mode

@@ -12,6 +12,7 @@ import { cached } from "../../../actors/internal/schemas/manifests.js"
 import { describeKey, entryOf, isSleep, keys, quote } from "../execution/data.js"
 import type { Bursts } from "./Bursts.js"
 import type { Link } from "./Link.js"
+import { BlockingDefect } from "./phases.js"
 import type { Path } from "./Races.js"
 import { isInLoop, type Round, Rounds, roundsAround } from "./Rounds.js"
 
@@ -89,20 +90,24 @@ class Section {
   }
 }
 
+const ownNames = "each use its own name, and pass that name to Activity.idempotencyKey too"
+
 /** Throws if the keys of this use cannot be chosen. */
 export const assertKeys = ({ isDoubtful, name }: Use): void => {
   if (!isDoubtful) return
-  throw new Error(
+  throw new BlockingDefect(
     `the activity ${
       quote(name)
-    } needs idempotency keys, but follows a use of its name that has not succeeded. A retry ` +
+    } needs idempotency keys, but may or may not repeat an earlier use of its name. A retry ` +
       "needs the keys of that use, and other work needs new ones. Put Effect.retry directly around the activity, or give " +
-      "each use its own name"
+      ownNames
   )
 }
 
 export class Uses {
   readonly rounds = new Rounds()
+  /** The activity, child or queue item whose result the body has got last. Each attempt of a use gives a new object with its name. */
+  lastStep: { readonly name: string } | undefined = undefined
   private section = new Section("")
   private readonly ofActivities = new WeakMap<Outer, Section>()
   /** The names that this run has given, and for each plain name a number below which none is free. */
@@ -201,17 +206,27 @@ export class Uses {
       use.race === site.races.at(-1) || (site.within === undefined && use.round.outer !== undefined)
 
     const same = section.byObject.get(activity)
-    if (same !== undefined && hasFailed(same) && isKnown(same)) return same
+    const rounds = roundsAround(round)
+    const isOfFinishedRound = (use: Use) =>
+      rounds.some((one) => one.follows !== "failure" && section.madeIn(one, name).earlier.has(use))
+    if (same !== undefined && hasFailed(same) && isKnown(same) && !isOfFinishedRound(same)) return same
 
-    // `Activity.retry` also repeats the activities that have succeeded. Its round is the innermost one that fits the attempt
+    // the round of `Activity.retry` is the innermost one that fits the attempt
     let retries = attempt - 1
-    for (let one: Round | undefined = round; one !== undefined; one = one.outer) {
+    for (const one of rounds) {
       const { earlier, uses } = section.madeIn(one, name)
-      const repeatsAll = retries > 0 && one.repetitions === retries
-      if (repeatsAll) retries = 0
+      const isCounted = retries > 0 && one.repetitions === retries && one.follows === "failure"
+      if (isCounted) retries = 0
       for (const use of earlier) {
-        if (!hasFailed(use) && !(repeatsAll && use.outcome === "succeeded")) continue
-        return earlier.size === 1 && uses.size === 0 && isKnown(use) ? use : "doubtful"
+        if (one.follows === "failure" && use.outcome !== "open") {
+          // a first round that Effect does not show cannot be told from the code before its loop
+          const isInside = hasFailed(use) || isCounted || one.loop.first === undefined ||
+            roundsAround(use.round).some(({ loop }) => loop === one.loop)
+          return earlier.size === 1 && uses.size === 0 && isKnown(use) && isInside ? use : "doubtful"
+        }
+        if (one.follows === "failure as a value" && hasFailed(use)) return "doubtful"
+        // its round has handled its failure
+        section.unsettledIn(use.round, name).delete(use)
       }
       if (section.unsettledIn(one, name).size > 0) return "doubtful"
     }
@@ -240,7 +255,7 @@ export class Uses {
     const { count = 0, last } = section.series.get(series) ?? {}
     if (history.hasPresentRules && last !== undefined && !this.follows(last, fiber, site)) {
       return `concurrent branches use the name ${quote(plain)} in no fixed order, as after a promise or inside an ` +
-        "activity, so a replay could mix their results up. Give each use its own name"
+        `activity, so a replay could mix their results up. Give ${ownNames}`
     }
 
     const slot = `${count + 1}${series}`

@@ -22,12 +22,12 @@ import { inboxOf, InReceipt } from "../../../actors/internal/calls/Inbox.js"
 import { briefOf } from "../../../actors/internal/errors.js"
 import { CurrentOrigin } from "../../../actors/internal/step/Origin.js"
 import { clockPrefix, entryOf, executionIdOfUse, isSleep, keys, type Turn } from "../execution/data.js"
-import { type AnyExit, defectExit, exitOf, failureText, isSuccess, textOfExit } from "../exits.js"
-import { originOfActivity } from "./calls.js"
+import { type AnyExit, defectExit, encodeValue, exitOf, failureText, isSuccess, textOfExit } from "../exits.js"
+import { isForced, originOfActivity } from "./calls.js"
 import type { Result } from "./History.js"
 import { instanceWithin, isolated } from "./isolation.js"
 import { blockForOrder, decoded, inTask, nested, resultOf } from "./operations.js"
-import type { Stop } from "./phases.js"
+import { BlockingDefect, type Stop } from "./phases.js"
 import { CurrentScene, type Run, type Running, type Scene } from "./Run.js"
 import { assertKeys, type Use } from "./Uses.js"
 
@@ -39,11 +39,41 @@ const textOf = (run: Run, activity: AnyActivity, exit: AnyExit): Effect.Effect<s
   Effect.suspend(() => {
     const text = textOfExit(exit, run.setup.link.line.maxValueBytes, run.detail)
     return Effect.as(checkExit(activity, exitOf(text)), text)
-  }).pipe(Effect.catchAllCause((cause) =>
-    Effect.succeed(
-      defectExit(`the activity ${activity.name} has run, but its result cannot be stored as JSON: ${briefOf(cause)}`)
-    )
-  ))
+  }).pipe(Effect.catchAllCause((cause) => Effect.succeed(defectExit(unstorable(activity, cause)))))
+
+const unstorable = ({ name }: AnyActivity, cause: Cause.Cause<unknown>): string =>
+  `the activity ${name} has run, but its result cannot be stored as JSON: ${briefOf(cause)}`
+
+/** Like `executeEncoded`, whose defects do not tell whether the work has succeeded. */
+const executeEncoded = (activity: AnyActivity): Effect.Effect<unknown, unknown, unknown> => {
+  const execute: Effect.Effect<unknown, unknown, unknown> = Reflect.get(activity, "execute")
+  const remedy = "Correct its Schema or its code. The activity then runs once more"
+  return Effect.matchEffect(execute, {
+    onFailure: (error) =>
+      Effect.flatMap(Effect.orDie(encodeValue(Reflect.get(activity, "errorSchema"), error)), Effect.fail),
+    onSuccess: (value) =>
+      Effect.catchAllCause(
+        encodeValue(Reflect.get(activity, "successSchema"), value),
+        (cause) =>
+          Cause.isInterruptedOnly(cause)
+            ? Effect.failCause(cause)
+            : Effect.die(new BlockingDefect(`${unstorable(activity, cause)}. ${remedy}`))
+      )
+  })
+}
+
+/** Dies if an activity has relied on a call that an earlier attempt may have undone. */
+const assertWhole = (run: Run, { name, origin }: Running): Effect.Effect<void> => {
+  const omission = origin.repetitions?.omission
+  if (omission === undefined || isForced(run, name)) return Effect.void
+  const remedy = "If nothing was undone, resume the execution with force. The activity then runs once more"
+  return Effect.die(new BlockingDefect(`the activity ${name} has run, but ${omission}. ${remedy}`))
+}
+
+const stopFor = (cause: Cause.Cause<unknown>): Stop => {
+  const defect = [...Cause.defects(cause)].find((one) => one instanceof BlockingDefect)
+  return defect === undefined ? { _tag: "Crash", cause } : { _tag: "Block", cause: defect.message }
+}
 
 /** Returns the work of an activity. With `WithTransaction`, its result commits together with its statements. */
 const encodedOf = (run: Run, activity: AnyActivity, fiber: AnyFiber): Effect.Effect<unknown, unknown, unknown> => {
@@ -52,10 +82,10 @@ const encodedOf = (run: Run, activity: AnyActivity, fiber: AnyFiber): Effect.Eff
     const place = "SqlInbox.once or an activity with WithTransaction, whose rollback would not erase its result"
     return Effect.die(new Error(`the activity ${activity.name} is inside ${place}. Move it out`))
   }
-  if (!wantsTransaction(activity)) return activity.executeEncoded
+  if (!wantsTransaction(activity)) return executeEncoded(activity)
   const { link, origin: { epoch: { env } } } = run.setup
   const inbox = inboxOf(env)! // without one, `activity` has blocked the execution
-  const text = Effect.map(activity.executeEncoded, (value) => textOfExit(Exit.succeed(value), link.line.maxValueBytes))
+  const text = Effect.map(executeEncoded(activity), (value) => textOfExit(Exit.succeed(value), link.line.maxValueBytes))
   return Effect.flatMap(inbox.transact(env, text), (stored) => exitOf(stored))
 }
 
@@ -137,7 +167,8 @@ const perform = (
         return undefined
       })
     const isGivenUp = () => running.isGivenUp && ownExit !== undefined
-    const execute = withFiber((fiber) => (running.fiber = fiber, origin.attempt(encodedOf(run, activity, fiber)))).pipe(
+    const execute = withFiber((fiber) => (running.fiber = fiber, origin.enter(encodedOf(run, activity, fiber)))).pipe(
+      Effect.tap(() => assertWhole(run, running)),
       Effect.catchAllCause((cause) => {
         ownExit = Exit.failCause(cause)
         // Effect compares this id with that of the instance around it, to see whether `Activity.retry` handles the failure
@@ -157,7 +188,7 @@ const perform = (
             // an interruption waits for the activity, which would otherwise be repeated without an end
             : recordsDefects(run)
             ? record(Exit.failCause(cause))
-            : Effect.succeed({ _tag: "Crash", cause }),
+            : Effect.succeed(stopFor(cause)),
         onSuccess: (result): Effect.Effect<Stop | undefined> => {
           if (isGivenUp()) return record(ownExit!)
           if (result._tag === "Suspended") {
@@ -208,6 +239,7 @@ const ask = (
   const complete = ({ exit: text, position }: Result): Effect.Effect<Returned> => {
     const exit = exitOf(text)
     run.uses.end(use, exit._tag === "Success" ? "succeeded" : "failed")
+    if (within === undefined && !isSleep(key)) run.uses.lastStep = { name: keys.activity(name, 1) }
     run.reports.onResult(name, attempt, text)
     // this run has checked its own results before it stored them
     if (position >= run.firstLength) return Effect.succeed(new Complete({ exit }))

@@ -20,6 +20,9 @@ import { assertKeys, type Use } from "./Uses.js"
 /** A run retires the keys of at most this many activities early. The others expire after the execution has been deleted. */
 const maxOrigins = 1_000
 
+/** The failures of an activity are its earlier attempts times this, plus the runs that have died. Each job counts those anew. */
+const maxDeaths = 2 ** 12
+
 interface Caller {
   readonly name: string
   readonly attempt: number
@@ -87,21 +90,25 @@ const laterCaller = (run: Run, { attempt, name }: Caller, { key, type }: Callee)
 
 const undoneBy = (name: string, later: string): string =>
   `the activity ${name} is retried, and repeats a call that takes no effect again. The activity ${later} has since called the ` +
-  `same actor. If that has undone the call, restart the execution, and put Activity.CurrentAttempt into the name ${name}`
+  `same actor. If that has undone the call, restart the execution, retry with Activity.retry, and put Activity.CurrentAttempt into the name ${name}`
+
+/** True if a resume with force has said that the calls of this activity so far stand. */
+export const isForced = ({ history }: Run, name: string): boolean =>
+  history.latest.force > (history.pins.get(name)?.position ?? Infinity)
 
 const originOf = (run: Run, caller: Caller, halt: (stop: Stop) => Effect.Effect<never>, check?: () => void): Origin => {
   const { name } = caller
   const { history, setup: { incarnation, origin: { actorKey, epoch, job }, place } } = run
   let isKept = false
-  // a resume with force says that the calls so far stand
-  const failures = () => history.latest.force > history.pins.get(name)!.position ? 0 : caller.attempt - 1
+  // all compensations run again, whichever has died
+  const deaths = name === compensations ? 0 : Math.min(job?.failures ?? 0, maxDeaths - 1)
   const own: RunningJob = {
     isUncounted: isUncounted(incarnation),
     get failures() {
-      return failures()
+      return isForced(run, name) ? 0 : (caller.attempt - 1) * maxDeaths + deaths
     },
     onRepetition: (callee) => {
-      const later = failures() === 0 ? undefined : laterCaller(run, caller, callee)
+      const later = caller.attempt === 1 || isForced(run, name) ? undefined : laterCaller(run, caller, callee)
       if (later === undefined) return Effect.void
       return halt({ _tag: "Block", cause: `${undoneBy(name, later)}. Otherwise resume it with force` })
     },

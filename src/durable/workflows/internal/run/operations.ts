@@ -26,6 +26,7 @@ import {
   divergence,
   entryOf,
   isItem,
+  isSleep,
   keys,
   racePrefix,
   signalSources,
@@ -79,7 +80,7 @@ const begunRaces = new WeakMap<Run, WeakMap<AnyDeferred, Use>>()
 
 const racesOf = (run: Run) => cached(begunRaces, run, () => new WeakMap())
 
-/** Returns the use that a wait belongs to. A signal has none, so each wait for it gets the one result. */
+/** Returns the use that a wait belongs to. A signal has none. */
 const useOf = (scene: Scene, instance: Instance, given: AnyDeferred): Use | string | undefined => {
   const { run } = scene
   const { name } = given
@@ -126,10 +127,30 @@ const resultOfWork = (scene: Scene, key: string, turn: Turn | null): Effect.Effe
   }
   return Effect.flatMap(resultOf(scene, key, turn), (result) => {
     if (!isSuccess(result.exit)) failed.add(key)
+    if (within === undefined) run.uses.lastStep = { name: key }
     return result.exit === interruptedExit && history.cancelled.has(key) && run.isRunning
       ? refuse("was cancelled when a branch beside it failed", "Handle or retry that failure inside its own branch")
       : Effect.succeed(result)
   })
+}
+
+/** Waits for a signal. It blocks the execution if another wait gets that too, except in an earlier attempt of its activity. */
+const resultOfSignal = (scene: Scene, key: string, turn: Turn | null): Effect.Effect<Result> => {
+  const { run, run: { receivers, turns }, within } = scene
+  const block = () => {
+    const cause = `a second wait for ${describeKey(key)} would get the same signal as the first. ` +
+      "Give each wait a deferred with a name of its own, or keep the first result in a variable"
+    return run.halt({ _tag: "Block", cause, isInterruptible: true })
+  }
+  // a replay skips the waits of a finished race, and takes their turns all the same
+  if (turns.hasPassed(key)) return block()
+
+  const waits = cached(receivers, key, () => new Set())
+  const own = { within }
+  waits.add(own)
+  const isOwn = (wait: typeof own) => wait === own || (wait.within !== within && wait.within?.use === within?.use)
+  const result = Effect.onInterrupt(resultOf(scene, key, turn), () => Effect.sync(() => waits.delete(own)))
+  return Effect.tap(result, () => [...waits].every(isOwn) ? Effect.void : block())
 }
 
 export const deferred = (scene: Scene, instance: Instance, given: AnyDeferred): Effect.Effect<AnyExit | undefined> =>
@@ -152,6 +173,8 @@ const lookUp = (scene: Scene, instance: Instance, given: AnyDeferred): Effect.Ef
   }
   const result = isItem(key)
     ? watched(scene, key, () => run.items.has(key) || history.results.has(key), resultOfWork(scene, key, turn))
+    : use === undefined && !isSleep(key) && history.hasPresentRules
+    ? resultOfSignal(scene, key, turn)
     : resultOf(scene, key, turn)
   const stored = Effect.map(result, ({ exit }) => exitOf(exit, "encoded"))
   const checked = nested(scene, Effect.tap(stored, (exit) => decoded(run, key, () => checkExit(given, exit))))

@@ -43,6 +43,9 @@ export type Stop =
   | { readonly _tag: "Crash"; readonly cause: Cause.Cause<unknown> }
   | { readonly _tag: "Again" }
 
+/** A defect of an activity that blocks its execution. A held one would only repeat the activity's effects, and die again. */
+export class BlockingDefect extends Error {}
+
 /** The body still works where it waits. The next run begins at once, and does not leave the memory at that place. */
 export interface Stay {
   readonly _tag: "Stay"
