@@ -114,6 +114,16 @@ export class Postponement {
     return bursts.hasFailedBranch && history.hasPresentRules && this.mayHaveEffect(question) && this.postpones(false)
   }
 
+  /**
+   * True if a branch has failed in a way that a release can correct: with a defect that holds the execution, or before work that
+   * the history has. The starts of the activities beside it then stay open, so that a later run finishes and compensates them.
+   */
+  get isFailureProvisional(): boolean {
+    const { bursts, history, isRunning, setup: { instance: { workflow } }, turns } = this.run
+    if (!isRunning || !bursts.hasFailedBranch || !history.hasPresentRules) return false
+    return turns.isReplaying || (bursts.hasDied && !Context.get(workflow.annotations, CaptureDefects))
+  }
+
   /** Takes the last turn back, and returns whether it could. That happens again only for further work, so it has an end. */
   private postpones(isForFurtherWork: boolean): boolean {
     const { history, setup: { isDry, link }, turns: { taken } } = this.run

@@ -267,7 +267,8 @@ const ask = (
   })
   const onInterrupt = (): Effect.Effect<void> => {
     run.uses.end(use, "cut off")
-    return run.postponement.spares(asked) ? run.awaitEnd : Effect.sync(() => run.cut(key, occurrence))
+    if (run.postponement.spares(asked)) return run.awaitEnd
+    return run.postponement.isFailureProvisional ? Effect.void : Effect.sync(() => run.cut(key, occurrence))
   }
   if (attempt === 1) run.reports.onStep(name)
   const result = Effect.onInterrupt(isClock ? resultOf(scene, key, turn) : obtain, onInterrupt)
