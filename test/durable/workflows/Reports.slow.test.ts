@@ -78,7 +78,7 @@ describe("unchanged code is never blocked (temporalio/sdk-typescript/issues/1744
         Effect.gen(function*() {
           yield* step(name, Effect.flatMap(Random.nextIntBetween(0, 50), Effect.sleep))
           order.push(name)
-          yield* name.endsWith("0") ? wait(name[0]) : timer(name, 2_000 * name[0] + 100)
+          yield* name.endsWith("0") ? wait(name) : timer(name, 2_000 * name[0] + 100)
           // its name depends on the order of all results so far
           order.push(yield* step(`${name} as number ${order.length}`))
         })
@@ -89,7 +89,9 @@ describe("unchanged code is never blocked (temporalio/sdk-typescript/issues/1744
     })
     const a = yield* host("a", layer, { engine: { suspendAfter: 20 } })
     yield* a.run(start())
-    for (const name of ["2", "0", "1", "end"]) yield* a.run(Effect.delay(signal(name), 1_500))
+    for (const names of [["200", "210"], ["000", "010"], ["100", "110"], ["end"]]) {
+      yield* a.run(Effect.delay(together(names, (name) => signal(name)), 1_500))
+    }
     expect(yield* a.run(Effect.timeout(finish(), 5_000))).toBe("end")
     expect(orders.length).toBeGreaterThan(4)
     for (const order of orders) expect(order).toEqual(orders.at(-1).slice(0, order.length))
