@@ -75,7 +75,10 @@ export const makeSite = async (programs: string, database: Server | undefined, l
   const mailOutage = join(folder, "mail-outage")
   const ports = new Map<string, ReadonlyArray<number>>()
   for (const machine of "abcde") {
+    // each machine has a project of its own, and with it a data folder
     fs.mkdirSync(join(folder, machine))
+    fs.writeFileSync(join(folder, machine, "package.json"), `{ "type": "module" }`)
+    fs.writeFileSync(join(folder, machine, "bank.js"), `import "../../bank.js"`)
     ports.set(machine, await freePorts(3))
   }
   const portOf = (machine: string, port: number) => ports.get(machine)![[3000, 7000, 8080].indexOf(port)]
@@ -118,7 +121,7 @@ export const makeSite = async (programs: string, database: Server | undefined, l
     const given = { ...exported, ...assignmentsOf(local(line)) }
     running.set(
       machine,
-      launch(machine, process.execPath, [...flags, join(programs, "bank.js")], {
+      launch(machine, process.execPath, [...flags, "bank.js"], {
         ...given,
         SYNOD_SECRET: (given["SYNOD_PEERS"] ?? given["SYNOD_POSTGRES_URL"]) && "the secret of the bank",
         SYNOD_ADVERTISE: given["SYNOD_POSTGRES_URL"] && local(`bank-${machine}:7000`),

@@ -40,7 +40,7 @@ describe("an equal call of a job takes effect once", () => {
       const a = yield* host("a", [Shop, Bank])
       yield* a.run(call(Shop, "x", "run"))
       yield* Effect.all([Effect.delay(a.stop, 500), a.restart(), Effect.sleep(3_000)])
-      expect(yield* a.run(Effect.all([notes(Shop, "x"), notes(Bank, "x")]))).toEqual([["done"], [...handled]])
+      expect(yield* a.run(Effect.all([notes(Shop, "x"), notes(Bank, "x")]))).toEqual([result, [...handled]])
       if (result.length > 0) expect(yield* jobNotes(keys)).toEqual([])
       else expect(yield* keys("dead_letters")).toHaveLength(1)
     })

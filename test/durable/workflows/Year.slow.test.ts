@@ -145,9 +145,10 @@ it.effect(
       yield* Effect.forEach(range(6), (number) => month(6 + number))
       const whole = yield* census
       expect(ends).toEqual({ completed: 24, compensated: 24 })
+      // each order leaves an actor and an execution, and all but the interrupted one leave a child
       expect(whole).toEqual({
         ...half,
-        "actors %p": half["actors %p"] + 6 * ordersInMonth,
+        "actors %p": half["actors %p"] + 6 * (3 * ordersInMonth - 1),
         "keys ": half["keys "] + 3 * 6 * ordersInMonth
       })
       expect(yield* mentions(yield* ActorStore.ActorStore, "order-")).toEqual([])
