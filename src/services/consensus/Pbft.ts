@@ -13,7 +13,9 @@
  * const publicKeys = { a: publicKey }
  * KeyValue.put("colour", "blue").pipe(
  *   Effect.provide(KeyValue.layer),
- *   Effect.provide(Pbft.layer({ node: "a", nodes: ["a"], authentication: { _tag: "Ed25519", privateKey, publicKeys } })),
+ *   Effect.provide(
+ *     Pbft.layer({ cluster: "shop", node: "a", nodes: ["a"], authentication: { _tag: "Ed25519", privateKey, publicKeys } })
+ *   ),
  *   Effect.provide([Storage.layerFile({ directory: "data" }), Network.layerMemory()])
  * )
  * ```
