@@ -18,7 +18,13 @@ const commit = "5a818f3"
  * The changes that a user of that manual must make. Each replaces `from` by `to` in its code. `changelog` is a part of the
  * line of CHANGELOG.md that asks for this.
  */
-const upgradeSteps = []
+const upgradeSteps = [
+  {
+    changelog: "`Pbft.layer` requires `cluster`",
+    from: /Pbft\.layer\(\{ node/g,
+    to: `Pbft.layer({ cluster: "synod", node`
+  }
+]
 
 /** Returns the text of each file after the upgrade steps. Throws if a step is needless, or not in the changelog. */
 const upgradedFiles = () => {

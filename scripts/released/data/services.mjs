@@ -216,6 +216,8 @@ const billsAgain = async (node) => {
 /** Lets nodes finish the work of the actors in their store. */
 const finish = async (nodes, recorded) => {
   await whenReady(nodes)
+  // a restored store begins paused, and so does a dump that names its server
+  if (recorded.isRestored || recorded.isDumped) await nodes[0].run(nodes[0].DurableActors.resume("store"))
   await repair(nodes[0], { force: true }) // the dead letters are older than the keys of any calls
   await endsOpenTransactions(nodes[0])
   await hasActors(nodes[0], recorded)
@@ -299,7 +301,7 @@ const readInbox = async (test, release, url) => {
 const readPostgres = (release, test) => {
   const { path, recorded } = dataOf(release.commit)
   return withPostgres(path("postgres.sql"), async (url) => {
-    const first = await open(test, release, onPostgres(url, "a"), recorded.postgres)
+    const first = await open(test, release, onPostgres(url, "a"), { ...recorded.postgres, isDumped: true })
     const nodes = [first, start(test, first, onPostgres(url, "b"))]
     await whenReady(nodes)
     await servicesOf(recorded.postgres)([...nodes, nodes[0]])
