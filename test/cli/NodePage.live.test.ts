@@ -68,7 +68,11 @@ it.scopedLive.each([["keys", 20], ["locks", 10]] as const)(
       let shown = ""
       let commands = 0
       for (const { language, text } of blocks) {
-        if (language === "" && text.startsWith("event:")) assert.include(shown, text, "the events of a watch")
+        if (language === "" && text.startsWith("event:")) {
+          // each cluster has its own history
+          const [actual, printed] = [shown, text].map((one) => one.replaceAll(/@\d+\.\d+/g, "@"))
+          assert.include(actual, printed, "the events of a watch")
+        }
         if (language !== "sh" || !text.includes("curl")) continue
         const needsToken = text.includes("authorization")
         // the first example starts the members, which run already

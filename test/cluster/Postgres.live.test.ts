@@ -33,7 +33,7 @@ describe.skipIf(binaries() === undefined)("a node on PostgreSQL", () => {
     await nodeOf("c").runPromise(usePortable(2, "b,c"))
     await b.dispose()
 
-    const other = { ...settings, postgresSchema: "other" }
+    const other = { ...settings, postgresSchema: "other", create: true }
     // plain actors find each other without durable ones
     const [d, e] = ["d", "e"].map((id) => start(on(greeter, { ...other, id })))
     await Promise.all(

@@ -111,7 +111,7 @@ it.scopedLive("a node that does not encrypt is refused, and the log names the re
     const network = yield* Effect.provide(serviceOf(tcp(b, { b: port })), logged(lines))
     Net.connect(at(port)).on("error", () => {}).end(frame(hello({}))).resume()
     yield* soon(() => lines.length > 0)
-    expect(lines.join()).toMatch(/same version of Synod.*SYNOD_INSECURE_PLAIN_MESSAGES/)
+    expect(lines.join()).toMatch(/earlier version of Synod.*same version.*SYNOD_INSECURE_PLAIN_MESSAGES/)
     expect((yield* network.stats).connections).toBe(0)
   }))
 

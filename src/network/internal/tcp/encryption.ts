@@ -79,8 +79,8 @@ export const dialEncrypted = (host: Host, peer: NodeId, to: Address | { readonly
   return socket
 }
 
-const ofOtherKind = "the other side does not encrypt with the secret. Stop all nodes, and start them all with the " +
-  "same version of Synod, and the same settings for certificates and SYNOD_INSECURE_PLAIN_MESSAGES"
+const ofOtherKind = "the other side does not encrypt with the secret, and may run an earlier version of Synod. " +
+  "Stop all nodes, and start them all with the same version, and the same settings for certificates and SYNOD_INSECURE_PLAIN_MESSAGES"
 
 /** Ends a connection after an error, which TLS does not always do itself. Errors of the network are not reported. */
 const fail = ({ ledger }: Host, peer: string, socket: Link, { code = "", syscall }: NodeJS.ErrnoException): void => {
