@@ -146,6 +146,7 @@ describe.skipIf(binaries() === undefined)("the timeline of PostgreSQL", { concur
             id,
             postgresUrl,
             postgresSchema: "sums",
+            create: true,
             listen: "127.0.0.1:0",
             replicas: { timeout: 60_000 }
           }
@@ -206,7 +207,14 @@ describe.skipIf(binaries() === undefined)("the timeline of PostgreSQL", { concur
       return Effect.gen(function*() {
         const hostOf = (id: string, { port }: Server) => {
           const postgresUrl = `postgres://bank@127.0.0.1:${port}/postgres`
-          const settings = { id, postgresUrl, postgresSchema: schema, listen: "127.0.0.1:0", lostAfter: 5_000 }
+          const settings = {
+            id,
+            postgresUrl,
+            postgresSchema: schema,
+            create: true,
+            listen: "127.0.0.1:0",
+            lostAfter: 5_000
+          }
           const options = { partitions: 4, timeout: 60_000 }
           return Layer.build<never, unknown, DurableActors.DurableActors>(
             schema === "alone"

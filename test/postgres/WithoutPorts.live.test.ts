@@ -52,6 +52,7 @@ describe.skipIf(binaries() === undefined)("nodes that talk through PostgreSQL", 
         id,
         postgresUrl: urlOf("synod"),
         postgresSchema,
+        create: true,
         lostAfter: "10 seconds",
         timeout: "1 minute"
       }))

@@ -165,6 +165,7 @@ describe.skipIf(binaries() === undefined)("the exact views", { concurrent: false
       // the hosts have random names, so with few partitions one of them could get none
       const options = {
         postgresUrl,
+        create: true,
         secret: "shared-0123456789abcdef",
         listen: "127.0.0.1:0",
         partitions: 32,
