@@ -85,7 +85,7 @@ describe("a backup", { concurrent: false }, () => {
     const frames = new Decoder().push(archive).toSpliced(-1, 0, { _tag: "Rows", table: "schemas", partition: 0, rows })
     const file = write("inbox", Buffer.concat(frames.map(makeEncoder())))
     const { stdout } = await call(["admin", "restore", file, "--data", join(root, "new"), "--cluster", "second"])
-    expect(stdout).toMatch(/WARNING.*SqlInbox\.once/)
+    expect(stdout).toMatch(/repeats its changes to your tables when you resume/)
   })
 
   it("of an earlier release gives its states", async () => {

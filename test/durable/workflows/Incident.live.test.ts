@@ -46,6 +46,7 @@ const incident = async () => {
     })
   const Office = DurableActor.make("Office", {
     messages: [Post, Letter],
+    order: "relaxed",
     jobs: [Print],
     jobOptions: { Print: { retry: Schedule.recurs(0) } },
     state: Schema.Int,
