@@ -70,7 +70,7 @@ it.scopedLive.each([["keys", 20], ["locks", 10]] as const)(
       for (const { language, text } of blocks) {
         if (language === "" && text.startsWith("event:")) {
           // each cluster has its own history
-          const [actual, printed] = [shown, text].map((one) => one.replaceAll(/@\d+\.\d+/g, "@"))
+          const [actual, printed] = [shown, text].map((one) => one.replaceAll(/@[\d.]+/g, "@"))
           assert.include(actual, printed, "the events of a watch")
         }
         if (language !== "sh" || !text.includes("curl")) continue

@@ -11,7 +11,8 @@ export const countingProxy = async (target: number) => {
     const far = Net.connect({ port: target, host: "127.0.0.1", noDelay: true })
     let rest = Buffer.alloc(0)
     far.on("data", (data: Buffer) => {
-      rest = Buffer.concat([rest, data])
+      // a first answer of one byte declines TLS, and is no message
+      if (far.bytesRead > 1) rest = Buffer.concat([rest, data])
       while (rest.length >= 5 && rest.length > rest.readInt32BE(1)) {
         if (rest[0] === readyForQuery) count++
         rest = rest.subarray(1 + rest.readInt32BE(1))
