@@ -91,7 +91,10 @@ describe.skipIf(!hasNamespaces)(`a container${hasNamespaces ? "" : " (skipped: n
             built,
             ...words
           ],
-          { env: { ...process.env, SYNOD_SECRET: "the secret of the manifest" }, stdio: ["ignore", "ignore", "pipe"] }
+          {
+            env: { ...process.env, SYNOD_CREATE: "true", SYNOD_SECRET: "the secret of the manifest" },
+            stdio: ["ignore", "ignore", "pipe"]
+          }
         )
         yield* Effect.addFinalizer(() => Effect.sync(() => child.kill("SIGKILL")))
         let shown = ""

@@ -36,7 +36,7 @@ it.scopedLive("a watch from a future revision reports the present one, and begin
     const next = Effect.promise(async () => (await reader.read()).value)
     expect(yield* next).toBe(`event: progress\ndata: {"revision":1}\n\n`)
     for (const value of ["2", "3"]) yield* store.put("k", value)
-    expect(yield* next).toContain("event: change\nid: 3\n")
+    expect(yield* next).toContain("event: change\nid: 3@")
     yield* Effect.promise(() => reader.cancel())
   })))
 
