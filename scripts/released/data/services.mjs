@@ -35,7 +35,7 @@ const releases = [
   { name: "0.5.0", commit: "6224560", storesLocks: true },
   { name: "0.6.0", commit: "2c06835", ...since6 },
   { name: "0.7.0", commit: "95b108a", ...since7 },
-  { name: "0.8.0", commit: "5a818f3", ...since7, hasTasks: true }
+  { name: "0.8.0", commit: "5a818f3", ...since7, hasTasks: true, isDumpNoticed: true }
 ]
 const rounds = Object.keys(orders)
 
@@ -216,8 +216,7 @@ const billsAgain = async (node) => {
 /** Lets nodes finish the work of the actors in their store. */
 const finish = async (nodes, recorded) => {
   await whenReady(nodes)
-  // a restored store begins paused, and so does a dump that names its server
-  if (recorded.isRestored || recorded.isDumped) await nodes[0].run(nodes[0].DurableActors.resume("store"))
+  if (recorded.isRestored) await nodes[0].run(nodes[0].DurableActors.resume("store")) // it begins paused
   await repair(nodes[0], { force: true }) // the dead letters are older than the keys of any calls
   await endsOpenTransactions(nodes[0])
   await hasActors(nodes[0], recorded)
@@ -301,7 +300,8 @@ const readInbox = async (test, release, url) => {
 const readPostgres = (release, test) => {
   const { path, recorded } = dataOf(release.commit)
   return withPostgres(path("postgres.sql"), async (url) => {
-    const first = await open(test, release, onPostgres(url, "a"), { ...recorded.postgres, isDumped: true })
+    const isRestored = release.isDumpNoticed
+    const first = await open(test, release, onPostgres(url, "a"), { ...recorded.postgres, isRestored })
     const nodes = [first, start(test, first, onPostgres(url, "b"))]
     await whenReady(nodes)
     await servicesOf(recorded.postgres)([...nodes, nodes[0]])
