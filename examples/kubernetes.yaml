@@ -3,10 +3,7 @@
 #   kubectl create secret generic synod --from-literal=secret="$(openssl rand -hex 32)" --from-file=tokens.json
 #   kubectl create secret tls synod-tls --cert=member.pem --key=member.key   # for the names that the clients use
 # A member that moves gets another address. Its name stays, and the others resolve it again at each connection.
-# The pods refuse empty volumes. For the first start, or to replace a lost volume, allow a new store for a while:
-#   kubectl patch configmap synod -p '{"data":{"SYNOD_CREATE":"true"}}'
-#   kubectl wait --for=jsonpath='{.status.readyReplicas}'=3 statefulset/synod --timeout=10m
-#   kubectl patch configmap synod -p '{"data":{"SYNOD_CREATE":"false"}}'
+# The pods refuse empty volumes. For the first start, or to replace a lost volume, set SYNOD_CREATE to today's date.
 apiVersion: v1
 kind: ConfigMap
 metadata: { name: synod }

@@ -1,8 +1,5 @@
 # Hosts on PostgreSQL. They keep no data, and find each other through the database. Apply common.yaml too.
-# The pods refuse a database without a store. For the first start only, allow a new one, and then forbid it again:
-#   kubectl set env deployment/bank SYNOD_CREATE=true
-#   kubectl rollout status deployment/bank
-#   kubectl set env deployment/bank SYNOD_CREATE=false
+# The pods refuse a database without a store. For the first start, set SYNOD_CREATE to today's date.
 apiVersion: apps/v1
 kind: Deployment
 metadata: { name: bank }

@@ -1,10 +1,6 @@
 # Three nodes on Raft, each with a replica of the store on its volume. Apply common.yaml too.
 # A change of the ConfigMap restarts no pod. Each reads it at its next start.
-# The pods refuse empty volumes. For the first start only, allow a new store, and then forbid it again:
-#   kubectl patch configmap bank -p '{"data":{"SYNOD_CREATE":"true"}}'
-#   kubectl delete pod -l app=bank
-#   kubectl wait --for=jsonpath='{.status.readyReplicas}'=3 statefulset/bank --timeout=10m
-#   kubectl patch configmap bank -p '{"data":{"SYNOD_CREATE":"false","SYNOD_JOIN":"true"}}'
+# The pods refuse empty volumes. For the first start, set SYNOD_CREATE to today's date.
 apiVersion: v1
 kind: ConfigMap
 metadata: { name: bank }

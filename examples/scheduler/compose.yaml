@@ -2,7 +2,7 @@
 x-settings: &settings
   SYNOD_PEERS: a=a:7000,b=b:7000,c=c:7000
   SYNOD_SECRET: ${CLUSTER_SECRET:?set it in .env}
-  SYNOD_CREATE: ${SYNOD_CREATE:-false} # true only for the first start
+  SYNOD_CREATE: ${SYNOD_CREATE:-false} # the date of the first start
   SYNOD_HANDOVER_TIMEOUT: 45s # this fits stop_grace_period
   SYNOD_HTTP: 0.0.0.0:8080
   SYNOD_TOKENS: '[{"name":"operator","token":"${ADMIN_TOKEN:?set it in .env}","grants":[{"role":"admin"}]}]'

@@ -21,7 +21,7 @@ const options = {
     "http",
     "host:port of the HTTP API, which is described at /docs and /openapi.json; for tokens and TLS see --config"
   ),
-  data: text("data", "folder for the data of this member; in production, a new one needs SYNOD_CREATE=true"),
+  data: text("data", "folder for the data of this member; in production, a new one needs SYNOD_CREATE"),
   join: Options.boolean("join").pipe(
     Options.withDescription(
       "join a running cluster, whose members are in --peers; with multi-paxos, also run synod admin add; the member votes when it has caught up; no effect after the first start"

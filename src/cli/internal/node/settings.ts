@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import { problemsOfEnvFiles } from "../../../cluster/input/envFiles.js"
 import { isBlank } from "../../../cluster/input/peers.js"
 import { readSetting } from "../../../cluster/input/settings.js"
-import { banOf, refusalOfNewStore } from "../../../cluster/internal/settings/ban.js"
+import { banOf, createForms, isCreateSetting, refusalOfNewStore } from "../../../cluster/internal/settings/ban.js"
 import { problemsOfNewPbft } from "../../../cluster/internal/settings/newCluster.js"
 import { variableOf, type Variables } from "../../../cluster/internal/settings/settings.js"
 import { StoreChoice } from "../../../cluster/internal/settings/StoreChoice.js"
@@ -33,8 +33,8 @@ export const configure = (
     ])
     const { create, insecurePlainHttp: plain, ...texts } = reading.texts
     yield* refuse([...reading.problems, ...problemsOfEnvFiles(ofEnvironment.map(variableOf))])
-    if (create !== undefined && create !== "true" && create !== "false") {
-      yield* refuse([`SYNOD_CREATE takes true or false, got ${JSON.stringify(create)}`])
+    if (create !== undefined && !isCreateSetting(create)) {
+      yield* refuse([`SYNOD_CREATE takes ${createForms}, got ${JSON.stringify(create)}`])
     }
     const kind = store && readSetting("word", store)
     const insecurePlainHttp = hasPlainFlag === true || plain === "true"
@@ -57,7 +57,7 @@ export const configure = (
     // an empty variable in a script with the line ends of Windows leaves a carriage return
     if (isBlank(data) && !hasStore(data)) choice.problems.push(`${reading.origins.data} is empty: give it a value`)
     const addresses = [meant.http, ...Object.values(meant.peers)]
-    const ban = banOf({ create: create === undefined ? undefined : create === "true", addresses, folder: data })
+    const ban = banOf({ create, addresses, folder: data })
     if (ban !== undefined && choice.problems.length === 0 && !meant.join && !(yield* dataFolder(data).hasJournal)) {
       const lack = hasStore(data) ? "has data of other services, but no store of keys and values" : "has no store"
       const canJoin = meant.algorithm !== "pbft" && Object.keys(meant.peers).length > 1

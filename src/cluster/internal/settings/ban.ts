@@ -2,11 +2,13 @@
  * Decides whether a node may create a store. A missing volume or a wrong name looks just like a first start, so a node
  * does that unasked only while everything points to a developer's machine.
  */
+import * as Clock from "effect/Clock"
 import * as Redacted from "effect/Redacted"
 import { tmpdir } from "node:os"
 import { isAbsolute, relative, resolve, sep } from "node:path"
 import process from "node:process"
 import { shown } from "../../../core/internal/settingText.js"
+import * as Clocks from "../../../edition/Clocks.js"
 import type { Address } from "../../../network/Network.js"
 import { hasJournals } from "../../../storage/internal/owners.js"
 import { isLoopback } from "../../input/address.js"
@@ -21,8 +23,8 @@ export interface Ban {
 }
 
 export interface Situation {
-  /** The setting `create`, and its name. */
-  readonly create: boolean | undefined
+  /** The text of the setting `create`, and its name. */
+  readonly create: string | undefined
   readonly setting?: string | undefined
   /** Those of the members and of the listener for operators. */
   readonly addresses: ReadonlyArray<Address>
@@ -30,20 +32,42 @@ export interface Situation {
   readonly databaseUrl?: Redacted.Redacted<string> | undefined
 }
 
+/** The forms of the setting `create`. A date allows a new store only on that day, so it does no harm if it stays set. */
+export const createForms = "today's date as YYYY-MM-DD, true or false"
+
+export const isCreateSetting = (text: string): boolean => text === "true" || text === "false" || !isNaN(dayOf(text))
+
+/** A date counts while it is today in some time zone. */
+export const allowsCreation = (text: string): boolean => {
+  const hours = (now() - dayOf(text)) / 3_600_000
+  return text === "true" || (hours >= -14 && hours < 36)
+}
+
+/** YAML adds a time to a date that has no quotes. */
+const dayOf = (text: string): number => Date.parse(/^\d{4}-\d\d-\d\d(?=$|[t ])/i.exec(text)?.[0] ?? "")
+
+const now = (): number => Clocks.timeOfDay(Clock.make())
+
+const setToday = (): string => `set SYNOD_CREATE to today's date, ${new Date(now()).toISOString().slice(0, 10)}`
+
 export const banOf = ({ create, setting = "SYNOD_CREATE", ...place }: Situation): Ban | undefined => {
+  if (create === "false" && setting !== "SYNOD_CREATE") {
+    return { reason: `${setting} is false`, remedy: `set ${setting} to true once` }
+  }
+  if (create === "false") return { reason: `${setting} is false`, remedy: setToday() }
   if (create !== undefined) {
-    return create
+    return allowsCreation(create)
       ? undefined
-      : { reason: `${setting} is false`, remedy: `set ${setting} to true once` }
+      : unasked(`${setting} is ${create}, and not today`)
   }
   const sign = signOfProduction() ?? signOfDeployment(place)
   return sign === undefined ? undefined : unasked(sign)
 }
 
-/** The ban of a node without the setting `create`. */
+/** The ban of a node that nobody has asked for a new store. */
 export const unasked = (sign: string): Ban => ({
   reason: `the node creates none by itself, because ${sign}`,
-  remedy: "set SYNOD_CREATE to true once"
+  remedy: setToday()
 })
 
 /** The refusal of a place without a store. `otherwise` is a further remedy. */
@@ -58,7 +82,7 @@ export const banOfDefaultFolder = (): Ban | undefined => {
   if (sign === undefined) return undefined
   return {
     reason: `SYNOD_DATA must name the folder, because ${sign}`,
-    remedy: "set SYNOD_DATA to a folder that outlasts a deploy, and SYNOD_CREATE to true once"
+    remedy: `set SYNOD_DATA to a folder that outlasts a deploy, and ${setToday()}`
   }
 }
 

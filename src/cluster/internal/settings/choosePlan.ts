@@ -104,11 +104,12 @@ const realPlan = <E>(
     }
     const { store } = meant
     if (isCaller && store._tag !== "Postgres") return meant
+    const create = options.create?.toString() ?? reading.texts.create
     const setting = options.create === undefined ? reading.origins.create : "the option create"
-    if (hasOwnStorage && meant.create === false) {
+    if (hasOwnStorage && create === "false") {
       return yield* refusal([`${setting} has no effect on the option storage`])
     }
-    const guarded = { ...meant, ban: banOf(situationOf(meant, setting)) }
+    const guarded = { ...meant, ban: banOf({ ...placeOf(meant), create, setting }) }
     const plan = hasOwnStorage
       ? meant
       : store._tag === "Postgres"
@@ -122,17 +123,15 @@ const realPlan = <E>(
     yield* refuse(choice.problems)
     if (isCaller && plan.store._tag === "Postgres" && !plan.foundActors) return yield* refusal([noStoreIn(plan.store)])
     for (const warning of reading.warnings) yield* Effect.logWarning(`synod: ${warning}`)
-    if (setting === variableOf("create") && plan.create === true && plan.foundActors === true) {
+    if (setting === variableOf("create") && create === "true" && plan.foundActors === true) {
       yield* Effect.logWarning(
-        "synod: the store exists, so remove SYNOD_CREATE. With it, a lost store would begin empty"
+        "synod: the store exists, so remove SYNOD_CREATE=true. With it, a lost store would begin empty"
       )
     }
     return { ...plan, ...plan.id === place.freshName && { hasFreshName: true } }
   })
 
-const situationOf = ({ create, http, store, tcp }: Plan, setting: string | undefined): Situation => ({
-  create,
-  setting,
+const placeOf = ({ http, store, tcp }: Plan): Omit<Situation, "create"> => ({
   addresses: [...Object.values(tcp?.peers ?? {}), ...http === undefined ? [] : [http.address]],
   ...store._tag === "Postgres" ? { databaseUrl: store.url } : { folder: store.data }
 })

@@ -9,7 +9,7 @@ import type { Address } from "../../../network/Network.js"
 import type { Authentication } from "../../../services/consensus/Pbft.js"
 import { formatAddress, isLoopback, parseAddress } from "../../input/address.js"
 import { isBlank, parsePeers, type Peers, type PemFiles, pemFilesOf } from "../../input/peers.js"
-import type { Ban } from "./ban.js"
+import { allowsCreation, type Ban, createForms, isCreateSetting } from "./ban.js"
 import { defaultFolder } from "./project.js"
 import {
   defaults,
@@ -181,7 +181,7 @@ export const planOf = (
   return role === undefined || problems.length > 0 ? new InvalidSettings({ problems }) : {
     ...role,
     cluster: texts.cluster ?? defaults.cluster,
-    create: texts.create === undefined ? undefined : texts.create === "true",
+    create: texts.create === "false" ? false : allowsCreation(texts.create ?? "") || undefined,
     partitions: texts.partitions === undefined ? undefined : Number(texts.partitions),
     algorithm: texts.algorithm as Plan["algorithm"], // `checkEach` has checked it
     keys,
@@ -216,7 +216,7 @@ const checkEach = (given: Given): void => {
   given.expect("id", "1 to 255 printable characters", isNodeId)
   given.expect("cluster", "1 to 255 characters", (text) => text.length <= 255)
   for (const name of switches) given.expect(name, "true or false", (text) => text === "true")
-  given.expect("create", "true or false", (text) => text === "true" || text === "false")
+  given.expect("create", createForms, isCreateSetting)
   given.expect("algorithm", "raft, multi-paxos or pbft", (text) => Object.hasOwn(algorithms, text))
   given.expect("partitions", `an integer from 1 to ${maxPartitions}`, (text) => {
     const count = Number(text)

@@ -72,7 +72,7 @@ describe("a new store", () => {
   ])("needs a request if %s", async (sign, variables) => {
     const { result } = await planWith(variables)
     expect(result).toMatchObject({ ban: { reason: expect.stringContaining(sign) } })
-    expect((await countWith(variables)).result).toMatch(/has no store, .* set SYNOD_CREATE to true once/)
+    expect((await countWith(variables)).result).toMatch(/has no store, .* set SYNOD_CREATE to today's date, \d{4}-/)
     expect(readdirSync(".")).toEqual([])
     expect((await planWith({ ...variables, SYNOD_CREATE: "true" })).result).toMatchObject({ ban: undefined })
   })
@@ -87,6 +87,19 @@ describe("a new store", () => {
     expect((await countWith(production)).result).toContain(`${resolve("volume")} has no store`)
   })
 
+  it("is made on the day that SYNOD_CREATE names, so a forgotten setting replaces no lost volume", async () => {
+    const on = (days: number, time = "") => ({
+      NODE_ENV: "production",
+      SYNOD_DATA: "volume",
+      SYNOD_CREATE: new Date(Date.now() + days * 86_400_000).toISOString().slice(0, 10) + time
+    })
+    expect(await countWith(on(0, "T00:00:00Z"))).toEqual({ result: 1, warnings: [] })
+    expect(await countWith(on(-2))).toEqual({ result: 2, warnings: [] })
+    rmSync("volume", { recursive: true })
+    for (const days of [-2, 2]) expect((await countWith(on(days))).result).toMatch(/has no store, .* and not today/)
+    expect((await countWith(on(0))).result).toBe(1)
+  })
+
   it("of a ClusterNode needs a request only if a service keeps data", async () => {
     const variables = { NODE_ENV: "production", SYNOD_DATA: "volume" }
     const member = { id: "a", peers: await addresses("a", "b") }
@@ -94,7 +107,7 @@ describe("a new store", () => {
       (await withVariables(variables, Effect.provide(Effect.succeed("started"), layer))).result
     for (const options of [{}, member, member]) {
       expect(await start(ClusterNode.layer(options))).toBe("started")
-      expect(await start(Layer.provide(KeyValue.layer, ClusterNode.layer(options)))).toContain("SYNOD_CREATE to true")
+      expect(await start(Layer.provide(KeyValue.layer, ClusterNode.layer(options)))).toContain("SYNOD_CREATE to today")
     }
   })
 

@@ -94,7 +94,7 @@ describe("a setting", () => {
     [{ SYNOD_DATA: "\"\"" }, "which is empty"],
     [{ SYNOD_DATA: "~ann/data" }, "the home folder of another user"],
     [{ SYNOD_DATA: "%APPDATA%\\bank" }, "nothing has expanded"],
-    [{ SYNOD_CREATE: "no" }, "SYNOD_CREATE takes true or false"],
+    [{ SYNOD_CREATE: "no" }, "SYNOD_CREATE takes today's date as YYYY-MM-DD, true or false"],
     [{ SYNOD_ID: "a", SYNOD_PEERS: "a=127.0.0.1:1, # first b=127.0.0.1:2" }, "has an entry within a comment"],
     [{ "\ufeff# SYNOD_SECRET hunter\nSYNOD_DAT": "x" }, "there is no setting SYNOD_DAT;"],
     [{ "\ufeffSYNOD_DAT": "x" }, `there is no setting "\\ufeffSYNOD_DAT"`],
