@@ -59,7 +59,7 @@ for (const name of ["currentTimeMillis", "currentTimeNanos", "monotonicTimeNanos
 
 const skip = (millis) => {
   behind -= millis
-  for (const sleeper of sleepers) {
+  for (const sleeper of [...sleepers]) {
     sleeper.left -= millis
     if (sleeper.left <= 0 && sleepers.delete(sleeper)) sleeper.wake()
   }
@@ -101,9 +101,13 @@ const makeOldKeys = async (count) => {
   throw new Error("the answers have not expired")
 }
 
+// a start takes some heartbeats, and those of the node that makes old keys are minutes apart
+const starting = setInterval(() => behind > 0 && skip(20_000), 10)
 await node.runPromise(Effect.eventually(add(0, {})))
+clearInterval(starting)
 process.on("message", async (message) => {
   process.send(await (message.oldKeys === undefined ? rateOf(message) : makeOldKeys(message.oldKeys)))
 })
-process.on("disconnect", () => node.dispose())
+// with those heartbeats, a clean stop would take minutes
+process.on("disconnect", () => options.lostAfter === undefined ? node.dispose() : process.exit(0))
 process.send("ready")
