@@ -266,6 +266,18 @@ for (const killers of [["bad"], ["bad", "worse"]]) {
   })
 }
 
+story("a killer is given up also if defects hold its execution, which says why", function*({ host, log }) {
+  const kills = yield* Queue.unbounded()
+  const kill = Effect.zipRight(Effect.delay(Queue.offer(kills, "kill"), 500), Effect.never)
+  const a = yield* host("a", [printing, worker(log, () => kill)], queues())
+  yield* Effect.fork(Effect.forever(Effect.zipRight(Queue.take(kills), a.restart())))
+  yield* Effect.exit(a.run(start("bad")))
+  yield* Effect.sleep(600_000)
+  expect(log).toHaveLength(6)
+  const { items } = yield* a.run(ActorWorkflows.list({}))
+  expect(items).toMatchObject([{ status: "running", cause: expect.stringContaining("probably kills its process") }])
+})
+
 story("a suspect that outlasts its trial lets the next one begin", function*({ host, log }) {
   const a = yield* host("a", [printing, worker(log, () => Effect.never, 3)], queues({ lease: 6_000 }))
   yield* a.run(together(["x", "y", "z"], (id) => start(id)))

@@ -32,7 +32,7 @@ const hasEnded = ({ status }: Item): boolean => status === "done" || status === 
 const answerToRepetition = (first: string | undefined, digest: string | undefined): true | string =>
   first === undefined || digest === undefined || first === digest ? true : first
 
-/** The item of an execution that holds on defects is never given up, and waits at most this long for its next attempt. */
+/** The item of an execution that holds on defects is not given up for one, and waits at most this long for its next attempt. */
 const maxHeldMillis = 60_000
 
 /** A queue checks at most this often whether the dead letter of an item has been discarded. */
@@ -268,10 +268,11 @@ export class Step {
   /** Another item may have killed the worker, so `maxAttempts` ends an item here only if it forbids any repetition. */
   private lose(key: string, item: Item): Effect.Effect<void> {
     const { attempts, losses = 0, maxAttempts, waiter } = item
-    if (losses >= maxLosses || maxAttempts <= 1) {
-      const cause = losses >= maxLosses
-        ? `its worker was lost ${losses} times in a row, so it probably kills its process`
-        : "its worker was lost"
+    if (losses >= maxLosses) {
+      return this.giveUp(key, item, `its worker was lost ${losses} times in a row, so it probably kills its process`)
+    }
+    if (maxAttempts <= 1) {
+      const cause = "its worker was lost"
       return waiter?.isHeld === true ? this.hold(key, item, cause, maxHeldMillis) : this.giveUp(key, item, cause)
     }
 
