@@ -272,35 +272,54 @@ describe("a slow finalizer", () => {
   })
 })
 
-story(
-  "through kills, cuts and handovers each job ends, and its calls and its result take effect once",
-  function*(stage) {
-    const attempts = new Map()
-    const Shop = puppet("Shop", {
-      run: (self, name) => self.run(work(`job ${name}`)),
-      job: ({ id }, name) =>
-        Effect.gen(function*() {
-          const attempt = attempts.set(name, (attempts.get(name) ?? 0) + 1).get(name)
-          for (const step of Number(name) % 2 === 0 ? [1, 2] : [2, 1]) {
-            yield* Effect.delay(post(Shop, id, `note ${name} step ${step}`), 700 * (1 + Number(name) % 3))
-          }
-          return attempt === 1 && Number(name) % 4 === 0 ? yield* Effect.fail("broken") : `${name} done`
-        })
-    })
-    const nodes = yield* Effect.forEach(["a", "b", "c"], (name) => stage.host(name, [Shop], { handoverTimeout: 3_000 }))
-    const client = yield* stage.caller("client", [Shop])
-    const names = range(24).map(String)
-    const start = (name) => Effect.eventually(call(Shop, `${Number(name) % 8}`, `run ${name}`, { key: name }))
-    yield* Effect.all([
-      client.run(together(names, (name) => Effect.delay(start(name), 700 * Number(name)))),
-      stage.cluster.nemesis({ duration: 18_000, interval: 1_500, nodes, faults: ["stop", "kill", "partition"] })
-    ], { concurrency: 2 })
-    const expected = names.flatMap((name) => [`${name} done`, `${name} step 1`, `${name} step 2`]).sort()
-    const found = client.run(Effect.map(together(range(8), (id) => notes(Shop, `${id}`)), (all) => all.flat().sort()))
-    const isOver = Effect.map(Effect.all([stage.keys("jobs"), stage.keys("outbox")]), (all) => all.flat().length === 0)
-    for (let seconds = 0; seconds < 60 && !(yield* isOver); seconds++) yield* Effect.sleep(1_000)
-    expect([yield* found, yield* stage.keys("jobs")]).toEqual([expected, []])
-    expect((yield* stage.keys("counters")).filter((key) => /^~(job|failures)\//.test(key))).toEqual([])
-  },
-  { seeds: scaled(2) }
-)
+for (const swaps of [false, true]) {
+  story(
+    `through kills, cuts and handovers each job ends, and its calls take effect once${
+      swaps ? ", also if it swaps them" : ""
+    }`,
+    function*(stage) {
+      const attempts = new Map()
+      const Shop = puppet("Shop", {
+        run: (self, name) => self.run(work(`job ${name}`)),
+        job: ({ id }, name) =>
+          Effect.gen(function*() {
+            const attempt = attempts.set(name, (attempts.get(name) ?? 0) + 1).get(name)
+            for (const step of (swaps ? attempt : Number(name)) % 2 === 0 ? [1, 2] : [2, 1]) {
+              yield* Effect.delay(post(Shop, id, `note ${name} step ${step}`), 700 * (1 + Number(name) % 3))
+            }
+            return attempt === 1 && Number(name) % 4 === 0 ? yield* Effect.fail("broken") : `${name} done`
+          })
+      })
+      const nodes = yield* Effect.forEach(
+        ["a", "b", "c"],
+        (name) => stage.host(name, [Shop], { handoverTimeout: 3_000 })
+      )
+      const client = yield* stage.caller("client", [Shop])
+      const names = range(24).map(String)
+      const start = (name) => Effect.eventually(call(Shop, `${Number(name) % 8}`, `run ${name}`, { key: name }))
+      yield* Effect.all([
+        client.run(together(names, (name) => Effect.delay(start(name), 700 * Number(name)))),
+        stage.cluster.nemesis({ duration: 18_000, interval: 1_500, nodes, faults: ["stop", "kill", "partition"] })
+      ], { concurrency: 2 })
+      const expected = names.flatMap((name) => [`${name} done`, `${name} step 1`, `${name} step 2`]).sort()
+      const found = client.run(Effect.map(together(range(8), (id) => notes(Shop, `${id}`)), (all) => all.flat().sort()))
+      const isOver = Effect.map(
+        Effect.all([stage.keys("jobs"), stage.keys("outbox")]),
+        (all) => all.flat().length === 0
+      )
+      for (let seconds = 0; seconds < 60 && !(yield* isOver); seconds++) yield* Effect.sleep(1_000)
+      const handled = yield* found
+
+      // an attempt that begins with the call that the interrupted one has not made is refused, and its job is given up
+      const givenUp = swaps ? names.filter((name) => !handled.includes(`${name} done`)) : []
+      const ofOthers = (all) => all.filter((note) => !givenUp.includes(note.split(" ")[0]))
+      expect([ofOthers(handled), yield* stage.keys("jobs")]).toEqual([ofOthers(expected), []])
+      expect(handled).toEqual([...new Set(handled)])
+      const letters = yield* client.run(deadLetters)
+      expect(letters.map(({ cause }) => cause)).toEqual(givenUp.map(() => expect.stringContaining("has not repeated")))
+      const jobNotes = (yield* stage.keys("counters")).filter((key) => /^~(job|failures)\//.test(key))
+      expect(jobNotes).toHaveLength(givenUp.length)
+    },
+    { seeds: scaled(2) }
+  )
+}

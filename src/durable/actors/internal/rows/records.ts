@@ -1,16 +1,12 @@
 /**
- * The encodings of rows and of the messages between nodes. Each begins with the number of its layout, and a reader
- * refuses one that it does not know. A value has the lowest layout that can hold it.
+ * The encodings of rows. Each begins with the number of its layout, and a reader refuses one that it does not know. A
+ * value has the lowest layout that can hold it.
  */
 import * as Schema from "effect/Schema"
-import { Buffer } from "node:buffer"
-import type * as Codec from "../../../../network/Codec.js"
-import type { Call, PeerMessage, Stored } from "../../../../protocols/durable-actors/Types.js"
+import type { Stored } from "../../../../protocols/durable-actors/Types.js"
+import { CallFormat } from "./callRecords.js"
 import {
   actor,
-  type CallProgress,
-  Key,
-  key,
   type Layout,
   layoutOf,
   layoutsOf,
@@ -21,235 +17,18 @@ import {
   type WithJson,
   withJson
 } from "./layouts.js"
-import { CoordinatorBody, Transacted, TransactionBody } from "./transactions.js"
 
-export type { CallProgress, Key, Layout, Trace, Value }
+export * from "./callRecords.js"
+export * from "./keyRecords.js"
+export type { CallProgress, Key, Layout, Trace, Value } from "./layouts.js"
 
-const { Array: List, Boolean: Flag, Number: Num, String: Text, Struct, TaggedStruct, UndefinedOr, Union } = Schema
-const { optional } = Schema
+const { Array: List, Boolean: Flag, Number: Num, optional, String: Text, Struct, TaggedStruct, UndefinedOr, Union } =
+  Schema
 const Bytes = Schema.Uint8ArrayFromSelf
 
 /** Whether a value has one of these fields. */
 const hasAny = (...names: ReadonlyArray<string>) => (value: object): boolean =>
   names.some((name) => Reflect.get(value, name) !== undefined)
-
-/** The keys of the calls that a send causes are derived from its `origin`, also after a retry. See `origins.ts`. */
-const message = { ...actor, origin: UndefinedOr(Text), message: Value, isAsk: Flag }
-
-const Body = Union(
-  TaggedStruct("Message", { ...message, key: UndefinedOr(Struct(key)), trace: UndefinedOr(Trace) }),
-  /** Asks for the events after a number, and waits for one. Without a number it asks for the number of the last. */
-  TaggedStruct("Poll", { ...actor, after: UndefinedOr(Num) }),
-  /** Removes a dead letter, and sends it again if `isResent`. */
-  TaggedStruct("Remove", { key: Text, isResent: Flag })
-)
-
-/** Names the state of a watched actor. A new `generation` says that its events may not explain how it has changed. */
-const Revision = Struct({ generation: Text, changes: Num })
-export type Revision = typeof Revision.Type
-
-/** The name of a type, and its format and its version when a job has called. */
-const CallFormat = Schema.Tuple(Text, Text, Num)
-
-const AttemptReport = Union(
-  TaggedStruct("Running", {}),
-  /** It is answered when the call may leave. A call with a key by content has the formats of the called type and of its own. */
-  TaggedStruct("Calls", {
-    callee: Struct({ key: Text, partition: Num }),
-    formats: List(CallFormat),
-    hasOwnKeys: Flag
-  }),
-  TaggedStruct("Succeeded", { sends: List(Struct({ partition: Num, from: Text, to: Text, body: Bytes })) }),
-  /** Without a delay the job is given up. */
-  TaggedStruct("Failed", { text: Text, json: UndefinedOr(Text), delay: UndefinedOr(Num) }),
-  TaggedStruct("Interrupted", {}),
-  /** The elements of a Stream that follow the first `after`. It gets `Done` after their commit, or `Crashed`. */
-  TaggedStruct("Elements", { attempt: Text, after: Num, elements: List(Value) })
-)
-
-/** What a client shows at an actor. Of two entries with the same user and connection, the higher `version` is the newer. */
-const PresenceEntry = Struct({ user: Text, connection: Text, version: Num, json: Text })
-export type PresenceEntry = typeof PresenceEntry.Type
-
-const LaterBody = Union(
-  /** The step of a view changes nothing, and answers with `View`. */
-  TaggedStruct("Message", {
-    ...message,
-    key: UndefinedOr(Key),
-    trace: UndefinedOr(Trace),
-    caller: optional(Text),
-    isView: optional(Flag),
-    /** The caller is inside a SQL transaction, so the step must change nothing. */
-    isReadOnly: optional(Flag)
-  }),
-  /** Like `Poll`. It waits only while the actor has this revision, and gets `Changes`. */
-  TaggedStruct("Watch", { ...actor, after: UndefinedOr(Num), revision: UndefinedOr(Revision) }),
-  /** Deletes these rows of `keys`, which belong to the calls of steps that cannot run again. */
-  TaggedStruct("Forget", { rows: List(Text) }),
-  /** Deletes a waiting message or a kept state. The `key` of a send is its session and its number. */
-  TaggedStruct("Discard", { ...actor, kind: Schema.Literal("send", "job", "reminder", "state"), key: Text }),
-  /** A call of the operator `by`. `target` names a step, a revision or a job. */
-  TaggedStruct("Operate", {
-    ...actor,
-    action: Schema.Literal(
-      "report",
-      "describe",
-      "interrupt",
-      "pause",
-      "resume",
-      "resumeAll",
-      "retry",
-      "set",
-      "purge",
-      "deliver"
-    ),
-    by: Text,
-    target: Text,
-    state: UndefinedOr(Value)
-  }),
-  /** A former owner reports on the attempt that it still runs. `key` is that of the job's row, and `lease` that owner's epoch. */
-  TaggedStruct("Attempt", { key: Text, lease: Num, report: AttemptReport }),
-  /** Waits for the call that has this row of `keys`, if one runs. It gets `Done` if the row exists, and otherwise `Absent`. */
-  TaggedStruct("FindKey", { row: Text }),
-  /** A gateway's entries at an actor. It waits while it has `known` the serials of all other groups. Without those it gets `Done`. */
-  TaggedStruct("Presence", {
-    ...actor,
-    group: Text,
-    serial: Num,
-    entries: List(PresenceEntry),
-    known: UndefinedOr(List(Schema.Tuple(Text, Num)))
-  }),
-  /** Asks all gateways to check the access to the actor with this digest again. It gets `Done`. */
-  TaggedStruct("Recheck", { actor: Text }),
-  /** Waits while the owner has this `ring`, and no recheck `after` this serial. It gets `Rechecks`. */
-  TaggedStruct("AwaitRechecks", { gateway: Text, ring: UndefinedOr(Text), after: Num }),
-  /**
-   * Admits a user to the events after `last` at the latest, for `millis`, and gets `Events`. Without `last` it ends the
-   * admission, and without a `user` all those to the actor.
-   */
-  TaggedStruct("Admission", { actor: Text, user: UndefinedOr(Text), last: UndefinedOr(Num), millis: Num })
-)
-export type Body =
-  | Exclude<typeof Body.Type, { readonly _tag: "Message" }>
-  | typeof LaterBody.Type
-  | typeof TransactionBody.Type
-  | typeof CoordinatorBody.Type
-export type BodyOf<Tag> = Extract<Body, { readonly _tag: Tag }>
-const isLaterCall = ({ caller, isReadOnly, isView, key }: BodyOf<"Message">): boolean =>
-  (caller ?? isReadOnly ?? isView ?? key?.stable ?? key?.minLifetime ?? key?.isGenerated) !== undefined
-const layoutOfBody = (one: Body): number => {
-  switch (one._tag) {
-    case "Message":
-      return isLaterCall(one) ? 2 : 1
-    case "Poll":
-    case "Remove":
-      return 1
-    case "Begin":
-    case "Prepare":
-    case "Settle":
-    case "Finish":
-      return 3
-    case "Lock":
-    case "Decide":
-    case "Unlock":
-    case "AwaitEpoch":
-      return 4
-    default:
-      return 2
-  }
-}
-export const body = layoutsOf<Body>(
-  // each codec gets only the values that `layoutOfBody` assigns to it
-  {
-    1: lazy(Body) as never,
-    2: lazy(LaterBody) as never,
-    3: lazy(TransactionBody) as never,
-    4: lazy(CoordinatorBody) as never
-  },
-  layoutOfBody
-)
-
-const refusals = ["Unreachable", "Overloaded", "OutboxFull", "Full", "TooLarge", "KeyReused", "Unsupported"] as const
-
-const Outcome = Union(
-  TaggedStruct("Done", {}),
-  TaggedStruct("Success", { value: Value }),
-  TaggedStruct("Failure", { value: Value }),
-  TaggedStruct("Refused", { reason: Schema.Literal(...refusals), detail: Text }),
-  TaggedStruct("Crashed", { detail: Text }),
-  TaggedStruct("Events", { after: Num, values: List(Value) }),
-  TaggedStruct("Lost", { first: Num, last: Num }),
-  TaggedStruct("Absent", {})
-)
-const LaterOutcome = Union(
-  /** After `Unknown` the caller waits for the next owner, which may run another release. */
-  TaggedStruct("Refused", { reason: Schema.Literal("Deadlock", "Unknown", "Paused"), detail: Text }),
-  TaggedStruct("Report", { json: Text }),
-  TaggedStruct("Conflict", { detail: Text }),
-  TaggedStruct("Changes", { after: Num, values: List(Value), revision: Revision }),
-  /** The answer of a view, and the number of the last event before it. */
-  TaggedStruct("View", { value: Value, number: Num }),
-  /**
-   * The other groups of an actor, with the entries of those that have changed, and the keys of the caller's entries that have no
-   * place. Unless the owner `isSettled`, further groups may not have reached it yet.
-   */
-  TaggedStruct("Groups", {
-    groups: List(Struct({ name: Text, serial: Num, entries: UndefinedOr(List(PresenceEntry)) })),
-    refused: List(Text),
-    isSettled: Flag
-  }),
-  /** The digests of the actors that were named up to the serial `last`. They are undefined if the owner has dropped some. */
-  TaggedStruct("Rechecks", { ring: Text, last: Num, actors: UndefinedOr(List(Text)) }),
-  /** Stands for the answer of a key that has become a mark. That of a transaction has a hash of its `parts`. */
-  TaggedStruct("Expired", { hasFailed: Flag, parts: UndefinedOr(Text) })
-)
-export type Outcome = (typeof Outcome.Type | typeof LaterOutcome.Type | Transacted) & {
-  readonly isKeyUnused?: boolean
-  /** Set if the call repeats one of an earlier attempt: the number of those attempts' calls to the actor, from that one on. */
-  readonly callsFromHere?: number
-}
-export type Refusal = Extract<Outcome, { readonly _tag: "Refused" }>["reason"]
-const isLaterOutcome = (one: Outcome): boolean =>
-  one._tag === "Refused"
-    ? !refusals.some((reason) => reason === one.reason)
-    : one._tag === "Report" || one._tag === "Conflict" || one._tag === "Changes" || one._tag === "View" ||
-      one._tag === "Groups" || one._tag === "Rechecks" || one._tag === "Expired"
-const plainOutcome = layoutsOf<Outcome>(
-  // as for `body`
-  { 1: lazy(Outcome) as never, 2: lazy(LaterOutcome) as never, 4: lazy(Transacted) as never },
-  (one) => one._tag === "Transacted" ? 4 : isLaterOutcome(one) ? 2 : 1
-)
-
-/** Layout 3 comes before another layout, and says that the call has left its automatic key unused. */
-export const withUnusedKey = (bytes: Uint8Array): Uint8Array => {
-  const whole = new Uint8Array(1 + bytes.length)
-  whole[0] = 3
-  whole.set(bytes, 1)
-  return whole
-}
-
-/** Layout 5 puts `callsFromHere` before another layout, in six bytes. */
-export const withCallsFromHere = (bytes: Uint8Array, count: number): Uint8Array => {
-  const whole = Buffer.concat([Buffer.of(5, 0, 0, 0, 0, 0, 0), bytes])
-  whole.writeUIntBE(count, 1, 6)
-  return new Uint8Array(whole)
-}
-
-export const outcome: Omit<Layout<Outcome>, "codec"> = {
-  encode: (one) => one.isKeyUnused === true ? withUnusedKey(plainOutcome.encode(one)) : plainOutcome.encode(one),
-  decode: (bytes) => {
-    if (bytes[0] === 3) return { ...plainOutcome.decode(bytes.subarray(1)), isKeyUnused: true }
-    if (bytes[0] !== 5) return plainOutcome.decode(bytes)
-    return {
-      ...plainOutcome.decode(bytes.subarray(7)),
-      callsFromHere: Buffer.from(bytes.subarray(1, 7)).readUIntBE(0, 6)
-    }
-  }
-}
-
-/** Returns the answers of a transaction that has committed, or else the outcome of the part that has aborted it. */
-export const outcomesIn = (result: Transacted["result"]): ReadonlyArray<Outcome> =>
-  (result._tag === "Committed" ? result.answers : [result.reason.outcome]).map(outcome.decode)
 
 /** A collection that has rows. None has a sort key above `last`. The release with `format` has written it last. */
 const CollectionHead = Struct({ name: Text, generation: Text, size: Num, last: Text, format: Text })
@@ -420,105 +199,10 @@ const OrderNote = Struct({
 export type OrderNote = typeof OrderNote.Type
 export const orderRow = layoutOf(OrderNote, 2)
 
-/** A row of `keys` as Synod 0.3.0 wrote it. Its row of `expiry` begins with a time of day, and has the key of this row. */
-export const namedKeyRow = layoutOf(Struct({ layout: Text, tag: Text, digest: Text, outcome: Bytes }))
-export const expiryRow = layoutOf(Text)
-
-/**
- * Where the stored work is that has caused a call: the note of a `job`, the row of a `send`, or a row of `reminders` from this key
- * on. The result of a job has the last two, because it becomes a reminder if its handler crashes.
- */
-const Work = Struct({
-  partition: Num,
-  job: optional(Text),
-  send: optional(Text),
-  reminders: optional(Text),
-  actor: optional(Text)
-})
-export type Work = typeof Work.Type
-export const work = layoutOf(Work, 2)
-
-/**
- * The value of a later row of `expiry` is empty, unless a handler or a job has made the call. It then has the `keyLifetime` for
- * which the row was written, and the lifetime that the caller relies on. See `keys/Retention.ts` for the rest.
- */
-const ExpiryTerms = Struct({ keyLifetime: Num, minLifetime: Num, work: UndefinedOr(Work), wasAbsent: Flag })
-export type ExpiryTerms = typeof ExpiryTerms.Type
-export const expiryTermsRow = layoutOf(ExpiryTerms, 2)
-
 /** A row `~retry/hash` of `counters`: see `dead-letters/Retries.ts`. `from` and `to` are those of the send. */
 const RetryNote = Struct({ origin: Text, from: Text, to: Text, trustedUntil: Num, isForced: Flag })
 export type RetryNote = typeof RetryNote.Type
 export const retryRow = layoutOf(RetryNote, 2)
-
-/** A row of `keys` under a hash. A store has millions, so it has no byte to spare. */
-export interface KeyRow {
-  /** Ten bytes, or none if the message could not be read. */
-  readonly digest: Uint8Array
-  /** The format of the release that has computed the digest, unless the outcome has a value of that format. */
-  readonly format: string | undefined
-  /** Six bytes of the hash of its actor, by which a purge finds the row. A stored row may lack them if its outcome has no value. */
-  readonly actor?: string | undefined
-  /** The age of the partition when an automatic key was made. It leads to its row of `expiry`. */
-  readonly second: number | undefined
-  /** The number of calls with which the caller's work had changed the actor before this one, if they are counted. */
-  readonly index?: number | undefined
-  /** True if it has no row of `expiry`: see `keys/marks.ts`. */
-  readonly isMark?: boolean | undefined
-  /** True if it leaves no mark, because Synod has generated the key, or its actor was purged. */
-  readonly isTemporary?: boolean | undefined
-  readonly outcome: Uint8Array
-}
-
-/** The first byte of a row says what it has. The bits of `digest` are its length. */
-const keyBits = { isMark: 1, isTemporary: 4, digest: 10, index: 16, actor: 32, format: 64, second: 128 }
-
-/** A row leaves out this outcome. It has no value, so its row needs the room for a format. */
-const done = () => outcome.encode({ _tag: "Done" })
-
-const keyCodec: Codec.Codec<KeyRow> = {
-  encode: ({ actor, digest, format, index, isMark, isTemporary, outcome, second }, writer) => {
-    writer.u8(
-      digest.length | (isMark === true ? keyBits.isMark : 0) | (isTemporary === true ? keyBits.isTemporary : 0) |
-        (actor === undefined ? 0 : keyBits.actor) | (format === undefined ? 0 : keyBits.format) |
-        (second === undefined ? 0 : keyBits.second) | (index === undefined ? 0 : keyBits.index)
-    )
-    writer.raw(digest)
-    if (actor !== undefined) writer.raw(Buffer.from(actor, "base64url"))
-    if (format !== undefined) writer.raw(Buffer.from(format, "base64url"))
-    if (second !== undefined) writer.varint(second)
-    if (index !== undefined) writer.varint(index)
-    if (format === undefined || Buffer.compare(outcome, done()) !== 0) writer.raw(outcome)
-  },
-  decode: (reader) => {
-    const head = reader.u8()
-    return {
-      isMark: (head & keyBits.isMark) !== 0,
-      isTemporary: (head & keyBits.isTemporary) !== 0,
-      digest: reader.raw(head & keyBits.digest),
-      actor: head & keyBits.actor ? Buffer.from(reader.raw(6)).toString("base64url") : undefined,
-      format: head & keyBits.format ? Buffer.from(reader.raw(9)).toString("base64url") : undefined,
-      second: head & keyBits.second ? reader.varint() : undefined,
-      index: head & keyBits.index ? reader.varint() : undefined,
-      outcome: reader.remaining === 0 ? done() : reader.raw(reader.remaining)
-    }
-  }
-}
-
-export const keyRow = layoutsOf({ 2: () => keyCodec }, () => 2)
-
-/**
- * Takes the place of the outcome in a row of `keys/CallCounts.ts`. `attempt` has made the last call, and `earlier` is the `total` before
- * its first. Each class has the attempt, the index and the `failures` of its own last call.
- */
-const CallCounts = Struct({
-  attempt: Text,
-  earlier: Num,
-  total: Num,
-  classes: List(Struct({ tag: Text, count: Num, attempt: Text, lastIndex: Num, failures: Num }))
-})
-export type CallCounts = typeof CallCounts.Type
-export const callCounts = layoutOf(CallCounts, 6)
 
 /**
  * The row `~clock` of `counters`. `age` is the time for which hosts have served the partition, and `time` is the latest
@@ -599,37 +283,6 @@ export const stored: Layout<Stored<Uint8Array>> = layoutOf(Union(
   TaggedStruct("Sent", { from: Text, to: Text, after: Num, body: Bytes }),
   TaggedStruct("Counter", { value: Num })
 ))
-
-/** What a call tells its owner about the present. Each attempt to send it has new terms. */
-export interface Terms {
-  /** The time for which the caller still waits. */
-  readonly timeout?: number | undefined
-  /** The steps that wait for the call: see `step/Origin.ts`. */
-  readonly blocked?: ReadonlyArray<string> | undefined
-}
-
-export type CallWithTerms = Call<Uint8Array> & Terms
-
-const address = { partition: Num, epoch: Num, session: Text, sequence: Num }
-const call = { ...address, floor: Num, after: Num, sentAt: Num, isRetry: Flag, body: Bytes }
-const release = { partition: Num, session: Text, floor: Num }
-
-export const peerMessage: Layout<PeerMessage<Uint8Array>> = twoLayouts(
-  Union(
-    TaggedStruct("Call", call),
-    TaggedStruct("Answer", {
-      ...address,
-      status: Schema.Literal("Done", "Full", "Forgotten", "Moved"),
-      outcome: UndefinedOr(Bytes)
-    }),
-    TaggedStruct("Release", release)
-  ),
-  Union(
-    TaggedStruct("Call", { ...call, timeout: Num, blocked: UndefinedOr(List(Text)) }),
-    TaggedStruct("Release", { ...release, answered: List(Schema.Tuple(Num, Num)) })
-  ),
-  (message) => "timeout" in message || "answered" in message
-)
 
 /**
  * A row of `schemas`, under `format/name`: the descriptions of the Schemas of a type, by the name of each part, and its `edits`.

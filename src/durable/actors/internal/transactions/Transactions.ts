@@ -81,7 +81,8 @@ export class Transactions implements Feature {
 
   /** An earlier copy of the call may have begun the transaction at another owner, so nothing is refused before the key is known. */
   private begin(epoch: Epoch, delivery: Delivery, body: records.BodyOf<"Begin">): void {
-    const [{ env, outbox }, { actorKey, fingerprints, isAnonymous, origin, parts }] = [this.host, body]
+    const { env, outbox } = this.host
+    const { actorKey, fingerprints, isAnonymous, origin, parts } = body
     const [keys, ledger] = [this.keys.tables.of(epoch), this.ledgers.of(epoch)]
     const deadline = env.tasks.now() + (delivery.call.timeout ?? 0)
     const expiry = { at: deadline, onExpired: () => epoch.reply(delivery, { _tag: "Absent" }) }

@@ -162,7 +162,8 @@ const lookUp = (scene: Scene, instance: Instance, given: AnyDeferred): Effect.Ef
   const { run, run: { history, races, turns } } = scene
   const use = useOf(scene, instance, given)
   if (typeof use === "string") return blockForOrder(scene, use)
-  const [key, turn] = [keys.deferred(use?.name ?? given.name), run.turnOf(scene, instance)]
+  const key = keys.deferred(use?.name ?? given.name)
+  const turn = run.turnOf(scene, instance)
   run.reports.onStep(given.name)
   // Effect looks the result of a race up before the race begins. That is no wait
   if (given.name.startsWith(racePrefix)) {
@@ -299,7 +300,8 @@ export const child = (scene: Scene, instance: Instance, given: Child): Effect.Ef
 export const patch = (scene: Scene, instance: Instance, name: string): Effect.Effect<boolean> => {
   const { run } = scene
   const { history: { ending, patches, pins }, setup: { earlier }, turns } = run
-  const [key, turn] = [keys.patch(name), run.turnOf(scene, instance)]
+  const key = keys.patch(name)
+  const turn = run.turnOf(scene, instance)
   const answer = () => patches.get(name)!
   if (patches.has(name)) return Effect.map(run.mark(key, turn, undefined), answer)
   const hasCompensated = run.isEnding && (pins.get(compensations)?.position ?? Infinity) < run.firstLength
