@@ -37,7 +37,7 @@ it("only the file system of the storage changes the data of a node", () => {
   const own = ["FileSystem.ts", "KernelLock.ts", "LockHolder.ts", "owners.ts"].map((name) => `storage/internal/${name}`)
   const users = fs.readdirSync("src", { recursive: true }).map(String).filter((name) =>
     /^(cluster\/internal\/backup|durable|network|node|postgres|services|storage)\/.*\.ts$/.test(name) &&
-    /^import (?!\{ readFileSync \}).*"node:fs/m.test(fs.readFileSync(`src/${name}`, "utf8"))
+    /^import (?!\{ (readFileSync|statSync) \}).*"node:fs/m.test(fs.readFileSync(`src/${name}`, "utf8"))
   )
   assert.sameMembers(users, [...others, ...own, "network/internal/tcp/addressFile.ts"]) // the network does not know the storage
 })

@@ -276,7 +276,7 @@ story("a killer is given up also if defects hold its execution, which says why",
   expect(log).toHaveLength(6)
   const { items } = yield* a.run(ActorWorkflows.list({}))
   expect(items).toMatchObject([{ status: "running", cause: expect.stringContaining("probably kills its process") }])
-})
+}, { allowsDefect: (defect) => /probably kills its process/.test(String(defect)) })
 
 story("a suspect that outlasts its trial lets the next one begin", function*({ host, log }) {
   const a = yield* host("a", [printing, worker(log, () => Effect.never, 3)], queues({ lease: 6_000 }))

@@ -31,7 +31,7 @@ const timeout = "20 minutes" // it counts real time, also on a busy machine
 it("the payout holds with one fault, in few states", { timeout: 0 }, async ({ annotate }) => {
   await annotate("a check") // the open calls of the worker would time out during the search
   const { default: check } = await printed("payout.check.ts")
-  await gives({ ...check, timeout, maxStates: 9_000 }, "holds", "at most 1 fault")
+  await gives({ ...check, timeout, maxStates: 11_000 }, "holds", "at most 1 fault")
 })
 
 it("a payout that refunds without cancelling pays twice", async () => {

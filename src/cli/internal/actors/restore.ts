@@ -22,7 +22,7 @@ export const states = local("print the states of a type or of one actor from a b
 export const restore = local("fill a new folder or an empty schema of PostgreSQL from a backup", {
   file: Options.argument("FILE"),
   ...target,
-  paused: Options.hidden(flag("paused", "has no effect, because each restore pauses the store"))
+  paused: flag("paused", "begin paused, as each restored store does")
 }, (options) => {
   const { paused: _, ...given } = options
   return Effect.flatMap(restoring, ({ restore }) => restore(given))

@@ -17,7 +17,7 @@ export interface Chooser {
 }
 
 const options = (described: ReadonlyArray<Described>): string => {
-  const own = described.filter(({ isHidden, kind }) => kind === "option" && isHidden !== true).map(itemOf)
+  const own = described.filter(({ kind }) => kind === "option").map(itemOf)
   return list("Options", [...own, ...Object.values(everywhere)])
 }
 

@@ -19,7 +19,6 @@ export interface Described {
   readonly value: string | undefined
   readonly text: string
   readonly isRepeated: boolean
-  readonly isHidden?: boolean
 }
 
 /** Why an input cannot be read. */
@@ -106,9 +105,6 @@ const describe = (change: Partial<Described>) => <A>(self: Input<A>): Input<A> =
   make(self.described.map((described) => ({ ...described, ...change })), self.read)
 
 export const withDescription = (text: string): <A>(self: Input<A>) => Input<A> => describe({ text })
-
-/** Leaves an option out of the help. */
-export const hidden: <A>(self: Input<A>) => Input<A> = describe({ isHidden: true })
 
 /** Names what stands for the value in the help. */
 export const withValue = (value: string): <A>(self: Input<A>) => Input<A> => describe({ value })

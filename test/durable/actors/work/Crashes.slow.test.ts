@@ -37,5 +37,5 @@ for (const [when, millis, maxDeaths] of [["at once", 0, 6], ["after seconds", 3_
     expect([...finished].sort()).toEqual(ids.toSorted())
     expect(deaths).toBeGreaterThanOrEqual(5)
     expect(deaths).toBeLessThanOrEqual(kind.label === "item" ? 6 : maxDeaths)
-  }, { partitions: 2 })
+  }, { partitions: 2, allowsDefect: (defect) => /probably kills its process/.test(String(defect)) })
 }
