@@ -4,8 +4,9 @@
  */
 import * as Clock from "effect/Clock"
 import * as Redacted from "effect/Redacted"
+import { existsSync } from "node:fs"
 import { tmpdir } from "node:os"
-import { isAbsolute, relative, resolve, sep } from "node:path"
+import { dirname, isAbsolute, relative, resolve, sep } from "node:path"
 import process from "node:process"
 import { shown } from "../../../core/internal/settingText.js"
 import * as Clocks from "../../../edition/Clocks.js"
@@ -29,6 +30,8 @@ export interface Situation {
   /** Those of the members and of the listener for operators. */
   readonly addresses: ReadonlyArray<Address>
   readonly folder?: string | undefined
+  /** True if `SYNOD_DATA` names the folder. */
+  readonly hasDataVariable?: boolean
   readonly databaseUrl?: Redacted.Redacted<string> | undefined
 }
 
@@ -91,7 +94,8 @@ const signOfProduction = (): string | undefined => {
   return process.pid === 1 ? "it is the main process of a container" : undefined
 }
 
-const signOfDeployment = ({ addresses, databaseUrl, folder }: Omit<Situation, "create">): string | undefined => {
+const signOfDeployment = (place: Omit<Situation, "create">): string | undefined => {
+  const { addresses, databaseUrl, folder, hasDataVariable = false } = place
   const remote = addresses.find((address) => !isLoopback(address))
   if (remote !== undefined) return `the address ${remote.host} is not on loopback`
   if (databaseUrl !== undefined && !isLocal(Redacted.value(databaseUrl))) return "that database is not on loopback"
@@ -101,7 +105,12 @@ const signOfDeployment = ({ addresses, databaseUrl, folder }: Omit<Situation, "c
   const inProject = resolve(project, folder)
   if (inProject !== resolve(folder) && hasJournals(inProject)) return `the folder ${shown(inProject)} has one`
   const isOfDeveloper = [project, tmpdir()].some((around) => isInside(around, folder))
-  return isOfDeveloper ? undefined : `that folder is outside of the project ${shown(project)}`
+  if (!isOfDeveloper) return `that folder is outside of the project ${shown(project)}`
+
+  const isScratch = isInside(tmpdir(), folder) && existsSync(dirname(folder))
+  return hasDataVariable && isAbsolute(folder) && !isScratch
+    ? "SYNOD_DATA is an absolute path, as that of a volume is"
+    : undefined
 }
 
 /** A URL without a host, or with a path in its place, names a socket of this machine. */

@@ -109,7 +109,8 @@ const realPlan = <E>(
     if (hasOwnStorage && create === "false") {
       return yield* refusal([`${setting} has no effect on the option storage`])
     }
-    const guarded = { ...meant, ban: banOf({ ...placeOf(meant), create, setting }) }
+    const hasDataVariable = options.data === undefined && reading.texts.data !== undefined
+    const guarded = { ...meant, ban: banOf({ ...placeOf(meant), create, hasDataVariable, setting }) }
     const plan = hasOwnStorage
       ? meant
       : store._tag === "Postgres"

@@ -2,7 +2,7 @@
 import { Effect, Layer, ManagedRuntime } from "effect"
 import { execFileSync } from "node:child_process"
 import { cpSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
-import { homedir } from "node:os"
+import { homedir, tmpdir } from "node:os"
 import { join, resolve } from "node:path"
 import process from "node:process"
 import { ClusterNode, KeyValue } from "synod/cluster"
@@ -64,6 +64,7 @@ describe("a new store", () => {
   it.each<[string, Environment]>([
     ["NODE_ENV is production", { NODE_ENV: "production", SYNOD_DATA: "volume" }],
     ["that folder is outside of the project", { SYNOD_DATA: join(homedir(), "no such volume of synod") }],
+    ["SYNOD_DATA is an absolute path", { SYNOD_DATA: join(tmpdir(), "no such volume of synod", "data") }],
     ["the address bank-b is not on loopback", {
       SYNOD_ID: "a",
       SYNOD_PEERS: "a=127.0.0.1:1,b=bank-b:7000",
