@@ -70,12 +70,13 @@ export { type Definition, type Machine, machine, type Migration, type Shape } fr
  * - `TooLarge`: the command exceeds the maximum size.
  * - `Full`: the state has reached its maximum size, and the command would make it grow. Reads and commands that make it
  *   smaller still work (`Definition.growth`).
+ * - `LockLost`: the command was sent under a `DistributedLock` that this node no longer holds.
  *
  * @since 0.1.0
  * @category errors
  */
 export class Unavailable extends Data.TaggedError("Unavailable")<{
-  readonly reason: "NoLeader" | "Overloaded" | "Stopped" | "Unsupported" | "TooLarge" | "Full"
+  readonly reason: "NoLeader" | "Overloaded" | "Stopped" | "Unsupported" | "TooLarge" | "Full" | "LockLost"
   /** For `Unsupported`: the voters that cannot read the command. */
   readonly nodes?: ReadonlyArray<NodeId> | undefined
   /**
@@ -94,7 +95,8 @@ const reasons = {
   Stopped: "the node stopped; nothing was executed",
   Unsupported: "a voter cannot read the command; nothing was executed",
   TooLarge: "the command is too large; nothing was executed",
-  Full: "the state has reached its largest size; nothing was executed"
+  Full: "the state has reached its largest size; nothing was executed",
+  LockLost: "this node has lost a lock; nothing was executed"
 }
 
 /** @since 0.1.0 */

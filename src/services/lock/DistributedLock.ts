@@ -3,8 +3,8 @@
  * holder crashes.
  *
  * Guarantee: a replicated log (`protocols/lock`) decides who holds a lock, so all nodes agree under any crash and
- * partition. A holder that is paused for longer than its lease loses the lock, and may not notice. Then only the
- * fencing token protects the resource (`FencedResource`).
+ * partition. A holder that is paused for longer than its lease loses the lock, and may not notice. `KeyValue` and
+ * replicated state machines then refuse its writes. Any other resource must check the fencing token (`FencedResource`).
  * Model: that of the consensus algorithm; clocks may drift apart by 5 % of a lease.
  * Message flow: an acquire is one log entry. A waiting owner is notified when the entry that grants its request is
  * applied, or earlier by the former holder of an exclusive lock.
@@ -38,6 +38,7 @@ import { Network } from "../../network/Network.js"
 import type { Command, Owner, Result, State } from "../../protocols/lock/index.js"
 import { sole } from "../consensus/internal/replica/soleReplica.js"
 import { Consensus, machine, type Replica, type StartError } from "../consensus/ReplicatedStateMachine.js"
+import * as heldLocks from "../internal/heldLocks.js"
 import { currentLostAfter, scaled } from "../internal/lostAfter.js"
 import { local, replicated } from "./internal/client.js"
 import { definition } from "./internal/machine.js"
@@ -107,7 +108,7 @@ export class DistributedLock extends Context.Tag("synod/DistributedLock")<Distri
         const consensus = yield* Consensus
         const replica: Replica<State, Command, Result> = yield* consensus.replicate(machine(name, definition))
         const lease = Duration.toMillis(options.lease ?? scaled(2_000, yield* currentLostAfter))
-        return yield* make(yield* replicated(replica, yield* Network, `${name}/leases`, lease))
+        return yield* make(yield* replicated(replica, yield* Network, name, lease))
       })
     )
 
@@ -226,3 +227,19 @@ export const acquire = Effect.serviceFunctionEffect(DistributedLock, (locks) => 
  * @category operations
  */
 export const tryAcquire = Effect.serviceFunctionEffect(DistributedLock, (locks) => locks.tryAcquire)
+
+/**
+ * Runs an effect without the protection of the locks that this fiber holds. Its writes take effect even after those are lost, and it
+ * may change durable actors.
+ *
+ * @example
+ * ```ts
+ * import { DistributedLock, KeyValue } from "synod"
+ *
+ * const program = DistributedLock.withLock("import")(() => DistributedLock.unfenced(KeyValue.put("seen", "yes")))
+ * ```
+ *
+ * @since 0.9.0
+ * @category combinators
+ */
+export const unfenced: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R> = heldLocks.unfenced

@@ -21,6 +21,7 @@ import type { Command, Result, State, Woken } from "../../../protocols/lock/inde
 import { grantsOf, successorOf } from "../../../protocols/lock/index.js"
 import type { LocalReplica } from "../../consensus/internal/replica/soleReplica.js"
 import type { Applied, Compacted, Replica, Unavailable } from "../../consensus/ReplicatedStateMachine.js"
+import { Endings } from "./fencing.js"
 import { Keeper } from "./leaseKeeper.js"
 import { woken } from "./machine.js"
 import type { Port } from "./session.js"
@@ -64,7 +65,9 @@ export class LockClient {
     readonly port: Port,
     private readonly node: string,
     /** In milliseconds. Infinite if no other process can outlive this one. */
-    private readonly lease: number
+    private readonly lease: number,
+    /** Undefined if its sessions cannot be lost. */
+    readonly endings?: Endings
   ) {}
 
   /** Returns the session of this node, and opens one if needed. */
@@ -161,6 +164,7 @@ const follow = (
 ): Effect.Effect<void, never, Scope.Scope> =>
   Effect.gen(function*() {
     const tell = (applied: ReadonlyArray<Applied<Command, Result>>): void => {
+      client.endings?.note(applied)
       for (const { result } of applied) if (result.woken.length > 0) onGrants(result.woken)
     }
     const read = (from: number) =>
@@ -197,7 +201,7 @@ export const local = (machine: LocalReplica<State, Command, Result>): Effect.Eff
 export const replicated = (
   replica: Replica<State, Command, Result>,
   network: NetworkService,
-  channel: string,
+  name: string,
   lease: number
 ): Effect.Effect<LockClient, NetworkJoinError, Scope.Scope> =>
   Effect.gen(function*() {
@@ -219,7 +223,7 @@ export const replicated = (
       send(NodeId.make(to), { _tag: "Granted", woken: [next] })
       return true
     })
-    const client = new LockClient(port, node, lease)
+    const client = new LockClient(port, node, lease, new Endings(name, replica))
     const keeper = new Keeper(port, node, Math.max(10, lease / looksPerLease))
     const receive = (from: NodeId.NodeId, message: Message): void => {
       switch (message._tag) {
@@ -233,7 +237,7 @@ export const replicated = (
           return client.granted(message.woken)
       }
     }
-    const endpoint = yield* network.join({ node, channel, codec: message, receive })
+    const endpoint = yield* network.join({ node, channel: `${name}/leases`, codec: message, receive })
     const send = (to: NodeId.NodeId, message: Message): void =>
       to === node ? receive(node, message) : endpoint.send(to, message)
 

@@ -14,9 +14,10 @@ import type { AnyFiber } from "../../../actor/internal/fiber.js"
 import { setFiberRef, withFiber } from "../../../actor/internal/fiber.js"
 import { join } from "../../../core/Names.js"
 import * as Fibers from "../../../edition/Fibers.js"
-import * as Requests from "../../../edition/Requests.js"
 import type { Entry, Grant, Mode } from "../../../protocols/lock/index.js"
 import { isReentrant } from "../../../protocols/lock/index.js"
+import { bodies } from "../../internal/heldLocks.js"
+import type { FencedHold } from "./fencing.js"
 import type { Visit } from "./metrics.js"
 import type { LockSession } from "./session.js"
 
@@ -85,11 +86,9 @@ interface Place {
   /** The owner that was named for this body, or for one around it. */
   readonly named: string | undefined
   readonly section: Section
+  readonly lock: FencedHold
   around: Place | undefined
-  isOver: boolean
 }
-
-const current = Requests.makeRef<Place | undefined>(undefined)
 
 /** The asking owner: a fiber, or a named owner. @internal */
 export interface Asker {
@@ -101,7 +100,7 @@ const isNamed = (holder: string): boolean => holder.startsWith("=")
 
 /** @internal */
 export const askerOf = (fiber: AnyFiber, name: string | undefined): Asker => {
-  const place = Fibers.refOf(fiber, current)
+  const place = Fibers.refOf(fiber, bodies) as Place | undefined // only `runIn` sets it
   return { holder: name === undefined ? holderOf(Fibers.idOf(fiber), place) : `=${name}`, place }
 }
 
@@ -125,7 +124,7 @@ export const parentsOf = (holder: string): ReadonlyArray<string> => {
 
 /** Returns the bodies around a place that have not ended, and forgets the others. */
 const around = (at: { around: Place | undefined }): Place | undefined => {
-  while (at.around?.isOver === true) at.around = at.around.around
+  while (at.around?.lock.isOver === true) at.around = at.around.around
   return at.around
 }
 
@@ -152,6 +151,7 @@ export const sectionOf = (leaving: Section["leaving"], { holder, place }: Asker,
 export const runIn = <A, E, R>(
   section: Section,
   { holder, place }: Asker,
+  lock: FencedHold,
   body: Effect.Effect<A, E, R>
 ): Effect.Effect<A, E, R> =>
   withFiber((fiber) => {
@@ -162,13 +162,12 @@ export const runIn = <A, E, R>(
       logged: place === undefined || section.held.holder === holder ? idOf(holder) : place.logged,
       named: isNamed(holder) ? holder : place?.named,
       section,
-      around: place,
-      isOver: false
+      lock,
+      around: place
     }
-    setFiberRef(fiber, current, here)
+    setFiberRef(fiber, bodies, here)
     return Effect.flatMap(Effect.exit(body), (exit) => {
-      here.isOver = true
-      setFiberRef(fiber, current, place)
-      return exit
+      setFiberRef(fiber, bodies, place)
+      return Effect.zipRight(lock.end(), exit)
     })
   })

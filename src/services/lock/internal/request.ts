@@ -39,7 +39,8 @@ const reasons = {
   Stopped: "Closed",
   Unsupported: "NoQuorum",
   TooLarge: "TooLarge",
-  Full: "Overloaded"
+  Full: "Overloaded",
+  LockLost: "NoQuorum"
 } as const
 
 /** Returns the error for the caller. @internal */

@@ -26,10 +26,12 @@ import {
   tokenOf
 } from "../../../protocols/lock/index.js"
 import type { Applied } from "../../consensus/ReplicatedStateMachine.js"
+import { noteAcquired } from "../../internal/heldLocks.js"
 import { type LockError, SessionLost } from "../LockError.js"
 import { acquireInCluster } from "./acquire.js"
 import type { LockClient } from "./client.js"
 import { Cohorts } from "./cohort.js"
+import { FencedHold } from "./fencing.js"
 import { heldScoped, inSpan } from "./metrics.js"
 import { type Asker, askerOf, type Held, runIn, Section } from "./owner.js"
 import { entering, type Hold } from "./reentry.js"
@@ -105,8 +107,8 @@ export const make = (client: LockClient): Effect.Effect<DistributedLockService, 
       ? acquireInCluster(client, restore, ask, holder)
       : cohorts.acquire(restore, ask, holder, fairness.cohort)
   })
-  const scoped = untilScopeCloses(hold)
-  const within = aroundBody(hold, leaving)
+  const scoped = untilScopeCloses(client, hold)
+  const within = aroundBody(client, hold, leaving)
   return Effect.as(
     Effect.addFinalizer(() => closing(client)),
     {
@@ -157,16 +159,22 @@ const asking = <A, E, R>(
   Effect.uninterruptibleMask((restore) => withFiber((fiber) => then(restore, askerOf(fiber, options.owner), fiber)))
 
 /** Holds the locks until the Scope closes. */
-const untilScopeCloses = (hold: Hold) => (ask: Ask) =>
-  asking(ask, (restore, who) =>
+const untilScopeCloses = ({ endings }: LockClient, hold: Hold) => (ask: Ask) =>
+  asking(ask, (restore, who, fiber) =>
     Effect.flatMap(hold(restore, ask, who), (held) => {
       const grants = grantsTo(held)
-      return Effect.as(heldScoped(grants, released(held)), grants)
+      const lock = new FencedHold(held, endings)
+      const forget = noteAcquired(fiber, lock)
+      const release = Effect.suspend(() => {
+        forget()
+        return Effect.zipRight(lock.end(), released(held))
+      })
+      return Effect.as(heldScoped(grants, release), grants)
     }))
 
 /** Holds the lock while a body runs. */
 const aroundBody =
-  (hold: Hold, leaving: Section["leaving"]) =>
+  ({ endings }: LockClient, hold: Hold, leaving: Section["leaving"]) =>
   (ask: Ask) =>
   <A, E, R>(body: (grant: LockGrant) => Effect.Effect<A, E, R>) =>
     asking<A, E | LockError | SessionLost, R>(
@@ -178,7 +186,7 @@ const aroundBody =
             const grants = grantsTo(held)
             const grant = grants[0]!
             const section = held.section ?? new Section(ask.names[0]!, ask.mode, held, leaving)
-            const run = runIn(section, who, restore(Effect.suspend(() => body(grant))))
+            const run = runIn(section, who, new FencedHold(held, endings), restore(Effect.suspend(() => body(grant))))
             // the next request of this owner follows its release, so that both wait for the disk together
             const leave = (): void => {
               held.visit.left()

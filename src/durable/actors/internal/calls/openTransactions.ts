@@ -1,17 +1,22 @@
 /**
  * The rules for calls inside a SQL transaction of the application, whose rollback must leave no effect. A call without an answer
  * becomes a row of the SQL inbox. A call with an answer may only read, and so may the calls that its handler makes.
+ *
+ * Calls under a `DistributedLock` may only read too, because an actor cannot tell whether their lock is still held.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { withFiber } from "../../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
+import * as Fibers from "../../../../edition/Fibers.js"
 import { isOpen } from "../../../../edition/OpenTransactions.js"
+import { heldBy } from "../../../../services/internal/heldLocks.js"
 import type { Environment } from "../partition/Environment.js"
 import * as records from "../rows/records.js"
 import { actorKey } from "../rows/rowKeys.js"
 import { CurrentOrigin, StartedIn } from "../step/Origin.js"
+import { readOnlyRefusal, refusalUnderLock } from "../step/readOnly.js"
 import type { Type } from "../types.js"
 import { inboxOf, InReceipt } from "./Inbox.js"
 import { noteJoinedRow } from "./joinedRows.js"
@@ -23,13 +28,26 @@ const isExempt = (context: Context.Context<never>): boolean =>
 /** The rows that such work joins if it can. It makes all other calls directly. */
 const joinedByExempt: ReadonlySet<string> = new Set(["addTask", "start"])
 
-/** True inside a SQL transaction, and in the handler of a call that comes from one. */
-export const mayOnlyRead = (context: Context.Context<never>): boolean =>
-  (isOpen(context) || Option.exists(Context.getOption(context, StartedIn), (step) => step.isReadOnly)) &&
-  !isExempt(context)
+const heldLock = (): string | undefined => {
+  const fiber = Fibers.current()
+  return fiber && heldBy(fiber)[0]?.name
+}
 
-const refusal = (what: string, remedy: string): Error =>
-  new Error(`${what} is refused inside a SQL transaction, because a rollback would not undo it. ${remedy}`)
+const isInReadOnlyStep = (context: Context.Context<never>): boolean =>
+  Option.exists(Context.getOption(context, StartedIn), (step) => step.isReadOnly)
+
+/** True inside a SQL transaction or a lock, and in the handler of a call that comes from one. */
+export const mayOnlyRead = (context: Context.Context<never>): boolean =>
+  (isOpen(context) || isInReadOnlyStep(context) || heldLock() !== undefined) && !isExempt(context)
+
+const refusal = (what: string, remedy: string): Error => {
+  const context = Fibers.contextOf(Fibers.current()!) // a fiber calls
+  if (isOpen(context)) {
+    return new Error(`${what} is refused inside a SQL transaction, because a rollback would not undo it. ${remedy}`)
+  }
+  const lock = heldLock()
+  return lock === undefined ? readOnlyRefusal(what) : refusalUnderLock(what, lock)
+}
 
 const moveOut = "Move the call out of the transaction"
 
@@ -65,7 +83,7 @@ export const joinOr = <A, E>(
 
     const refuse = (remedy: string) =>
       Effect.die(refusal(title, remedy))
-    if (!isOpen(context)) return refuse(`${moveOut} from which this handler is called`)
+    if (!isOpen(context)) return refuse(moveOut)
 
     // a row has no idempotency key, so only a receipt keeps a retried job or step from adding it again
     const hasAutomaticKeys = Option.exists(Context.getOption(context, CurrentOrigin), (origin) => !origin.isEnded)

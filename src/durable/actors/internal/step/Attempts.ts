@@ -21,6 +21,7 @@ import { onClockRead, readsDate } from "./clockReads.js"
 import { commit, commitAtOnce, endHandling, type Handled, load, open, type Stepper } from "./commit.js"
 import type { Draft } from "./Draft.js"
 import { type Blocker, CurrentOrigin, type Identity, jobKeyLifetimeMillis, Origin, StartedIn } from "./Origin.js"
+import { readOnlyRefusal } from "./readOnly.js"
 import type { Recording } from "./Recording.js"
 import { Resources } from "./Resources.js"
 import { crashed, type Result, type Running, succeeded } from "./Result.js"
@@ -216,12 +217,7 @@ export class Attempts {
       : done()
     const next = isReply ? returned.next : returned
     const isReadOnly = call?.body.isReadOnly === true
-    if (isReadOnly && (draft.hasEffects || !state.equals(next))) {
-      throw new Error(
-        `the change of ${tag} is refused inside a SQL transaction, because a rollback would not undo it. Move the call out ` +
-          "of the transaction, or use SqlInbox.send, which takes effect with the commit"
-      )
-    }
+    if (isReadOnly && (draft.hasEffects || !state.equals(next))) throw readOnlyRefusal(`the change of ${tag}`)
     draft.change = isReadOnly ? state.fixed(row.state) : state.changeTo(next, draft)
     return outcome
   }

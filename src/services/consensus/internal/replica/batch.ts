@@ -9,6 +9,8 @@ import { type Codec, CodecError, Reader, type Writer } from "../../../../network
 import type { Conform } from "../../../../network/codec/conformance/Walk.js"
 import type { ClassEdit } from "../../../../network/codec/translation/classChecks.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
+import type { Fences, Holder } from "../../../internal/heldLocks.js"
+import { holdersCodec } from "./fences.js"
 import type { Limits } from "./limits.js"
 
 /**
@@ -21,6 +23,8 @@ export interface Versioned<S> {
   readonly version: number
   /** Set until the log has confirmed the version of a new cluster (`upgrade/firstVersion.ts`). */
   readonly isAssumed?: true | undefined
+  /** Set once the machine has been used under a lock. */
+  readonly fences?: Fences | undefined
 }
 
 /** Reads the commands of a batch. Throws `CodecError` if the bytes are not exactly those commands. */
@@ -75,6 +79,8 @@ export interface Foreign<C> {
  */
 export class Batch<out C> {
   readonly size: number
+  /** Set if some of its commands were sent under a lock. Without commands it then only raises the fences. */
+  holders: ReadonlyArray<Holder> | undefined = undefined
   private known: ReadonlyArray<C> | undefined
 
   /** `commands` is the number of commands if they are decoded on demand. */
@@ -205,13 +211,14 @@ const unmarked: Layouts<never> = {
 
 /** Takes the place of a Schema's mark. */
 const controlMark = "control"
+const holdersMark = "holders"
 
 /**
  * A count and the bytes. The bytes of a decoded batch are kept for the journal.
  *
  * A batch of another Schema starts with a count of 0 and the mark of that Schema. A control entry
  * (`controlEntries.ts`) is a batch without commands. It has a count of 0, and then an empty mark, or `controlMark` and
- * the bytes of the entry.
+ * the bytes of the entry. Before any of these there may be a count of 0, `holdersMark` and the holders.
  */
 export const batchCodec = <C>(
   command: Codec<C>,
@@ -224,8 +231,27 @@ export const batchCodec = <C>(
     const commands = decode(bytes, size)
     return new Batch(isJournal === true ? size : commands, bytes, decode)
   }
+  const readUnder = (mark: string, reader: Reader): Batch<C> => {
+    if (mark === "") return new Batch([], noBytes, decode)
+    if (mark === controlMark) return new Batch([], reader.blob(), decode)
+    const foreign = marked(mark)
+    return read(reader.varint(), reader.keptBlob(), foreign, reader)
+  }
+  const readBatch = (reader: Reader, mayHaveHolders: boolean): Batch<C> => {
+    const size = reader.varint()
+    if (size > 0) return read(size, reader.keptBlob(), usual(), reader)
+    const mark = reader.string()
+    if (mark !== holdersMark || !mayHaveHolders) return readUnder(mark, reader)
+    const holders = holdersCodec.decode(reader)
+    return Object.assign(readBatch(reader, false), { holders })
+  }
   return {
-    encode: ({ bytes, foreign, size }, writer) => {
+    encode: ({ bytes, foreign, holders, size }, writer) => {
+      if (holders !== undefined) {
+        writer.varint(0)
+        writer.string(holdersMark)
+        holdersCodec.encode(holders, writer)
+      }
       if (foreign !== undefined) {
         writer.varint(0)
         writer.string(foreign.mark)
@@ -234,15 +260,7 @@ export const batchCodec = <C>(
       if (size === 0 && bytes.length > 0) writer.string(controlMark)
       writer.blob(bytes)
     },
-    decode: (reader) => {
-      const size = reader.varint()
-      if (size > 0) return read(size, reader.keptBlob(), usual(), reader)
-      const mark = reader.string()
-      if (mark === "") return new Batch([], noBytes, decode)
-      if (mark === controlMark) return new Batch([], reader.blob(), decode)
-      const foreign = marked(mark)
-      return read(reader.varint(), reader.keptBlob(), foreign, reader)
-    }
+    decode: (reader) => readBatch(reader, true)
   }
 }
 

@@ -23,6 +23,7 @@ import {
 } from "./batch.js"
 import { caught } from "./caught.js"
 import { type Control, controlOf, skipsFrom } from "./controlEntries.js"
+import { fencesCodec, passing, refusalOf } from "./fences.js"
 import type { Untyped } from "./machine.js"
 import { mustFail, noteInvalidValue } from "./outcomes/verdicts.js"
 import { isCheckedAt, refusesExcessAt } from "./sequences.js"
@@ -163,8 +164,38 @@ const control = <S, C, R>(machine: Machine<S, C, R>, before: Versioned<S>, entry
 /** The first bytes of an image whose version is not the first one. No revision is written as two in two bytes. */
 const versionHead = [130, 0] as const
 
+/** The same for an image with fences, which come before the version. */
+const fencesHead = [131, 0] as const
+
+const skipsHead = (reader: Reader, head: ReadonlyArray<number>): boolean => {
+  const isThere = head.every((byte, i) => reader.bytes[reader.offset + i] === byte)
+  if (isThere) reader.raw(head.length)
+  return isThere
+}
+
+/** Lets `apply` execute only the batches whose holders the fences admit. */
+export const fenced = <S, C, R>(
+  apply: StateMachine<Versioned<S>, Batch<C>, Results<R>>["apply"]
+): typeof apply =>
+(before, batch, ...others) => {
+  const { holders, size } = batch
+  if (holders === undefined && before.fences === undefined) return apply(before, batch, ...others)
+  const { fences, refused } = passing(before.fences, holders ?? [])
+  if (holders !== undefined && size === 0) return { state: { ...before, fences }, result: new Results(0, 0, []) }
+  if (refused !== undefined) {
+    const results = new Array<Thrown>(size).fill(new Thrown(refusalOf(refused)))
+    return { state: { ...before, fences }, result: new Results<R>(before.revision + 1, 0, results) }
+  }
+  const applied = apply(before, batch, ...others)
+  return { ...applied, state: { ...applied.state, fences } }
+}
+
 export const headCodec = (machine: Pick<Untyped, "name" | "version">): Codec<Omit<Versioned<unknown>, "state">> => ({
-  encode: ({ isAssumed, revision, version }, writer) => {
+  encode: ({ fences, isAssumed, revision, version }, writer) => {
+    if (fences !== undefined) {
+      for (const byte of fencesHead) writer.u8(byte)
+      fencesCodec.encode(fences, writer)
+    }
     if (version > 1) {
       for (const byte of versionHead) writer.u8(byte)
       if (isAssumed === true) writer.u8(0) // no version is zero
@@ -173,12 +204,12 @@ export const headCodec = (machine: Pick<Untyped, "name" | "version">): Codec<Omi
     writer.varint(revision)
   },
   decode: (reader) => {
-    const hasVersion = versionHead.every((byte, i) => reader.bytes[reader.offset + i] === byte)
-    if (hasVersion) reader.raw(versionHead.length)
+    const fences = skipsHead(reader, fencesHead) ? fencesCodec.decode(reader) : undefined
+    const hasVersion = skipsHead(reader, versionHead)
     const isAssumed = hasVersion && reader.bytes[reader.offset] === 0
     if (isAssumed) reader.u8()
     const version = hasVersion ? known(machine, reader.varint()) : 1
-    return { revision: reader.varint(), version, ...(isAssumed && { isAssumed }) }
+    return { revision: reader.varint(), version, ...(isAssumed && { isAssumed }), ...(fences && { fences }) }
   }
 })
 

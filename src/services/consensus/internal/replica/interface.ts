@@ -7,6 +7,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import * as Random from "effect/Random"
+import { withFiber } from "../../../../actor/internal/fiber.js"
 import type { NodeId } from "../../../../core/NodeId.js"
 import * as Callers from "../../../../edition/Callers.js"
 import * as Durations from "../../../../edition/time/Durations.js"
@@ -14,6 +15,7 @@ import { eagerly } from "../../../../edition/Waits.js"
 import type { ProtocolNode } from "../../../../node/ProtocolNode.js"
 import type { Remembering } from "../../../../protocols/replication/Origin.js"
 import type { Administration, Answered } from "../../../../protocols/replication/Types.js"
+import { heldBy } from "../../../internal/heldLocks.js"
 import {
   AdministrationRefused,
   OutcomeUnknown,
@@ -27,6 +29,7 @@ import type { Client } from "./client/Client.js"
 import type { Feed } from "./client/Feed.js"
 import type { BriefOptions } from "./client/Reads.js"
 import { backoff } from "./client/timing.js"
+import type { UnderLocks } from "./client/underLocks.js"
 import type { Separation } from "./history/Separation.js"
 import type { LiveMajority } from "./liveMajority.js"
 import { type HasRest, readRest, type Rest } from "./logRest.js"
@@ -98,6 +101,8 @@ const unknown = (reason: OutcomeUnknown["reason"]) => Effect.fail(new OutcomeUnk
 interface Parts<S, C, R, P extends Replicating<S, C, R>> {
   readonly node: ProtocolNode<Remembering<P>>
   readonly client: Client<S, C, R>
+  /** Undefined if no lock protects the machine. */
+  readonly underLocks: UnderLocks<S, C, R> | undefined
   readonly feed: Feed<C, R>
   readonly changes: Changes
   readonly liveMajority: LiveMajority
@@ -114,7 +119,7 @@ const millisOf = (timeout: Duration.DurationInput | undefined) =>
 export const replicaOf = <S, C, R, P extends Replicating<S, C, R>>(
   { attemptMillis, timeout: patience }: Pick<Settings, "attemptMillis" | "timeout">,
   { isAdministrable }: Pick<Algorithm<P>, "isAdministrable">,
-  { changes, client, feed, liveMajority, node, rest, separation, status, stored, tail }: Parts<S, C, R, P>
+  { changes, client, feed, liveMajority, node, rest, separation, status, stored, tail, underLocks }: Parts<S, C, R, P>
 ): Replica<S, C, R> & HasRest & HasStored<S, C> & HasTail<C> => {
   const operate = (request: Administration, timeout: Duration.DurationInput | undefined) =>
     isAdministrable
@@ -122,12 +127,25 @@ export const replicaOf = <S, C, R, P extends Replicating<S, C, R>>(
       : Effect.fail(new AdministrationRefused({ reason: "Unsupported" }))
   return {
     propose: (command, options) =>
-      Callers.callback((resume) => client.propose(command, resume, millisOf(options?.timeout))),
+      withFiber((fiber) => {
+        const locks = underLocks === undefined ? [] : heldBy(fiber)
+        const timeout = millisOf(options?.timeout) ?? patience
+        return underLocks === undefined || locks.length === 0
+          ? Callers.callback((resume) => client.propose(command, resume, timeout))
+          : underLocks.propose(locks, command, timeout)
+      }),
     read: <A>(f: (state: S, revision: number) => A, options?: BriefOptions) => {
       const waitFor: typeof eagerly = options?.isEager === true ? eagerly : Callers.callback
-      return waitFor<A, Unavailable>((resume) =>
-        client.reads.read(f, resume, options?.level, millisOf(options?.timeout), options?.isBrief)
-      )
+      const timeout = millisOf(options?.timeout) ?? patience
+      const within = (millis: number) =>
+        waitFor<A, Unavailable>((resume) => client.reads.read(f, resume, options?.level, millis, options?.isBrief))
+      if (underLocks === undefined || options?.level === "stale" || options?.level === "sequential") {
+        return within(timeout)
+      }
+      return withFiber((fiber) => {
+        const locks = heldBy(fiber)
+        return locks.length === 0 ? within(timeout) : Effect.flatMap(underLocks.beforeRead(locks, timeout), within)
+      })
     },
     unsafePropose: (command, onDone, timeoutMillis) => client.propose(command, onDone, timeoutMillis),
     unsafeRead: <A>(

@@ -13,6 +13,7 @@ import { Execution } from "../../../../protocols/replication/Execution.js"
 import type { Machine } from "../../ReplicatedStateMachine.js"
 import type { Algorithm, OpenAlgorithm, Replicating } from "./algorithm.js"
 import { type Batch, Results, type Versioned } from "./batch.js"
+import { fenced } from "./batchMachine.js"
 import { controlOf, skipsFrom } from "./controlEntries.js"
 
 export interface LogTail<C> {
@@ -103,7 +104,7 @@ export const tailOf = <S, C, R>(
     return { state: { ...before, revision: revisionAfter(revision, batch) }, result }
   }
   // the sessions decide which commands are repetitions
-  const machine = { ...config.machine, apply }
+  const machine = { ...config.machine, apply: fenced(apply) }
   const execution = new Execution({ ...config, machine }, state.machine, state.sessions, { emit: () => {} })
   for (let index = state.applied + 1; index <= log.last; index++) {
     const entry = log.at(index)! // it is above the floor

@@ -14,6 +14,7 @@ import * as Exit from "effect/Exit"
 import { type Codec, Reader, Writer } from "../../../../../network/Codec.js"
 import { keptOf } from "../../../../../protocols/replication/Sessions.js"
 import type { Reply } from "../../../../../protocols/replication/Types.js"
+import type { Holder } from "../../../../internal/heldLocks.js"
 import {
   ApplyFailed,
   type Outcome,
@@ -22,12 +23,13 @@ import {
   Unavailable
 } from "../../../ReplicatedStateMachine.js"
 import { Batch, commandsOf, type Results, Thrown, Unreadable } from "../batch.js"
+import { refusalOf } from "../fences.js"
 import type { Limit } from "../limits.js"
 import type { Recorder } from "../outcomes/Recorder.js"
 import { runsMigration } from "../outcomes/voting.js"
 import { sequenceAfter, stampWidth } from "../sequences.js"
 import { type Proposal, proposals } from "../values/copies.js"
-import { earliest, Flight, type Operation } from "./Flight.js"
+import { earliest, type Fencing, Flight, type Operation } from "./Flight.js"
 import type { ClientOptions, Port, Refusals } from "./port.js"
 import { Reads } from "./Reads.js"
 import { Recording } from "./Recording.js"
@@ -67,6 +69,9 @@ const tooLarge = (bytes: number, { bytes: limit, option }: Limit): Unavailable =
     reason: "TooLarge",
     detail: `the command has ${bytes} bytes, and the limit is ${limit} (${option})`
   })
+
+/** Stands for no command, in a batch that only raises the fences. */
+const noCommand = { command: undefined as never, bytes: new Uint8Array(0), isAlone: true }
 
 /** @internal */
 export class Client<S, C, R> {
@@ -170,20 +175,36 @@ export class Client<S, C, R> {
     if (this.short.length + this.long.length > 0) this.flushSoon() // they may have waited for a decision
   }
 
-  propose(command: C, onDone: (outcome: Outcome<R>) => void, timeoutMillis = this.options.timeoutMillis): void {
-    if (this.isStopped) return onDone(unavailable("Stopped"))
-    if (this.pending >= this.options.maxPending) return onDone(unavailable("Overloaded"))
+  propose(
+    command: C,
+    onDone: (outcome: Outcome<R>) => void,
+    timeoutMillis = this.options.timeoutMillis,
+    fencing?: Fencing
+  ): void {
+    this.enqueue(command, this.proposalOf, { onDone, deadline: this.port.now() + timeoutMillis, fencing })
+  }
+
+  /** Lets the machine learn the fences of these holders. */
+  raiseFences(holders: Fencing["holders"], timeoutMillis: number, onDone: (outcome: Outcome<unknown>) => void): void {
+    const operation = { onDone, deadline: this.port.now() + timeoutMillis, fencing: { holders } }
+    this.enqueue(noCommand.command, () => noCommand, operation)
+  }
+
+  private enqueue(command: C, proposalOf: (command: C) => Proposal<C>, operation: Operation<R>): void {
+    const isFull = this.pending++ >= this.options.maxPending
+    if (this.isStopped || isFull) return this.settle(operation, unavailable(this.isStopped ? "Stopped" : "Overloaded"))
     const detail = this.recording?.problem
-    if (detail !== undefined) return onDone(Exit.fail(new Unavailable({ reason: "Overloaded", detail })))
+    if (detail !== undefined) {
+      return this.settle(operation, Exit.fail(new Unavailable({ reason: "Overloaded", detail })))
+    }
     this.counters.proposals++
     let proposal: Proposal<C>
     try {
-      proposal = this.proposalOf(command)
+      proposal = proposalOf(command)
     } catch (error) {
-      return onDone(Exit.die(error))
+      return this.settle(operation, Exit.die(error))
     }
-    this.pending++
-    this.short.push(proposal, { onDone, deadline: this.port.now() + timeoutMillis })
+    this.short.push(proposal, operation)
     this.port.busy()
     this.flushSoon()
   }
@@ -269,7 +290,7 @@ export class Client<S, C, R> {
     const isLong = waiting === this.long
     const chosen: Array<Proposal<C>> = []
     const operations: Array<Operation<R>> = []
-    const refusalOf = this.port.refusals?.()
+    const refusals = this.port.refusals?.()
     const inFlight = this.flights.reduce((sum, { reserved }) => sum + reserved, 0)
     let reserved = 0
     let bytes = 0
@@ -279,13 +300,13 @@ export class Client<S, C, R> {
       const operation = waiting.operations[taken]!
       const { length } = proposal.bytes
       const maxBytes = isLong && chosen.length < maxOversizedCommands ? maxLongBatchBytes : maxBatchBytes
-      const refusal = this.refusalOf(proposal, refusalOf, inFlight + reserved)
+      const refusal = proposal === noCommand ? undefined : this.refusalOf(proposal, refusals, inFlight + reserved)
       if (refusal !== undefined) this.refuse(proposal, operation, refusal)
       else if (!isLong && length > maxBatchBytes / 8) this.long.push(proposal, operation)
       else if (chosen.length > 0 && (bytes + length > maxBytes || proposal.isAlone)) break
       else {
         bytes += length
-        reserved += this.port.reservationOf?.(proposal.command, length) ?? 0
+        if (proposal !== noCommand) reserved += this.port.reservationOf?.(proposal.command, length) ?? 0
         chosen.push(proposal)
         operations.push(operation)
       }
@@ -297,18 +318,28 @@ export class Client<S, C, R> {
     const { schemaTag, stamp } = this.port
     const tag = vote && (schemaTag ?? stamp)?.()
     this.sequence = sequenceAfter(this.sequence, isChecked, vote, tag, schemaTag === undefined ? stampWidth : 1)
-    const flight = new Flight(session, this.sequence, this.batchOf(chosen), operations, this.port.now(), isLong, chosen)
+    const batch = this.batchOf(chosen, operations)
+    const flight = new Flight(session, this.sequence, batch, operations, this.port.now(), isLong, chosen)
     flight.reserved = reserved
     this.flights = [...this.flights, flight]
     this.counters.entries++
     return flight
   }
 
-  private batchOf(chosen: ReadonlyArray<Proposal<C>>): Batch<C> {
+  private batchOf(chosen: ReadonlyArray<Proposal<C>>, operations: Flight<C, R>["operations"]): Batch<C> {
     const { writer } = this
     writer.reset()
     for (const { bytes } of chosen) writer.raw(bytes)
-    return new Batch(chosen.map(({ command }) => command), writer.finish(), this.decode, this.port.foreign?.())
+    const batch = chosen[0] === noCommand
+      ? new Batch([], noCommand.bytes, this.decode)
+      : new Batch(chosen.map(({ command }) => command), writer.finish(), this.decode, this.port.foreign?.())
+
+    let holders: Set<Holder> | undefined
+    for (const operation of operations) {
+      for (const holder of operation?.fencing?.holders ?? []) (holders ??= new Set()).add(holder)
+    }
+    batch.holders = holders && [...holders]
+    return batch
   }
 
   /** The state may have room although it seems full. The node checks once more when it has caught up. */
@@ -330,13 +361,13 @@ export class Client<S, C, R> {
   /** Returns why a command cannot be sent. */
   private refusalOf(
     { bytes, command }: Proposal<C>,
-    refusalOf: Refusals<C>,
+    refusals: Refusals<C>,
     reserved: number
   ): Unavailable | undefined {
     const { largestCommand } = this.options
     const refusal = bytes.length > largestCommand.bytes
       ? tooLarge(bytes.length, largestCommand)
-      : refusalOf?.(new Reader(bytes), command, reserved)
+      : refusals?.(new Reader(bytes), command, reserved)
     if (refusal === undefined) {
       this.counters.largestCommandBytes = Math.max(this.counters.largestCommandBytes, bytes.length)
     }
@@ -426,15 +457,22 @@ export class Client<S, C, R> {
     if (recording === undefined) return this.answer(flight, index, results)
     flight.open = 1 // the commands were executed, so no deadline may say `Unavailable`
     if (flight.batch.size > 0) recording.hold(flight, index, results)
+    else if (flight.batch.holders !== undefined) this.answer(flight, index, results)
     // a follower would otherwise learn of the commit only with the next heartbeat
     if ((this.port.state()?.applied ?? index) < index) this.port.request({ _tag: "Read" }, () => {})
     this.showRecorded(recording)
     this.flushSoon()
   }
 
-  private answer({ operations }: Flight<C, R>, index: number, { results }: Results<R>): void {
+  private answer(flight: Flight<C, R>, index: number, { executed, results }: Results<R>): void {
+    const { batch: { holders, size }, operations } = flight
     this.reads.saw(index)
-    const { copyOf } = this.port
+    const [first] = results
+    if (holders !== undefined && executed === 0 && first instanceof Thrown) {
+      const isRefused = (holder: Holder) => refusalOf(holder) === first.detail
+      if (holders.some(isRefused)) return this.fencedOff(flight, isRefused)
+    }
+    const copyOf = size === 0 ? undefined : this.port.copyOf
     for (let i = 0; i < operations.length; i++) {
       const operation = operations[i]
       if (operation === undefined) continue
@@ -446,6 +484,19 @@ export class Client<S, C, R> {
           : Exit.succeed(copyOf === undefined ? result : copyOf(result))
       )
     }
+    this.flushSoon()
+  }
+
+  /** A batch was not executed because of one holder. The commands of the others are sent again. */
+  private fencedOff({ operations, proposals }: Flight<C, R>, isRefused: (holder: Holder) => boolean): void {
+    for (const [i, operation] of operations.entries()) {
+      if (operation === undefined) continue
+      const holder = operation.fencing?.holders.find(isRefused)
+      const refusal = holder && operation.fencing?.onRefusal?.(holder)
+      if (refusal === undefined) this.short.push(proposals[i]!, operation)
+      else this.settle(operation, Exit.fail(refusal))
+    }
+    this.port.busy()
     this.flushSoon()
   }
 
@@ -475,7 +526,8 @@ export class Client<S, C, R> {
 
   private settle(operation: Operation<R>, outcome: Outcome<R>): void {
     this.pending--
-    operation.onDone(outcome)
+    operation.fencing?.onEnd?.(outcome)
+    if (operation.isLingering !== true) operation.onDone(outcome)
   }
 
   private openSession(): void {
@@ -530,18 +582,30 @@ export class Client<S, C, R> {
   private expire(flight: Flight<C, R>, now: number): void {
     const outcome = flight.open > 0 ? unknown("Deadline") : unavailable(this.refusal)
     const ended = flight.operations.filter((operation) => operation !== undefined && operation.deadline <= now)
-    flight.operations = flight.operations.map((operation) => ended.includes(operation) ? undefined : operation)
+    // the locks of a command that may still be executed stay held, so it is repeated a while longer
+    const lingers = ({ fencing, isLingering }: Operation<R>) =>
+      flight.open > 0 && fencing?.onEnd !== undefined && isLingering !== true
+    flight.operations = flight.operations.map((operation) => {
+      if (operation === undefined || !ended.includes(operation)) return operation
+      return lingers(operation)
+        ? { ...operation, deadline: now + this.options.timeoutMillis, isLingering: true }
+        : undefined
+    })
     flight.deadline = earliest(flight.operations)
     if (flight.deadline === Infinity) this.end(flight)
     else if (flight.open === 0) this.shrink(flight)
-    for (const operation of ended) if (operation !== undefined) this.settle(operation, outcome)
+    for (const operation of ended) {
+      if (operation === undefined) continue
+      if (lingers(operation)) operation.onDone(outcome)
+      else this.settle(operation, outcome)
+    }
   }
 
   /** Removes the commands that were given up from a batch that no node has, so that none is executed. */
   private shrink(flight: Flight<C, R>): void {
     const { operations } = flight
     flight.proposals = flight.proposals.filter((_, i) => operations[i] !== undefined)
-    flight.batch = this.batchOf(flight.proposals)
+    flight.batch = this.batchOf(flight.proposals, operations)
     flight.operations = operations.filter((operation) => operation !== undefined)
   }
 

@@ -3,15 +3,28 @@
  *
  * @internal
  */
-import type { Outcome } from "../../../ReplicatedStateMachine.js"
+import type { Holder } from "../../../../internal/heldLocks.js"
+import type { Outcome, Unavailable } from "../../../ReplicatedStateMachine.js"
 import type { Batch } from "../batch.js"
 import type { Proposal } from "../values/copies.js"
+
+/** What belongs to a command that was sent under locks. */
+export interface Fencing {
+  readonly holders: ReadonlyArray<Holder>
+  /** Called once, before its caller learns of its end, or some time after that caller has got `OutcomeUnknown`. */
+  readonly onEnd?: (outcome: Outcome<unknown>) => void
+  /** Returns its error if the machine has refused one of its holders. */
+  readonly onRefusal?: (holder: Holder) => Unavailable
+}
 
 export interface Operation<R> {
   readonly onDone: (outcome: Outcome<R>) => void
   readonly deadline: number
   /** Whether it was refused once because the state seemed full. */
   readonly isChecked?: true
+  readonly fencing?: Fencing | undefined
+  /** True if its caller has got `OutcomeUnknown`, and only its locks still wait. */
+  readonly isLingering?: true
 }
 
 /** A batch that was sent. `operations[i]` is undefined if command i was given up. */

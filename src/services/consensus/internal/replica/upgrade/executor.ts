@@ -8,7 +8,7 @@ import { isChecked } from "../../../../../network/codec/conformance/conformance.
 import type { Image, StateMachine } from "../../../../../protocols/replication/Types.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
 import { type Batch, executable, type Results, type Versioned } from "../batch.js"
-import { batched, imageCodec } from "../batchMachine.js"
+import { batched, fenced, imageCodec } from "../batchMachine.js"
 import { type Voters, votersFor } from "../outcomes/constructors.js"
 import { measureOf, measureOfMigrated } from "../outcomes/digests.js"
 import type { Outcomes } from "../outcomes/Outcomes.js"
@@ -118,7 +118,7 @@ export const executorOf = <S, C, R>(
   }
   return {
     ...own,
-    apply: (given, batch, index, series, sequence) => {
+    apply: fenced((given, batch, index, series, sequence) => {
       const before = beginning(machine, given, batch)
       // a shared log may have no snapshot
       if (before.version < minVersion) executable(machine.name, "the log", () => known.assertMigrations(before.version))
@@ -151,7 +151,7 @@ export const executorOf = <S, C, R>(
         if (measure === undefined || hasOtherClasses) return applied
         return { ...applied, values: measure(before, applied.state, applied.result) }
       })
-    },
+    }),
     decode: (bytes) => {
       const image = isSigned && known.hasOthers ? ofCheckpoint(() => own.decode(bytes)) : own.decode(bytes)
       known.assertMigrations(image.state.version)

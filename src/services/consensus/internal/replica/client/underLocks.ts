@@ -1,0 +1,72 @@
+/**
+ * The commands and reads of a fiber that holds locks. A command carries their holders (`../fences.ts`). A read that must be
+ * current first makes the machine refuse the former holders, whose writes could otherwise land between it and the next write.
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Callers from "../../../../../edition/Callers.js"
+import * as Causes from "../../../../../edition/Causes.js"
+import type { HeldLock, Introduction } from "../../../../internal/heldLocks.js"
+import { type Outcome, type OutcomeUnknown, Unavailable } from "../../../ReplicatedStateMachine.js"
+import type { Machine } from "../machine.js"
+import type { Client } from "./Client.js"
+
+/** Synod's other machines serve the whole node, whichever fiber happens to call them. */
+export const isProtected = <S, C, R>({ backup, disk, isInitialFixed }: Machine<S, C, R>): boolean =>
+  isInitialFixed !== true || disk !== undefined || backup?._tag === "KeyValue"
+
+const lost = ({ name }: HeldLock) =>
+  new Unavailable({ reason: "LockLost", detail: `this node has lost the lock ${JSON.stringify(name)}` })
+
+const errorOf = (outcome: Outcome<unknown>) => Exit.isFailure(outcome) ? Causes.onlyError(outcome.cause) : undefined
+
+export class UnderLocks<S, C, R> {
+  constructor(private readonly client: Client<S, C, R>, private readonly now: () => number) {}
+
+  propose(locks: ReadonlyArray<HeldLock>, command: C, timeout: number): Effect.Effect<R, Unavailable | OutcomeUnknown> {
+    const deadline = this.now() + timeout
+    return Effect.flatMap(this.introduce(locks, timeout), (found) =>
+      Callers.callback((resume) => {
+        const gone = locks.find(({ isLost }) => isLost)
+        if (gone !== undefined) return resume(Effect.fail(lost(gone)))
+        const ends = locks.map((lock) => lock.beginWrite())
+        this.client.propose(command, resume, deadline - this.now(), {
+          holders: found.flatMap((one) => one?.holder ?? []),
+          onEnd: (outcome) => ends.forEach((end) => end(errorOf(outcome)?._tag === "OutcomeUnknown")),
+          onRefusal: (holder) => {
+            const lock = locks[found.findIndex((one) => one?.holder === holder)]!
+            lock.beginWrite()(true)
+            return lost(lock)
+          }
+        })
+      }))
+  }
+
+  /** Succeeds with the time that is left for the read. */
+  beforeRead(locks: ReadonlyArray<HeldLock>, timeout: number): Effect.Effect<number, Unavailable> {
+    const deadline = this.now() + timeout
+    const left = () => deadline - this.now()
+    return Effect.flatMap(this.introduce(locks, timeout), (found) => {
+      const holders = found.flatMap((one) => one?.isNews === true ? one.holder : [])
+      return holders.length === 0 ?
+        Effect.sync(left) :
+        Callers.callback<number, Unavailable>((resume) =>
+          this.client.raiseFences(holders, left(), (outcome) => {
+            const error = errorOf(outcome)
+            if (error === undefined) return resume(Effect.sync(left))
+            resume(Effect.fail(error._tag === "Unavailable" ? error : new Unavailable({ reason: "NoLeader" })))
+          })
+        )
+    })
+  }
+
+  private introduce(
+    locks: ReadonlyArray<HeldLock>,
+    timeout: number
+  ): Effect.Effect<ReadonlyArray<Introduction | undefined>, Unavailable> {
+    const all = Effect.forEach(locks, (lock) => lock.introduce(this.client.reads.shown()?.machine.fences, timeout))
+    return Effect.mapError(all, () => new Unavailable({ reason: "NoLeader" }))
+  }
+}

@@ -1,0 +1,80 @@
+/** Each form of a lock protects each kind of machine. */
+import { Effect, Fiber, Layer } from "effect"
+import { DistributedLock } from "synod"
+import { describe, expect } from "vitest"
+import {
+  afterLateWrite,
+  exclusive,
+  key,
+  locks,
+  note,
+  Notes,
+  notes,
+  permit,
+  refused,
+  scoped,
+  services,
+  shared,
+  soon,
+  start,
+  Stored,
+  story
+} from "./fencing.js"
+
+describe("a write that is delayed beyond the lease is refused", () => {
+  const forms = {
+    "withLock": [exclusive, exclusive],
+    "a shared lock": [shared, exclusive],
+    "a lock that a reader takes next": [exclusive, shared],
+    "a cohort": [(body) => DistributedLock.withLock("x", { fairness: { cohort: 9 } })(() => body), exclusive],
+    "an outer lock": [(body) => exclusive(DistributedLock.withLock("y")(() => body)), exclusive],
+    "acquireAll": [scoped(locks((all) => all.acquireAll(["w", "x"]))), scoped(DistributedLock.acquire("x"))],
+    "an acquire with a timeout": [scoped(Effect.timeout(DistributedLock.acquire("x"), "1 minute")), exclusive],
+    "an acquire around another Scope": [(body) => scoped(DistributedLock.acquire("x"))(Effect.scoped(body)), exclusive]
+  }
+  for (const [form, [first, second]] of Object.entries(forms)) {
+    story(`under ${form}`, function*() {
+      expect(yield* afterLateWrite(yield* start(), first, second)).toEqual(refused)
+    })
+  }
+
+  story("under a permit, while an older holder stays and writes", function*() {
+    const stage = yield* start()
+    const gate = yield* Effect.makeLatch()
+    const older = yield* Effect.fork(stage.nodes[2].run(permit(Effect.zipRight(gate.await, note("older")))))
+    yield* Effect.sleep("3 seconds")
+    yield* stage.nodes[2].run(Effect.ignore(Effect.flatMap(Notes, (all) => all.transferLeadership())))
+    expect(yield* afterLateWrite(stage, permit, permit)).toEqual(refused)
+    yield* gate.open
+    expect(yield* Fiber.join(older)).toBe(0)
+  })
+
+  for (const foundation of ["multi-paxos", "pbft"]) {
+    story(`by KeyValue on ${foundation}`, function*() {
+      expect(yield* afterLateWrite(yield* start(foundation), exclusive, exclusive, key)).toEqual(refused)
+    })
+  }
+
+  story("by a state on disk", function*() {
+    const write = (text) => Effect.flatMap(Stored, (stored) => stored.propose(text))
+    const read = Effect.flatMap(Stored, (stored) => stored.read((map) => [map.get("note")].filter(Boolean)))
+    const stage = yield* start("raft", Layer.merge(services, Stored.layer))
+    expect(yield* afterLateWrite(stage, exclusive, exclusive, { read, write })).toEqual(refused)
+  })
+
+  story("unless it is unfenced", function*() {
+    const first = (body) => exclusive(DistributedLock.unfenced(body))
+    expect(yield* afterLateWrite(yield* start(), first, exclusive)).toEqual({ seen: [], stored: ["late"] })
+  })
+})
+
+story("the other commands of a refused batch are executed, and replays and snapshots keep the fence", function*() {
+  const stage = yield* start("raft", services, { snapshotEvery: 4 })
+  const write = (text) =>
+    Effect.zipRight(Effect.forkDaemon(DistributedLock.unfenced(Effect.exit(note("beside")))), note(text))
+  const read = Effect.tap(notes, () => Effect.replicateEffect(note(""), 6))
+  const { stored } = yield* afterLateWrite(stage, exclusive, exclusive, { read, write })
+  expect(stored.filter(Boolean)).toEqual(["beside"])
+  yield* Effect.forEach(stage.nodes, (node) => node.restart())
+  for (const node of stage.nodes) expect((yield* soon(node.run(notes))).filter(Boolean)).toEqual(["beside"])
+})
