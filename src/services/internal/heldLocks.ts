@@ -34,8 +34,10 @@ export interface HeldLock {
   readonly isLost: boolean
   /** Returns its holder for a machine that has these fences. A lock within one process has none. Fails if the lock service cannot be read. */
   introduce(fences: Fences | undefined, timeoutMillis: number): Effect.Effect<Introduction | undefined, "Unreachable">
-  /** Delays its release until the returned function is called. With `isInDoubt`, that ends its session. */
-  beginWrite(): (isInDoubt: boolean) => void
+  /** Delays its release until the returned function is called. */
+  beginWrite(): () => void
+  /** Gives its session up. */
+  lose(): void
 }
 
 /** The bodies of `withLock` around a fiber, from the innermost one, or the locks that it has acquired, from the latest one. */

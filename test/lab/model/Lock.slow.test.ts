@@ -2,6 +2,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { check } from "synod/lab/checker/Checker"
 import { lock } from "../../../src/lab/catalogue/checked/Lock.js"
+import { lockFence } from "../../../src/lab/catalogue/checked/LockFence.js"
 import { lockHandOver } from "../../../src/lab/catalogue/checked/LockHandOver.js"
 import { lockLease } from "../../../src/lab/catalogue/checked/LockLease.js"
 import { isSoak, sized } from "../../scale.js"
@@ -42,6 +43,12 @@ describe("a hand-over before its release is in the log", () => {
     // no smaller bounds have a second round, and the whole search takes ten seconds
     const { end, properties } = check(model, { maxStates: 1_500 })
     expect([end, properties.filter(({ verdict }) => verdict === "violated")]).toEqual(["states", []])
+  })
+})
+
+describe("a counter under a lock", () => {
+  it("accepts no write that passes a later holder", () => {
+    holds(check(lockFence(3)))
   })
 })
 

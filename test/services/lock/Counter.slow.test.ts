@@ -43,7 +43,7 @@ const counting = (foundation, around) =>
     expect(stored).toBeLessThanOrEqual(numbers.length + inDoubt)
   })
 
-const seeds = { "raft": 30, "multi-paxos": 30, "pbft": 10, "shared log": 30 }
+const seeds = { "raft": 1_000, "multi-paxos": 30, "pbft": 10, "shared log": 30 }
 for (const [foundation, count] of Object.entries(seeds)) {
   const options = { seeds: scaled(count), timeout: "20 minutes" }
   it.sim(`the counter is exact on ${foundation}`, options, counting(foundation, (body) => body))

@@ -9,6 +9,7 @@ import { electionEntries } from "./Elections.js"
 import { exclusionEntries } from "./ExclusionEntries.js"
 import { failureDetectorEntry } from "./FailureDetector.js"
 import { lockEntry } from "./Lock.js"
+import { lockFenceEntry } from "./LockFence.js"
 import { lockHandOverEntry } from "./LockHandOver.js"
 import { lockLeaseEntry } from "./LockLease.js"
 import { multiPaxosEntry } from "./MultiPaxosEntry.js"
@@ -42,6 +43,7 @@ export const models: ReadonlyArray<Entry> = [
   lockEntry,
   lockLeaseEntry,
   lockHandOverEntry,
+  lockFenceEntry,
   twoPhaseCommitEntry,
   paxosCommitEntry,
   pbftEntry,

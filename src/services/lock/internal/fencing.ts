@@ -98,10 +98,13 @@ export class FencedHold implements HeldLock {
     return Effect.mapError(latest, () => "Unreachable")
   }
 
-  beginWrite(): (isInDoubt: boolean) => void {
+  lose(): void {
+    if (this.endings !== undefined) this.held.lockSession.end()
+  }
+
+  beginWrite(): () => void {
     this.writes++
-    return (isInDoubt) => {
-      if (isInDoubt && this.endings !== undefined) this.held.lockSession.end()
+    return () => {
       if (--this.writes === 0) this.onSettled?.()
     }
   }

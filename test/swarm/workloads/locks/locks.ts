@@ -1,5 +1,6 @@
 /** `DistributedLock` in all its forms. `Holds` judges the holders. After the healing, each lock is free for everybody. */
 import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import type {
@@ -15,6 +16,7 @@ import type { At, Run, Workload } from "../../Workload.js"
 import { callers, together } from "../callers.js"
 import { atEachMember } from "../clients.js"
 import { Holds, rareEvents } from "./Holds.js"
+import { Ledger } from "./ledger.js"
 
 const names = ["first", "second"]
 const semaphore = { name: "permits", permits: 4 }
@@ -41,10 +43,10 @@ export const locks: Workload = {
       run.onEvent(({ kind, node }) => kind === "resume" && holds.onResume(node))
       const allowed = forms.filter((form) => form === "exclusive" || run.allows(`${form} locks`))
       const operation = (draws: Draws, node: string) =>
-        Effect.flatMap(DistributedLock, (service) => {
+        Effect.flatMap(Effect.all([DistributedLock, Ledger]), ([service, ledger]) => {
           const form = draws.pick(allowed)
           run.used(`${form} locks`)
-          const attempt = new Attempt(run, holds, service, draws, node)[form]()
+          const attempt = new Attempt(run, holds, service, ledger, draws, node)[form]()
           return Effect.catchAll(
             draws.chance(0.15) ? Effect.timeout(attempt, draws.size(1, 500)) : attempt,
             (error) =>
@@ -55,8 +57,8 @@ export const locks: Workload = {
               )
           )
         })
-      return use<DistributedLock>({
-        layer: () => DistributedLock.layer({ lease }),
+      return use<DistributedLock | Ledger>({
+        layer: () => Layer.merge(DistributedLock.layer({ lease }), Ledger.layer),
         clients: (at) =>
           Effect.zipRight(
             Effect.forkScoped(follow(run, at)),
@@ -83,6 +85,7 @@ class Attempt implements Record<typeof forms[number], () => Outcome> {
     private readonly run: Run,
     private readonly holds: Holds,
     private readonly service: DistributedLockService,
+    private readonly ledger: Ledger["Type"],
     private readonly draws: Draws,
     private readonly node: string
   ) {
@@ -130,7 +133,7 @@ class Attempt implements Record<typeof forms[number], () => Outcome> {
     const granted = this.ask(name, taken / permits)
     return Effect.scoped(Effect.flatMap(
       this.service.semaphore(name, permits).take(taken, this.patience()),
-      (grant) => this.untilLost(grant, granted)
+      (grant) => this.untilLost(grant, granted, taken / permits)
     ))
   }
 
@@ -168,35 +171,38 @@ class Attempt implements Record<typeof forms[number], () => Outcome> {
 
   private holding(name: string, options: LockOptions, inside: (grant: LockGrant) => Outcome = () => Effect.void) {
     return Effect.suspend(() => {
-      const granted = this.ask(name, options.mode === "shared" ? 0 : 1, options.fairness !== undefined)
+      const share = options.mode === "shared" ? 0 : 1
+      const granted = this.ask(name, share, options.fairness !== undefined)
       return this.service.withLock(name, { ...this.patience(), ...options })((grant) => {
         const use = granted(grant.token)
-        return Effect.ensuring(Effect.zipRight(this.work(use), inside(grant)), Effect.sync(use))
+        return Effect.ensuring(Effect.zipRight(this.work(use, grant, share), inside(grant)), Effect.sync(use))
       })
     })
   }
 
   /** A holder of a Scope must itself stop when its session ends. */
-  private untilLost(grant: LockGrant, granted: (token: bigint) => () => void): Outcome {
+  private untilLost(grant: LockGrant, granted: (token: bigint) => () => void, share = 1): Outcome {
     return Effect.suspend(() => {
       const use = granted(grant.token)
-      return Effect.raceFirst(this.work(use), Effect.flatMap(grant.lost, Effect.fail)).pipe(
+      return Effect.raceFirst(this.work(use, grant, share), Effect.flatMap(grant.lost, Effect.fail)).pipe(
         Effect.ensuring(Effect.sync(use))
       )
     })
   }
 
   /** Some holders stay for longer than a lease. */
-  private work(use: () => void): Effect.Effect<void> {
+  private work(use: () => void, { name, token }: LockGrant, share: number): Effect.Effect<void> {
     const { draws, node, run } = this
     const { tempo } = run.configuration
     return Effect.suspend(() => {
       const isStruck = run.allows("long faults") && draws.chance(0.1)
       if (isStruck) run.strike(node, draws.pick(["pause", "isolation"]), draws.size(4, 20) * tempo)
-      return Effect.map(
-        Effect.sleep(draws.size(isStruck ? tempo : 1, tempo * (isStruck || draws.chance(0.1) ? 10 : 0.5))),
-        use
-      )
+      const stay = Effect.sleep(draws.size(isStruck ? tempo : 1, tempo * (isStruck || draws.chance(0.1) ? 10 : 0.5)))
+      const write = Effect.ignore(this.ledger.propose({ name, token, share }))
+      if (!run.allows("writes under locks")) return Effect.map(stay, use)
+      run.used("writes under locks")
+      // the end of a short stay interrupts the write
+      return Effect.map(Effect.raceFirst(stay, Effect.zipRight(write, Effect.never)), use)
     })
   }
 }
@@ -224,13 +230,16 @@ const follow = (run: Run, at: At<DistributedLock>): Effect.Effect<void> =>
     return Effect.delay(at(draws.pick(run.members()), Effect.ignore(watching)), tempo)
   }))
 
-const settle = (run: Run, holds: Holds, at: At<DistributedLock>): Effect.Effect<void> => {
+const settle = (run: Run, holds: Holds, at: At<DistributedLock | Ledger>): Effect.Effect<void> => {
   const check = Effect.gen(function*() {
     const service = yield* DistributedLock
     for (const name of [...names, semaphore.name]) {
       const { holders, queue } = yield* service.inspect(name)
       const left = [...holders, ...queue].map(({ node }) => node)
       if (left.length > 0) return `${name} is held or wanted by ${left.join(", ")}`
+    }
+    for (const { name, token } of yield* Effect.flatMap(Ledger, (ledger) => ledger.read(({ late }) => late))) {
+      run.violation("a former holder does not write", `the token ${token} of ${name} has passed a later one`)
     }
     const name = names[0]!
     const { tempo } = run.configuration

@@ -26,22 +26,42 @@ export class UnderLocks<S, C, R> {
   constructor(private readonly client: Client<S, C, R>, private readonly now: () => number) {}
 
   propose(locks: ReadonlyArray<HeldLock>, command: C, timeout: number): Effect.Effect<R, Unavailable | OutcomeUnknown> {
+    return Effect.uninterruptibleMask((restore) => this.write(locks, command, timeout, restore))
+  }
+
+  private write(
+    locks: ReadonlyArray<HeldLock>,
+    command: C,
+    timeout: number,
+    restore: <A, E>(effect: Effect.Effect<A, E>) => Effect.Effect<A, E>
+  ): Effect.Effect<R, Unavailable | OutcomeUnknown> {
     const deadline = this.now() + timeout
-    return Effect.flatMap(this.introduce(locks, timeout), (found) =>
-      Callers.callback((resume) => {
+    const ends = locks.map((lock) => lock.beginWrite())
+    const end = () => ends.forEach((one) => one())
+    let isSent = false
+    const send = (found: ReadonlyArray<Introduction | undefined>) =>
+      Callers.callback<R, Unavailable | OutcomeUnknown>((resume) => {
         const gone = locks.find(({ isLost }) => isLost)
         if (gone !== undefined) return resume(Effect.fail(lost(gone)))
-        const ends = locks.map((lock) => lock.beginWrite())
+        isSent = true
         this.client.propose(command, resume, deadline - this.now(), {
           holders: found.flatMap((one) => one?.holder ?? []),
-          onEnd: (outcome) => ends.forEach((end) => end(errorOf(outcome)?._tag === "OutcomeUnknown")),
+          onEnd: (outcome) => {
+            // it may still be executed, so the next holders must refuse this session
+            if (errorOf(outcome)?._tag === "OutcomeUnknown") { for (const lock of locks) lock.lose() }
+            end()
+          },
           onRefusal: (holder) => {
             const lock = locks[found.findIndex((one) => one?.holder === holder)]!
-            lock.beginWrite()(true)
+            lock.lose()
             return lost(lock)
           }
         })
-      }))
+      })
+    return Effect.onError(
+      restore(Effect.flatMap(this.introduce(locks, timeout), send)),
+      () => isSent ? Effect.void : Effect.sync(end)
+    )
   }
 
   /** Succeeds with the time that is left for the read. */
