@@ -1,5 +1,7 @@
+import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
 import { CurrentLogAnnotations } from "effect/References"
 import * as Scheduler from "effect/Scheduler"
@@ -30,10 +32,16 @@ export interface TaskCounts {
   begun: number
 }
 
+export interface FiberObserver {
+  onOperation(fiber: Fiber.Fiber<unknown, unknown>): void
+  onFailure(fiber: Fiber.Fiber<unknown, unknown>, cause: Cause.Cause<unknown>): void
+}
+
 export interface Surroundings {
   readonly services?: Services
   readonly annotate?: Annotate | undefined
   readonly around?: (<X>(f: () => X) => X) | undefined
+  readonly observer?: FiberObserver | undefined
   readonly gate?: Gate | undefined
   readonly tasks?: TaskCounts
   readonly onResume?: (fiber: unknown) => void
@@ -102,9 +110,31 @@ const within = (tracer: Tracer.Tracer, around: NonNullable<Surroundings["around"
       around(() => tracer.context ? tracer.context(operation, fiber) : operation["~effect/Effect/evaluate"](fiber))
   })
 
+const failurePrototype: unknown = Object.getPrototypeOf(Exit.fail(undefined))
+
+/** It runs for each operation. Operations have many shapes, which makes it slow to read a field. */
+const isFailure = (operation: object): operation is Exit.Failure<unknown, unknown> =>
+  Object.getPrototypeOf(operation) === failurePrototype
+
+export const observing =
+  (tracer: Tracer.Tracer, observer: FiberObserver): NonNullable<Tracer.Tracer["context"]> => (operation, fiber) => {
+    observer.onOperation(fiber)
+    // a Schedule that has ended fails with `Done`
+    if (isFailure(operation) && !Cause.isDone(Cause.squash(operation.cause))) observer.onFailure(fiber, operation.cause)
+    return tracer.context ? tracer.context(operation, fiber) : operation["~effect/Effect/evaluate"](fiber)
+  }
+
+const observedBy = (tracer: Tracer.Tracer, observer: FiberObserver | undefined): Tracer.Tracer =>
+  observer === undefined
+    ? tracer
+    : Tracer.make({ span: (options) => tracer.span(options), context: observing(tracer, observer) })
+
+export const replaceService = <I, S>(fiber: Fiber.Fiber<unknown, unknown>, tag: Context.Key<I, S>, service: S): void =>
+  fiber.setContext(Context.add(fiber.context, tag, service))
+
 export const surrounded = <A, E, R>(
   effect: Effect.Effect<A, E, R>,
-  { annotate, around, gate, onResume, services = [], tasks }: Surroundings
+  { annotate, around, gate, observer, onResume, services = [], tasks }: Surroundings
 ): Effect.Effect<A, E, R> =>
   Effect.withFiber((fiber) => {
     let { context } = fiber
@@ -112,7 +142,10 @@ export const surrounded = <A, E, R>(
     if (annotate !== undefined) {
       context = Context.add(context, CurrentLogAnnotations, annotate(fiber.getRef(CurrentLogAnnotations)))
     }
-    if (around !== undefined) context = Context.add(context, Tracer.Tracer, within(fiber.getRef(Tracer.Tracer), around))
+    if (around !== undefined || observer !== undefined) {
+      const tracer = observedBy(fiber.getRef(Tracer.Tracer), observer)
+      context = Context.add(context, Tracer.Tracer, around === undefined ? tracer : within(tracer, around))
+    }
     if (gate !== undefined) context = Context.add(context, Scheduler.Scheduler, paced(fiber, gate))
     else if (tasks !== undefined) context = Context.add(context, Scheduler.Scheduler, counted(fiber, tasks))
     else if (onResume !== undefined) context = Context.add(context, Scheduler.Scheduler, watched(fiber, onResume))

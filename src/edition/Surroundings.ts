@@ -1,7 +1,10 @@
 /** Changes the services, the Tracer and the Scheduler of a fiber at once. Effect 4 keeps all three in another way. */
+import type * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import { currentServices } from "effect/DefaultServices"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import type * as Fiber from "effect/Fiber"
 import * as FiberRef from "effect/FiberRef"
 import * as FiberRefs from "effect/FiberRefs"
 import * as HashMap from "effect/HashMap"
@@ -37,11 +40,18 @@ export interface TaskCounts {
   begun: number
 }
 
+/** Is told what some fibers do. */
+export interface FiberObserver {
+  onOperation(fiber: Fiber.RuntimeFiber<unknown, unknown>): void
+  onFailure(fiber: Fiber.RuntimeFiber<unknown, unknown>, cause: Cause.Cause<unknown>): void
+}
+
 export interface Surroundings {
   readonly services?: Services
   readonly annotate?: Annotate | undefined
   /** Runs each operation. */
   readonly around?: (<X>(f: () => X) => X) | undefined
+  readonly observer?: FiberObserver | undefined
   /** Can put a fiber off when it continues after a wait. */
   readonly gate?: Gate | undefined
   /** Counts the tasks of the fibers. Not with `gate`. */
@@ -121,9 +131,43 @@ const within = (tracer: Tracer.Tracer, around: NonNullable<Surroundings["around"
   [Tracer.TracerTypeId]: Tracer.TracerTypeId
 })
 
+const isFailure = (value: unknown): value is Exit.Failure<unknown, unknown> =>
+  (value as Exit.Exit<unknown> | undefined)?._tag === "Failure" && Exit.isExit(value) // most operations fail the cheap test
+
+/** Returns the `context` of a Tracer that tells the observer what its fibers do. */
+export const observing =
+  (tracer: Tracer.Tracer, observer: FiberObserver): Tracer.Tracer["context"] => (operation, fiber) => {
+    observer.onOperation(fiber)
+    const next = tracer.context(operation, fiber)
+    if (isFailure(next)) observer.onFailure(fiber, next.cause)
+    return next
+  }
+
+const observedBy = (tracer: Tracer.Tracer, observer: FiberObserver | undefined): Tracer.Tracer =>
+  observer === undefined
+    ? tracer
+    : {
+      span: (...args) => tracer.span(...args),
+      context: observing(tracer, observer),
+      [Tracer.TracerTypeId]: Tracer.TracerTypeId
+    }
+
 interface InternalFiber {
   readonly _fiberRefs: FiberRefs.FiberRefs
   readonly setFiberRefs: (refs: FiberRefs.FiberRefs) => void
+}
+
+/** Replaces a service of a running fiber, until the operator that has provided it ends. */
+export const replaceService = <I, S>(
+  fiber: Fiber.RuntimeFiber<unknown, unknown>,
+  tag: Context.Tag<I, S>,
+  service: S
+): void => {
+  const inner = fiber as unknown as InternalFiber // `actor/internal/effectVersion` checks these parts
+  const value = Context.add(fiber.currentContext, tag, service)
+  inner.setFiberRefs(
+    FiberRefs.updateAs(inner._fiberRefs, { fiberId: fiber.id(), fiberRef: FiberRef.currentContext, value })
+  )
 }
 
 /** `new Map(map)` takes several times as long. */
@@ -139,7 +183,7 @@ const copyOf = <K, V>(map: ReadonlyMap<K, V>): Map<K, V> => {
  */
 export const surrounded = <A, E, R>(
   effect: Effect.Effect<A, E, R>,
-  { annotate, around, gate, onResume, services, tasks }: Surroundings
+  { annotate, around, gate, observer, onResume, services, tasks }: Surroundings
 ): Effect.Effect<A, E, R> =>
   Effect.withFiberRuntime((fiber) => {
     const inner = fiber as unknown as InternalFiber // `actor/internal/effectVersion` checks these parts
@@ -156,9 +200,13 @@ export const surrounded = <A, E, R>(
     if (annotate !== undefined) {
       set(FiberRef.currentLogAnnotations, annotate(fiber.getFiberRef(FiberRef.currentLogAnnotations)))
     }
-    if (around !== undefined) {
+    if (around !== undefined || observer !== undefined) {
+      const tracer = observedBy(fiber.currentTracer, observer)
       const all = copyOf(fiber.currentDefaultServices.unsafeMap)
-      set(currentServices, Context.unsafeMake(all.set(Tracer.Tracer.key, within(fiber.currentTracer, around))))
+      set(
+        currentServices,
+        Context.unsafeMake(all.set(Tracer.Tracer.key, around === undefined ? tracer : within(tracer, around)))
+      )
     }
     if (gate !== undefined) set(FiberRef.currentScheduler, paced(fiber.currentScheduler, gate))
     else if (tasks !== undefined) set(FiberRef.currentScheduler, counted(fiber.currentScheduler, tasks))

@@ -6,7 +6,6 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
-import * as Schedule from "effect/Schedule"
 import * as Scheduler from "effect/Scheduler"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
@@ -17,6 +16,7 @@ import * as DurableDeferred from "effect/workflow/DurableDeferred"
 import * as Workflow from "effect/workflow/Workflow"
 import { makeUnsafe, WorkflowEngine, WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import * as Clocks from "./Clocks.js"
+import { type FiberObserver, observing } from "./Surroundings.js"
 
 export { CaptureDefects, Complete, intoResult, SuspendOnFailure } from "effect/workflow/Workflow"
 export { WorkflowEngine, WorkflowInstance }
@@ -106,29 +106,10 @@ export const clockOfBody = (
   currentTimeNanos: Effect.sync(() => nanosOf(read(true)) ?? real.currentTimeNanosUnsafe())
 })
 
-const noTry = { ...Schedule.CurrentMetadata.defaultValue() }
-
-export const betweenTries = [Schedule.CurrentMetadata, noTry] as const
-
-export const iterationOf = (context: Context.Context<never>): Schedule.Metadata =>
-  Context.get(context, Schedule.CurrentMetadata)
-
-export const repetitionsOf = ({ attempt }: Schedule.Metadata): number => attempt
-
-export const isBetweenTries = (context: Context.Context<never>): boolean => iterationOf(context) === noTry
-
-export interface Observer {
+export interface Observer extends FiberObserver {
   /** Effect begins the span of an activity before it asks the engine. `name` is that of any span. */
   readonly hasSpan: (name: string, attempt: number) => boolean
-  readonly onOperation: (fiber: Fiber.Fiber<unknown, unknown>) => void
-  readonly onFailure: (fiber: Fiber.Fiber<unknown, unknown>, cause: Cause.Cause<unknown>) => void
 }
-
-const failurePrototype: unknown = Object.getPrototypeOf(Exit.fail(undefined))
-
-/** It runs for each operation. Operations have many shapes, which makes it slow to read a field. */
-const isFailure = (operation: object): operation is Exit.Failure<unknown, unknown> =>
-  Object.getPrototypeOf(operation) === failurePrototype
 
 export const observed = <A, E, R>(effect: Effect.Effect<A, E, R>, observer: Observer): Effect.Effect<A, E, R> =>
   Effect.flatMap(Effect.tracer, (tracer) =>
@@ -139,14 +120,7 @@ export const observed = <A, E, R>(effect: Effect.Effect<A, E, R>, observer: Obse
           observer.hasSpan(options.name, Fiber.getCurrent()?.getRef(Activity.CurrentAttempt) ?? 1)
             ? tracer.span(options)
             : new Tracer.NativeSpan(options),
-        context: (operation, fiber) => {
-          observer.onOperation(fiber)
-          // a Schedule that has ended fails with `Done`
-          if (isFailure(operation) && !Cause.isDone(Cause.squash(operation.cause))) {
-            observer.onFailure(fiber, operation.cause)
-          }
-          return tracer.context ? tracer.context(operation, fiber) : operation["~effect/Effect/evaluate"](fiber)
-        }
+        context: observing(tracer, observer)
       })
     ))
 

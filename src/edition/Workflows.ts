@@ -14,12 +14,12 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as FiberId from "effect/FiberId"
 import * as HashSet from "effect/HashSet"
-import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import * as Tracer from "effect/Tracer"
 import * as Clocks from "./Clocks.js"
 import * as Fibers from "./Fibers.js"
+import { type FiberObserver, observing } from "./Surroundings.js"
 
 export { CaptureDefects, Complete, intoResult, SuspendOnFailure } from "@effect/workflow/Workflow"
 export { WorkflowEngine, WorkflowInstance }
@@ -112,27 +112,9 @@ export const clockOfBody = (
   currentTimeNanos: Effect.sync(() => nanosOf(read(true)) ?? Clocks.monotonic(real))
 })
 
-const noTry = { ...Schedule.CurrentIterationMetadata.defaultValue() }
-
-/**
- * Effect retries an activity that interrupts itself. Each try gets metadata of its own, so a fiber that still has these is
- * outside of the application's code.
- */
-export const betweenTries = [Schedule.CurrentIterationMetadata, noTry] as const
-
-/** Returns what the innermost `Effect.retry` or `Effect.repeat` knows of its present attempt. */
-export const iterationOf = (context: Context.Context<never>): Schedule.IterationMetadata =>
-  Context.get(context, Schedule.CurrentIterationMetadata)
-
-export const repetitionsOf = ({ recurrence }: Schedule.IterationMetadata): number => recurrence
-
-export const isBetweenTries = (context: Context.Context<never>): boolean => iterationOf(context) === noTry
-
-export interface Observer {
+export interface Observer extends FiberObserver {
   /** Effect begins the span of an activity before it asks the engine. `name` is that of any span. */
   readonly hasSpan: (name: string, attempt: number) => boolean
-  readonly onOperation: (fiber: Fiber.RuntimeFiber<unknown, unknown>) => void
-  readonly onFailure: (fiber: Fiber.RuntimeFiber<unknown, unknown>, cause: Cause.Cause<unknown>) => void
 }
 
 /** Its spans go nowhere. */
@@ -150,12 +132,7 @@ export const observed = <A, E, R>(effect: Effect.Effect<A, E, R>, observer: Obse
             !observer.hasSpan(args[0], Context.get(fiber.currentContext, Activity.CurrentAttempt))
           return (isReplayed ? nativeTracer : tracer).span(...args)
         },
-        context: (operation, fiber) => {
-          observer.onOperation(fiber)
-          const next = tracer.context(operation, fiber)
-          if (isFailure(next)) observer.onFailure(fiber, next.cause)
-          return next
-        }
+        context: observing(tracer, observer)
       })
     )
   )
@@ -181,9 +158,6 @@ export const inOrder = <A, E, R>(effect: Effect.Effect<A, E, R>, order: Order): 
         inner.scheduleTask(order.appliesTo(fiber ?? Fibers.current()) ? order.enqueue(task) : task, priority, fiber)
     })
   )
-
-const isFailure = (value: unknown): value is Exit.Failure<unknown, unknown> =>
-  (value as AnyExit | undefined)?._tag === "Failure" && Exit.isExit(value) // most operations fail the cheap test
 
 /** The deferred of a running `deferredDone`. Effect passes only its name to the engine. */
 export class CompletedDeferred extends Context.Reference<CompletedDeferred>()("synod/ActorWorkflows/Deferred", {

@@ -6,7 +6,7 @@ import * as Cause from "effect/Cause"
 import type * as Context from "effect/Context"
 import type { AnyFiber } from "../../../actor/internal/fiber.js"
 import * as Fibers from "../../../edition/Fibers.js"
-import { iterationOf, repetitionsOf } from "../../../edition/Workflows.js"
+import { iterationOf, repetitionsOf } from "../../../edition/Loops.js"
 
 export interface Retry {
   readonly fiber: AnyFiber

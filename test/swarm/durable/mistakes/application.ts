@@ -95,9 +95,11 @@ export const hostOf = (options: DurableActors.Options, world: World) => {
     }
   }))
 
-  /** The message has the time, and the provider may fail afterwards. */
+  /** The provider may fail after the credit. Either its message has the time, or an `Effect.retry` repeats it. */
   const credit = (order: string) =>
-    Effect.zipRight(Effect.suspend(() => book(order, "credit", world.timestamp())), world.provider(order))
+    /[05]$/.test(order)
+      ? Effect.retry(Effect.zipRight(book(order, "credit"), world.provider(order)), { times: 2 })
+      : Effect.zipRight(Effect.suspend(() => book(order, "credit", world.timestamp())), world.provider(order))
 
   const ofCredit = Credit.toLayer((order) =>
     Activity.retry(Activity.make({ name: "credit", error: Schema.String, execute: credit(order.id) }), { times: 5 })

@@ -3,7 +3,7 @@
  * The judges read its books, and allow only the right effect or a refusal that somebody can see.
  *
  * - A loop whose activities have one name pays each person once, also at a bank that goes by `Activity.idempotencyKey`.
- * - A retried task or activity whose message has the time credits once.
+ * - A retried task or activity whose message has the time credits once. So does one with an `Effect.retry` around its call.
  * - A key that is repeated after days has no second effect, and another payload under a used key is refused.
  * - Each booking of a workflow whose other branch fails is cancelled, also if a child has made it.
  * - A defect refunds nothing.

@@ -20,6 +20,7 @@ import type * as records from "../rows/records.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import { detached } from "../step/asyncContext.js"
 import { CurrentOrigin, type Origin } from "../step/Origin.js"
+import { outsideOfLoops, Rounds } from "../step/Rounds.js"
 import { labelsOf, traced } from "../step/tracing.js"
 import { readable } from "../stores/listings.js"
 import type { JobOptions } from "../types.js"
@@ -201,13 +202,20 @@ export const attempt = (
   const work = epoch.env.settings.tracing && row.trace !== undefined
     ? traced(row.trace, row.job.tag, { key: actorKey, type: row.type, id: row.id }, run)
     : run()
-  // the jobs of a pool run workflows, which name their execution instead
-  const annotate = epoch.env.types.get(row.type)?.pool === undefined
-    ? annotating({ ...labelsOf(row.type, row.id), job: row.job.tag })
-    : undefined
   // each fiber of the node begins in an empty async context
   const around = keepsAsyncContext ? undefined : detached()
-  return surrounded(work, { services: [[CurrentOrigin, origin]], annotate, around })
+  // the jobs of a pool run workflows, which name their execution instead, and follow their loops themselves
+  if (epoch.env.types.get(row.type)?.pool !== undefined) {
+    return surrounded(work, { services: [[CurrentOrigin, origin]], around })
+  }
+  const annotate = annotating({ ...labelsOf(row.type, row.id), job: row.job.tag })
+  origin.rounds = new Rounds()
+  return surrounded(work, {
+    services: [[CurrentOrigin, origin], outsideOfLoops],
+    annotate,
+    around,
+    observer: origin.rounds
+  })
 }
 
 /** Returns the failures of a job with one more, which has just happened. */

@@ -329,7 +329,7 @@ export class KeyTable {
     this.locks.hold({ table: "keys", name: progress.row, keys: () => [progress.row], expiry }, ([value], release) => {
       const counts = countsIn(value)
       const known = Math.max(progress.known, countOf(counts, transactionTag))
-      const obstacle = obstacleToNew(counts, transactionTag, progress)
+      const obstacle = key.obstacle ?? obstacleToNew(counts, transactionTag, progress)
       read(
         { name: hash, key: { ...key, progress: { ...progress, known } }, obstacle },
         counts.attempt !== progress.attempt,

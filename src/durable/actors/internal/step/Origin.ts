@@ -22,7 +22,8 @@ import { hashed } from "../rows/rowKeys.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import { cached } from "../schemas/manifests.js"
 import { earlierSteps } from "./gate.js"
-import { Omission, Repetitions } from "./Repetitions.js"
+import { Omission, Repetitions, retriedDetail } from "./Repetitions.js"
+import { type Round, type Rounds, roundsAround } from "./Rounds.js"
 
 export class CurrentOrigin extends Context.Tag("synod/DurableActors/Origin")<CurrentOrigin, Origin>() {}
 Requests.addService(CurrentOrigin)
@@ -158,6 +159,8 @@ export interface DerivedKey {
   skipped: number
   /** While it is unused, it is given again unless a key has got a higher position than this. */
   validUpTo: number
+  /** The rounds of the loops around its latest call. */
+  rounds?: ReadonlyArray<Round> | undefined
 }
 
 /** The calls of one class to one actor. */
@@ -169,12 +172,28 @@ interface Series {
   unused?: Map<string, Array<DerivedKey>>
   /** How often each content has occurred, if the keys come from the content. */
   contents?: Map<string, number>
+  /** For each loop, the number of the first round in which a call with each content has succeeded with an effect. */
+  effects?: WeakMap<Round["loop"], Map<string | undefined, number>>
   /** How often `contents` has been full. */
   round: number
 }
 
 /** Keys by position are only given again to a message with the same bytes. */
 const nameOfBytes = ({ bytes }: Value): string => `=${hashed(Buffer.from(bytes).toString("latin1"))}`
+
+/** True if an equal call has had an effect in an earlier round of an `Effect.retry` around this one. */
+const isRetried = ({ content, rounds = [], series }: DerivedKey): boolean =>
+  rounds.some(({ follows, loop, repetitions }) =>
+    follows === "failure" && (series.effects?.get(loop)?.get(content) ?? Infinity) < repetitions
+  )
+
+const noteEffect = ({ content, rounds = [], series }: DerivedKey): void => {
+  for (const { loop, outer, repetitions } of rounds) {
+    if (outer === undefined) continue
+    const effects = cached(series.effects ??= new WeakMap(), loop, () => new Map<string | undefined, number>())
+    if (effects.size < maxContents && !effects.has(content)) effects.set(content, repetitions)
+  }
+}
 
 export class Origin {
   isEnded = false
@@ -196,6 +215,8 @@ export class Origin {
   repetitions: Repetitions | undefined = undefined
   /** True if its job or execution is from before Synod 0.9.0, and finishes under the rules of that time. */
   hasEarlierRules: boolean
+  /** Follows the loops of its fibers. The handlers of steps have none. */
+  rounds: Rounds | undefined = undefined
   private origin: string | undefined = undefined
   private fiber: AnyFiber | undefined = undefined
   private series: Map<string, Series> | undefined = undefined
@@ -391,7 +412,7 @@ export class Origin {
    * repetition.
    */
   send<A extends Outcome, E>(
-    { callee, message: { tag }, scope, series }: DerivedKey,
+    key: DerivedKey,
     { fiber, needsAnswer, timeout }: {
       readonly fiber: AnyFiber
       readonly needsAnswer: boolean
@@ -399,7 +420,8 @@ export class Origin {
     },
     exchange: (fields: Pick<Key, "obstacle" | "progress">) => Effect.Effect<A, E>
   ): Effect.Effect<A, E> {
-    const { epoch, job, step } = this
+    const { callee, message: { tag }, scope, series } = key
+    const { epoch, job, rounds, step } = this
     const obstacle = step?.input.source === "wake" ? onWakeDetail : step?.input.call?.key?.obstacle?.()
     if (obstacle !== undefined || scope === undefined || this.hasEarlierRules) return exchange({ obstacle })
     const call = {
@@ -413,7 +435,12 @@ export class Origin {
       timeout,
       isAlone: step !== undefined || this.isHandler(fiber)
     }
-    const sent = (this.repetitions ??= new Repetitions(epoch.env)).send(call, (progress) => exchange({ progress }))
+    key.rounds = rounds && roundsAround(rounds.of(fiber))
+    const retried = isRetried(key) ? retriedDetail(tag) : undefined
+    const sent = (this.repetitions ??= new Repetitions(epoch.env)).send(
+      call,
+      (progress) => exchange({ obstacle: retried, progress })
+    )
     if (job?.onRepetition === undefined) return sent
     return Effect.tap(
       sent,
@@ -425,6 +452,7 @@ export class Origin {
   settle(key: DerivedKey, { _tag, isKeyUnused }: Outcome): void {
     const { content, message, series } = key
     if (isKeyUnused !== true) {
+      if (_tag !== "Failure") noteEffect(key)
       // the next run gets this answer at its first try, and so skips no position
       series.count = Math.max(series.highest, series.count - key.skipped)
       return

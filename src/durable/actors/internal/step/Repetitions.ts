@@ -31,6 +31,10 @@ export const outdatedDetail = (tag: string, later: string): string =>
   `${earlierAttempt} sent ${later} to this actor after this ${tag}, and has then failed, so the stored answer may no longer ` +
   `hold. If ${later} undoes ${tag}, undo it only after the last attempt. Otherwise give ${tag} a \`key\` of your own`
 
+export const retriedDetail = (tag: string): string =>
+  `${earlierAttempt} made an equal ${tag} take effect in the same Effect.retry, so this one could take effect a second ` +
+  "time. Give the call a `key`, or move it out of Effect.retry"
+
 const skippedDetail = (actor: string): string =>
   `${earlierAttempt} made calls to ${actor}, and this attempt has repeated one of them without those that followed. If ` +
   "they have undone it, its effect is missing. Undo a call only after the last attempt, or give the calls a `key` of your own"

@@ -17,6 +17,7 @@ import { stuckFailures } from "../../../actors/internal/jobs/troubles.js"
 import { type Running, RunningWork } from "../../../actors/internal/runtime/Shutdown.js"
 import { secondsOf } from "../../../actors/internal/runtime/Waits.js"
 import { CurrentOrigin } from "../../../actors/internal/step/Origin.js"
+import { Rounds } from "../../../actors/internal/step/Rounds.js"
 import { executionIdIn, workflowIn } from "../execution/data.js"
 import { detailOfCause } from "../exits.js"
 import { heldItems } from "../items.js"
@@ -122,7 +123,8 @@ export class Work implements Running {
   private watch<A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
     const { id, node: { env: { tasks } } } = this.queue
     let own: AnyFiber | undefined
-    const { onFailure, onOperation } = new RetryWatch(({ count, error }) => {
+    const rounds = new Rounds()
+    const retries = new RetryWatch(({ count, error }) => {
       if (this.status === "withdrawn") {
         const text = `${this.describe()} was withdrawn, so it is not retried`
         tasks.log(`${text}. That step is not compensated. Check whether a failed attempt has had its effect`)
@@ -133,10 +135,16 @@ export class Work implements Running {
       if (count >= stuckFailures) this.failure = `keeps failing: ${briefOf(error)}`
       tasks.warn(`retries ${id}`, `${this.describe()} has failed, and is retried: ${detailOfCause(Cause.fail(error))}`)
     })
-    const watched = observed(Effect.provideService(this.withKeys(effect), CurrentItem, this), {
+    const watched = observed(Effect.provideService(this.withKeys(effect, rounds), CurrentItem, this), {
       hasSpan: () => true,
-      onFailure,
-      onOperation
+      onFailure: (fiber, cause) => {
+        rounds.onFailure(fiber, cause)
+        retries.onFailure(fiber, cause)
+      },
+      onOperation: (fiber) => {
+        rounds.onOperation(fiber)
+        retries.onOperation(fiber)
+      }
     })
     const { id: itemId, waiter } = this.item
     const held = waiter?.isHeld === true ? waiter.deferred : undefined
@@ -153,10 +161,11 @@ export class Work implements Running {
   }
 
   /** Gives its calls of actors automatic keys. A take inside a handler is a part of that step, and has the keys of the step. */
-  private withKeys<A, E, R>(work: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+  private withKeys<A, E, R>(work: Effect.Effect<A, E, R>, rounds: Rounds): Effect.Effect<A, E, R> {
     return Effect.flatMap(Effect.serviceOption(CurrentOrigin), (outer) => {
       if (Option.exists(outer, ({ isEnded, isOfStep }) => isOfStep && !isEnded)) return work
       const origin = originOfItem(this.queue, this.item)
+      origin.rounds = rounds
       const end = Effect.sync(() => {
         origin.isEnded = true
       })

@@ -15,6 +15,7 @@ import { cancellable } from "../../../../edition/Waits.js"
 import type { Instance } from "../../../../edition/Workflows.js"
 import type { Mode } from "../../../actors/internal/runtime/Mode.js"
 import type { Origin } from "../../../actors/internal/step/Origin.js"
+import { Rounds } from "../../../actors/internal/step/Rounds.js"
 import { type Detail, details } from "../defects.js"
 import { type Entry, entryOf, isChild, isItem, keys, type Turn, workflowIn } from "../execution/data.js"
 import { type AnyExit, isSuccess } from "../exits.js"
@@ -118,7 +119,9 @@ export class Run {
     this.reports = new Reports(this)
     this.detail = this.mode.forOperators(details.full) ?? details.withoutStack
     this.starts = new Starts(link)
-    this.uses = new Uses(link, this.bursts)
+    // only activities and compensations call actors
+    const rounds = new Rounds((fiber) => this.isEnding || sceneOf(fiber)?.within !== undefined)
+    this.uses = new Uses(link, this.bursts, rounds)
     this.turns = new Turns(link.history, this.starts.isReached)
     this.questions = new Questions(link.history, this.turns)
     this.firstLength = link.history.length

@@ -9,12 +9,12 @@ import * as Effect from "effect/Effect"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import { cached } from "../../../actors/internal/schemas/manifests.js"
+import { isInLoop, type Round, type Rounds, roundsAround } from "../../../actors/internal/step/Rounds.js"
 import { describeKey, entryOf, isSleep, keys, quote } from "../execution/data.js"
 import type { Bursts } from "./Bursts.js"
 import type { Link } from "./Link.js"
 import { BlockingDefect } from "./phases.js"
 import type { Path } from "./Races.js"
-import { isInLoop, type Round, Rounds, roundsAround } from "./Rounds.js"
 
 /** One use of the name of an activity, a sleep or a race. */
 export interface Use {
@@ -105,7 +105,6 @@ export const assertKeys = ({ isDoubtful, name }: Use): void => {
 }
 
 export class Uses {
-  readonly rounds = new Rounds()
   /** The activity, child or queue item whose result the body has got last. Each attempt of a use gives a new object with its name. */
   lastStep: { readonly name: string } | undefined = undefined
   private section = new Section("")
@@ -115,7 +114,7 @@ export class Uses {
   private readonly firstFree = new Map<string, number>()
   private readonly payloads = new Map<string, Effect.Effect<string>>()
 
-  constructor(private readonly link: Link, private readonly bursts: Bursts) {}
+  constructor(private readonly link: Link, private readonly bursts: Bursts, readonly rounds: Rounds) {}
 
   has(name: string): boolean {
     return this.given.has(name)

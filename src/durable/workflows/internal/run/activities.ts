@@ -6,11 +6,11 @@ import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import { type AnyFiber, withFiber } from "../../../../actor/internal/fiber.js"
 import * as Fibers from "../../../../edition/Fibers.js"
+import { betweenTries } from "../../../../edition/Loops.js"
 import { wantsTransaction } from "../../../../edition/OpenTransactions.js"
 import type { Services } from "../../../../edition/Surroundings.js"
 import {
   type AnyActivity,
-  betweenTries,
   checkExit,
   Complete,
   type Instance,

@@ -137,6 +137,7 @@ const originOf = (run: Run, caller: Caller, halt: (stop: Stop) => Effect.Effect<
   }
   const identity = () => ({ name: `${actorKey}/${incarnation}/${name}` })
   const origin: Origin = new Origin(epoch, actorKey, identity, undefined, own)
+  origin.rounds = run.uses.rounds
   names.set(origin, name)
   return origin
 }

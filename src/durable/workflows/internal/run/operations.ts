@@ -4,6 +4,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fibers from "../../../../edition/Fibers.js"
+import { iterationOf, repetitionsOf } from "../../../../edition/Loops.js"
 import {
   type AnyDeferred,
   type AnyWorkflow,
@@ -13,8 +14,6 @@ import {
   CompletedDeferred,
   countFinalizers,
   type Instance,
-  iterationOf,
-  repetitionsOf,
   type Result as Returned,
   WorkflowInstance
 } from "../../../../edition/Workflows.js"

@@ -4,17 +4,19 @@
  */
 import * as Cause from "effect/Cause"
 import type * as Context from "effect/Context"
+import { constTrue } from "effect/Function"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import * as Fibers from "../../../../edition/Fibers.js"
-import { betweenTries, isBetweenTries, iterationOf, repetitionsOf } from "../../../../edition/Workflows.js"
+import { betweenTries, firstRound, isBetweenTries, iterationOf, repetitionsOf } from "../../../../edition/Loops.js"
+import { replaceService } from "../../../../edition/Surroundings.js"
 
 type Iteration = ReturnType<typeof iterationOf>
 
-/** One round of a loop. The body and each activity also count as one, which has no `outer`. */
+/** One round of a loop. A job, the body of a workflow and each activity also count as one, which has no `outer`. */
 export interface Round {
   readonly iteration: Iteration
   readonly outer: Round | undefined
-  /** The rounds of one loop share it. Effect shows no first round inside of another first round, so `first` may be the outer one. */
+  /** The rounds of one loop share it. If its first round could not be told from the one around it, `first` is that one. */
   readonly loop: { readonly first?: Round }
   /** The number of rounds before it. */
   readonly repetitions: number
@@ -28,7 +30,7 @@ const maxErrors = 8
 /** The tags of what `Effect.exit`, `Effect.option` and the like make of a failure. */
 const failureTags = new Set<unknown>(["Failure", "Left", "None"])
 
-/** Provide this service to the body. The first round of a loop then differs from the code around it. */
+/** Provide this service to a job or a body. The first round of a loop then differs from the code around it. */
 export const outsideOfLoops = [betweenTries[0], { ...betweenTries[1] }] as const
 
 /** Returns a round and those around it, the outermost last. */
@@ -50,6 +52,12 @@ export class Rounds {
   private lastFiber: AnyFiber | undefined = undefined
   private lastContext: Context.Context<never> | undefined = undefined
 
+  /**
+   * All first rounds share their metadata, so one inside another changes nothing in the context. Where `marksFirstRounds` is true,
+   * each gets a copy instead.
+   */
+  constructor(private readonly marksFirstRounds: (fiber: AnyFiber) => boolean = constTrue) {}
+
   of(fiber: AnyFiber): Round {
     this.onOperation(fiber)
     return this.fibers.get(fiber)?.round ?? this.ofBody
@@ -67,6 +75,10 @@ export class Rounds {
     this.lastContext = context
 
     const iteration = iterationOf(context)
+    if (iteration === firstRound && this.marksFirstRounds(fiber)) {
+      replaceService(fiber, betweenTries[0], { ...firstRound })
+      return this.onOperation(fiber)
+    }
     const own = this.fibers.get(fiber)
     if (own === undefined && iteration === this.ofBody.iteration) return
     const current = own?.round ?? this.ofBody
@@ -85,12 +97,14 @@ export class Rounds {
       return { iteration, outer: isBetweenTries(context) ? undefined : outer, loop: {}, repetitions }
     }
     this.seen.add(iteration)
-    const isNext = left?.outer === outer && left.repetitions === repetitions - 1
+    // a failure can end several rounds in one operation
+    const last = left && roundsAround(left).find((one) => one.outer === outer)
+    const isNext = last?.repetitions === repetitions - 1
     // the input of the Schedule is the error in a retry, and the value in `Effect.repeat`
     const { input } = iteration
     const isRetry = this.errors.get(fiber)?.includes(input) === true
     this.errors.delete(fiber)
     const follows = isRetry ? "failure" : failureTags.has(Object(input)._tag) ? "failure as a value" : "success"
-    return { iteration, outer, loop: isNext ? left.loop : { first: outer }, repetitions, follows }
+    return { iteration, outer, loop: isNext ? last.loop : { first: outer }, repetitions, follows }
   }
 }
