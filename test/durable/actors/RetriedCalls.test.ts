@@ -1,9 +1,11 @@
 /** An `Effect.retry` inside one attempt of some work never lets a call take effect twice. Other loops may repeat an equal call. */
 import * as PersistedQueue from "@effect/experimental/PersistedQueue"
+import * as RateLimiter from "@effect/experimental/RateLimiter"
 import { Workflow } from "@effect/workflow"
 import { Effect, Schedule, Schema } from "effect"
 import { DurableActor } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
+import * as ActorRateLimits from "synod/durable/ActorRateLimits"
 import { describe, expect } from "vitest"
 import { probe } from "../tasks/world.js"
 import { body, start, stateOf, story } from "../workflows/office.js"
@@ -53,6 +55,7 @@ const failingIn = (...runs) => {
 
 const retry = (effect) => Effect.retry(effect, Schedule.intersect(Schedule.spaced(10), Schedule.recurs(3)))
 const thrice = (effect) => Effect.repeat(effect, Schedule.recurs(2))
+const consume = Effect.flatMap(RateLimiter.RateLimiter, (one) => one.consume({ key: "k", limit: 9, window: 60_000 }))
 const Bank = puppet("Bank")
 const debit = post(Bank, "x", "note debit")
 
@@ -81,6 +84,7 @@ const cases = {
     false
   ],
   "a read is repeated": [() => retry(Effect.all([call(Bank, "x", "pass"), failingIn(1), debit])), 1, false],
+  "a rate limit is asked again": [() => retry(Effect.all([consume, failingIn(1), debit])), 1, false],
   "a repeat calls in each round": [() => thrice(debit), 3, false],
   "a repeat of a retry calls in each round": [() => thrice(retry(Effect.zipRight(failingIn(2, 4), debit))), 3, false],
   "the retry of each element calls once": [
@@ -96,7 +100,7 @@ for (const [place, make] of Object.entries(places)) {
     for (const [name, [work, count, isRefused]] of Object.entries(cases)) {
       story(name, function*({ host, step }) {
         const { actors = [], begin, layers = [], trouble } = make(work(), step)
-        const a = yield* host("a", layers, { actors: [Bank, ...actors] })
+        const a = yield* host("a", layers, { actors: [Bank, ActorRateLimits.store(), ...actors] })
         yield* a.run(Effect.zipRight(begin, Effect.sleep(5_000)))
         expect(yield* a.run(notes(Bank, "x"))).toHaveLength(count)
         expect(yield* a.run(trouble)).toEqual(isRefused ? expect.stringContaining(remedy) : "")

@@ -11,6 +11,7 @@ import type { Attachment, Ground } from "../../../actors/internal/attachments.js
 import { call, targetOf } from "../../../actors/internal/calls/calls.js"
 import type { Node } from "../../../actors/internal/node.js"
 import { CurrentOrigin } from "../../../actors/internal/step/Origin.js"
+import { outsideOfLoops } from "../../../actors/internal/step/Rounds.js"
 import { keyless } from "../run/calls.js"
 import { sceneOf } from "../run/Run.js"
 import { CoolDown, FixedWindow, Now, RateLimit, TokenBucket } from "./RateLimit.js"
@@ -29,7 +30,10 @@ const storeOn = (ground: Ground): RateLimitStore => {
         const once = call(target, message, "ask", undefined) as Effect.Effect<Success<CoolDown>, Error> // its Schema has decoded it
         // the attempts of a job share their automatic keys, so its retries would pass the limit
         const isOfJob = scene === undefined && origin?.job !== undefined
-        const answer = isOfJob ? Effect.provideService(once, CurrentOrigin, keyless(origin)) : once
+        // each round of a retry takes further tokens, which is no repeated effect
+        const answer = isOfJob
+          ? Effect.provideService(once, CurrentOrigin, keyless(origin))
+          : Effect.provideService(once, ...outsideOfLoops)
         const isRepeated = scene?.within?.isRepeated === true
         return Effect.map(answer, ({ at, millis, tokens }) => {
           const age = isRepeated && at !== undefined ? Math.max(0, nowAt(ground, node) - at) : 0
