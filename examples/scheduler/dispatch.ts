@@ -11,7 +11,7 @@ const perform = (worker: ActorRef.ActorRef<Minify>, task: Task) =>
       Effect.catchTag("Malformed", () => Effect.succeed("malformed"))
     )
     yield* bill(task)
-    yield* deliver(task, result)
+    yield* DistributedLock.unfenced(deliver(task, result)) // its key makes a late repetition harmless
     yield* remove(task) // this comes last, so that the next leader finds a task that was only begun
   })
 

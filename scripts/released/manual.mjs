@@ -23,6 +23,11 @@ const upgradeSteps = [
     changelog: "`Pbft.layer` requires `cluster`",
     from: /Pbft\.layer\(\{ node/g,
     to: `Pbft.layer({ cluster: "synod", node`
+  },
+  {
+    changelog: "Under a lock, durable actors can only be read",
+    from: /yield\* deliver\(task, result\)/g,
+    to: "yield* DistributedLock.unfenced(deliver(task, result))"
   }
 ]
 
