@@ -81,5 +81,5 @@ export const foundation = (kind: Foundation, nodes: ReadonlyArray<string>, optio
         disk.crash(id(node))
         return stop(node)
       })
-    return { crash, start, stop }
+    return { crash, disk, log, start, stop }
   })

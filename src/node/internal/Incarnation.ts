@@ -129,7 +129,6 @@ export const open = <P extends Vocabulary>(
     const refusal = options.inspect?.(durable)
     if (refusal !== undefined) return yield* refusal
     const identity = options.disks && (yield* openIdentity(options.node, options.disks, journal))
-    if (options.beforeStart !== undefined) yield* options.beforeStart
     const prng = Prng.make(seed, `${options.node}/${journal.recovered.incarnation}`)
     const now = yield* Durations.makeStopwatch
     const incarnation = new Incarnation<P>(

@@ -69,12 +69,6 @@ export interface NodeOptions<P extends Vocabulary> {
    */
   readonly inspect?: ((durable: P["durable"]) => RecoveryFailed | undefined) | undefined
   /**
-   * Runs after `inspect`, before the node joins the network or writes to its journal.
-   *
-   * @internal
-   */
-  readonly beforeStart?: Effect.Effect<void, OpenError | RecoveryFailed> | undefined
-  /**
    * Receives each message first. Returns true for a message that is not for the protocol, which then does not see it.
    * Called on the event loop, and must not throw.
    */

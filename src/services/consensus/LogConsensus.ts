@@ -27,6 +27,7 @@ import type { ConfigError } from "effect/ConfigError"
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
@@ -47,7 +48,7 @@ import { Announcements } from "./internal/shared-log/Announcements.js"
 import { Entries } from "./internal/shared-log/entries.js"
 import { Growth } from "./internal/shared-log/Growth.js"
 import { importInto } from "./internal/shared-log/import.js"
-import { logShelf, savingAfter } from "./internal/shared-log/keptStates.js"
+import { keptInLog } from "./internal/shared-log/keptStates.js"
 import type { Contact } from "./internal/shared-log/link.js"
 import { Lookahead } from "./internal/shared-log/Lookahead.js"
 import { keepName, nameOf } from "./internal/shared-log/name.js"
@@ -190,8 +191,7 @@ const start = <S, C, R>(
     const announcements = new Announcements(Scope.extend(openPart("announcements"), lasting), schemas)
     const hold = new SnapshotHold(settings.node, logs.commands, entries, written, announcements)
     yield* assertReplayable(logs.commands, entries, hold, settings, written)
-    const shelf = logShelf(service.engine, openPart("kept"))
-    const commands = savingAfter(logs.commands, written.kept.save(shelf))
+    const { commands } = logs
     const receipts = new Receipts(commands, entries, written, hold, announcements)
     yield* Effect.addFinalizer(() => receipts.finish)
     const contact: Contact = {
@@ -213,9 +213,12 @@ const start = <S, C, R>(
     return yield* replicate(
       { ...settings, largestEntry: { bytes: appendBytes, option: "the largest append of the shared log" } },
       machine,
-      (capacity) => ({ ...sharedLog(sizes, written, contact, capacity), shelf })
+      (capacity) => ({
+        ...sharedLog(sizes, written, contact, capacity),
+        keptInLog: keptInLog(service.engine, openPart("kept"))
+      })
     ).pipe(
-      Effect.provideService(Network, logNetwork({ ...logs, commands }, entries, contact, replaced)),
+      Effect.provideService(Network, logNetwork(logs, entries, contact, replaced)),
       Effect.provideService(Storage, Context.get(storage, Storage))
     )
   })
@@ -258,7 +261,7 @@ const assertUnused = <S, C, R>(notes: Log, { node, timeout }: Settings, written:
   )
 }
 
-/** Only a snapshot can be kept aside, so the commands after it must not have stored a field that this release drops. */
+/** Refuses the start if the snapshot, or the commands after it, may have stored a field that this release drops. */
 const assertReplayable = <S, C, R>(
   commands: Log,
   entries: Entries<S, C, R>,
@@ -270,7 +273,14 @@ const assertReplayable = <S, C, R>(
   const findLoss = Effect.gen(function*() {
     const head = yield* commands.head
     const harmless = new Set<string>()
-    const covered = Option.getOrUndefined(yield* commands.snapshot.load)?.position ?? 0
+    const snapshot = Option.getOrUndefined(yield* commands.snapshot.load)
+    if (snapshot !== undefined) {
+      const { data, index, layout } = yield* entries.load(snapshot)
+      const read = Either.try({ try: () => layout && written.renewed(data, layout, index), catch: (error) => error })
+      const refusal = Either.getOrUndefined(Either.flip(read))
+      if (refusal instanceof NodeHalted) return refusal.detail
+    }
+    const covered = snapshot?.position ?? 0
     for (let after = covered; after < head;) {
       const page = yield* commands.read(after, 256)
       for (const entry of page.entries) {
@@ -327,18 +337,11 @@ const logsOf = <S, C, R>(
             ? new LogRefused({ engine: service.engine, ...refusal })
             : Effect.void
       )
-    const warnOfReplay = (warning: string | undefined) =>
-      warning === undefined ? Effect.void : Effect.map(
-        Effect.zip(logs.commands.head, logs.commands.snapshot.load),
-        ([head, snapshot]) => {
-          if (head > (Option.getOrUndefined(snapshot)?.position ?? 0)) written.kept.warn(warning)
-        }
-      )
     const admit = {
       schemas: (texts: ReadonlyArray<string>) =>
         written.isForeignTo(texts)
           ? refuse(ofOthers(cluster, machine.name), (head, covered = 0) => head > covered)
-          : warnOfReplay(written.replayWarning(texts.at(-1))),
+          : Effect.void,
       initial: (detail: string) =>
         refuse({ reason: "Configuration", detail }, (head, covered) => head > 0 && covered === undefined)
     }

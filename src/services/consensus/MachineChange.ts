@@ -131,10 +131,11 @@ export interface Difference extends SchemaChange.Difference {
  * - `Stop`: stop all nodes cleanly, and then start them with the new release. A clean stop takes a snapshot, so the new
  *   release reads no old command. A node that was killed may refuse to start. It then names the command, and has to be
  *   started once with the old release.
- * - `Unsafe`: do not deploy. Data may exist that the new release cannot read. Declare a `migration` for them.
+ * - `Unsafe`: do not deploy. Data may exist that the new release cannot read. Declare a `migration` for them, or
+ *   list a field that has vanished in `removed` or `renamed`.
  *
- * `warnings` is present if the release loses values, or if its replicas may differ depending on what `apply` does: a
- * field has vanished without a declaration, an edit needs a new `version`, or the edition of Effect changes.
+ * `warnings` is present if the replicas may differ depending on what `apply` does: an edit needs a new `version`, or
+ * the edition of Effect changes.
  *
  * `rollback` is present if you can go back only under conditions. Each difference names one.
  *
@@ -275,7 +276,8 @@ export const check = <S, C, R, S2, C2, R2>(
     ...aboutMachine(old, next),
     ...isSigned
       ? otherLayouts(old, next)
-      : [...changes.flatMap((change) => change.unsafe), ...goingBack(old, next)].map(withWayOut)
+      : [...changes.flatMap((change) => change.unsafe), ...goingBack(old, next)].map(withWayOut),
+    ...undeclaredDrops(old, stageFor(old, next))
   ]
   if (unsafe.length > 0) return { _tag: "Unsafe", differences: unsafe, ...warned }
   const mixed = [...changes.flatMap((change) => change.mixed), ...otherConstructors(old, next, isSigned)]
@@ -295,8 +297,8 @@ export const check = <S, C, R, S2, C2, R2>(
 }
 
 /**
- * Returns the states that a node has kept aside, the oldest first. A node keeps its state before it drops the values of a
- * field that its release lacks and does not declare as `removed`. Over a shared log, all nodes have the same ones.
+ * Returns the states that a node has kept aside, the oldest first. Synod 0.4.0 to 0.8.0 kept a state before they dropped a
+ * field that a release lacked and did not declare as `removed`. Over a shared log, all nodes have the same ones.
  *
  * @example
  * ```ts
@@ -337,8 +339,6 @@ const warningsOf = (old: Description, next: Description, isSigned: boolean): Dif
   ]
   const inEdition = (one: Description, part: Part) => ({ description: one[part], effect: one.effect })
   return [
-    ...inPart("state", undeclaredIn(findingsBetween(old.state, stageFor(old, next).state))),
-    ...inPart("state", spentRemovals(old, stageFor(old, next))),
     ...unversioned,
     ...next.isOnDisk === true
       ? inPart("result", resultEdits(old.result, stageFor(old, next).result, hasNewVersion))
@@ -371,6 +371,9 @@ const unusedVersion = (old: Description, next: Description): Difference => ({
   after: String(next.version),
   message: "Over Pbft, a higher `version` never comes into force. To change what `apply` does, stop all nodes cleanly."
 })
+
+const undeclaredDrops = (old: Description, next: Description): Differences =>
+  inPart("state", [...undeclaredIn(findingsBetween(old.state, next.state)), ...spentRemovals(old, next)])
 
 /** A line of `removed` that an earlier release had does not mean the field that has taken the name since. */
 const spentRemovals = ({ earlier = [], state }: Description, next: Description) => {
@@ -437,7 +440,7 @@ const goingBack = (old: Description, next: Description): Differences => {
     .map((one) => ({ ...differenceOf(one), message: `${one.path} was removed, and its values are gone.` }))
   return inPart(
     "state",
-    [...undeclaredIn(found), ...returned].map((one) => ({
+    returned.map((one) => ({
       ...one,
       message:
         `An earlier release had this Schema, so a node takes it for going back, and refuses to start. ${one.message}`

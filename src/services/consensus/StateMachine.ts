@@ -92,8 +92,8 @@ export interface Definition<S, C, R, SI, CI, RI, S0 = never, C0 = never, R0 = ne
   readonly result: Shape<R, RI>
   readonly state: Shape<S, SI>
   /**
-   * The fields that the state no longer has, such as `["credit", "lines.note"]`. Their values are deleted. A node that
-   * drops the values of any other field first keeps the earlier state aside: see `MachineChange.keptStates`. If a later
+   * The fields that the state no longer has, such as `["credit", "lines.note"]`. Their values are deleted. A release that
+   * lacks any other stored field does not start. If a later
    * release has used a removed name again, list it twice to remove that field too.
    *
    * @since 0.4.0

@@ -37,7 +37,6 @@ export const machine: Workload = {
           Layer.scoped(
             Bank,
             Effect.gen(function*() {
-              client.hasRun.set(node, client.hasRun.get(node) ?? false)
               const accounts = yield* replicate(yield* Consensus, {
                 release,
                 container,
@@ -45,7 +44,6 @@ export const machine: Workload = {
                 isCareless: run.allows("changed arguments"),
                 onExecuted: (revision, command, result) => ledger.executed(node, revision, clone(command), result)
               })
-              client.hasRun.set(node, true)
               return { ...accounts, release }
             })
           ),
@@ -84,8 +82,6 @@ const modelOf = (first: ReadonlyArray<readonly [string, Account]>): Model<State,
 
 class Client {
   wasFull = false
-  /** The nodes that have begun a start, and whether one of their starts has ended. */
-  readonly hasRun = new Map<string, boolean>()
   private lastId = 0
   private readonly value: () => string
   private readonly keys: number
@@ -147,14 +143,12 @@ class Client {
 
   /**
    * Such a command has no revision and no effect. Only in memory, one whose result has no encoding is executed all the
-   * same. JSON on disk can hold any state. Values in memory are not checked while a member is unknown,
-   * because it may run 0.2.0.
+   * same. JSON on disk can hold any state. A change in place that the replica let through would show in later reads.
    */
   private fail(session: Session): Effect.Effect<void, never, Bank> {
     const { ledger, run } = this
     const isOnDisk = run.configuration.state === "disk"
-    const isChecked = [...run.members(), ...this.hasRun.keys()].every((node) => this.hasRun.get(node))
-    const by = run.draws.pick(isOnDisk ? ["error", "result"] : isChecked ? ["error", "result", "state"] : ["error"])
+    const by = run.draws.pick(["error", "result", "filter", ...isOnDisk ? [] : ["state", "in place"]])
     const command: Command = { _tag: "Fail", ...this.named(), by }
     const call = by === "result" && !isOnDisk ? ledger.call(command, session) : undefined
     return Effect.flatMap(Bank, ({ replica }) => replica.propose(command)).pipe(

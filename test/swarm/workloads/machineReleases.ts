@@ -25,7 +25,7 @@ const named = { id: Int, key: Text }
 const FirstCommand = Union(
   TaggedStruct("Add", { ...named, amount: Int, notes: Notes }),
   TaggedStruct("Remove", named),
-  TaggedStruct("Fail", { ...named, by: Literal("error", "result", "state") })
+  TaggedStruct("Fail", { ...named, by: Literal("error", "result", "state", "filter", "in place") })
 )
 const Command = Union(...FirstCommand.members, TaggedStruct("Label", { ...named, label: Text }))
 export type Command = typeof Command.Type
@@ -146,15 +146,17 @@ const execute =
     const before = table.get(state, key) ?? { total: 0, notes: [] }
     const by = command._tag === "Fail" ? command.by : undefined
     const wrong = { total: 0, notes: [undefined as never] }
+    const broken = { total: 0.5, notes: [] }
+    if (by === "in place") table.get(state, key)?.notes.push("changed in place")
     const after = command._tag === "Add"
       ? { ...before, total: before.total + command.amount, notes: command.notes }
       : command._tag === "Label"
       ? { ...before, label: command.label }
       : command._tag === "Fail"
-      ? by === "state" ? wrong : before
+      ? by === "state" ? wrong : by === "filter" ? broken : before
       : undefined
     const next = table.set(state, key, after)
-    if (by === "error") throw new Error("refused by the machine")
+    if (by === "error" || by === "in place") throw new Error("refused by the machine")
     const result = by === "state" ? before : after ?? before
     const plain = { total: result.total, notes: result.notes }
     if (by === undefined || (by === "result" && container !== "disk")) onExecuted(revision, command, plain)

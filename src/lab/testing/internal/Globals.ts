@@ -17,7 +17,6 @@ import { Tasks } from "../../../durable/actors/internal/runtime/Tasks.js"
 import { nextMillisecond } from "../../../network/codec/schema/defaults.js"
 import { sockets } from "../../../network/internal/tcp/sockets.js"
 import { caught } from "../../../services/consensus/internal/replica/caught.js"
-import { mutations } from "../../../services/consensus/internal/replica/values/mutations.js"
 import { nodeFileSystem } from "../../../storage/internal/FileSystem.js"
 import { fiberIds, generator, globalScope, hashes } from "./effectGlobals.js"
 import { replaceTimers } from "./nodeTimers.js"
@@ -72,7 +71,6 @@ export const enter = (next: World | undefined): void => {
   MutableRef.set(fiberIds, next === undefined ? outside.fiberId : firstFiberId)
   globalScope().roots = next === undefined ? outside.roots : new Set()
   numbered.clear()
-  mutations.areRefused = next !== undefined
   world = next
 }
 

@@ -3,6 +3,7 @@
  *
  * @internal
  */
+import { freeze } from "./freezing.js"
 
 /** The keys of filtered records within classes that one value has, and another one lacks in the same place (`classKeys.ts`). */
 export class KeyCensus {
@@ -48,6 +49,14 @@ export type Warn = (reason: string, location: () => string, refused?: unknown) =
 /** The end of the reason for a value that breaks a filter. */
 export const breach = ", so it breaks a filter of its Schema"
 
+/** A value that breaks a filter. */
+export interface Breach {
+  readonly path: string
+  readonly reason: string
+  /** `undefined` within a part whose structure is unknown. */
+  readonly value: unknown
+}
+
 /** A value that has no encoding. The message starts with its path. */
 export class Misfit extends TypeError {}
 
@@ -61,8 +70,10 @@ export class Walk {
   shared: unknown = nothing
   /** Whether a field that the Schema lacks is a `Misfit`. Otherwise it is dropped. */
   refusesExcess = false
-  /** Receives each changed part, in the form that is kept. */
-  onPart: ((part: unknown) => void) | undefined = undefined
+  /** Which parts it makes read-only: those that it returns, or those that it is given. */
+  freezes: "returned" | "given" | undefined = undefined
+  /** If it is set, all filters of the changed parts run, and it lists what they refuse. */
+  breaches: Array<Breach> | undefined = undefined
   /** A measure of what filters on keys have removed without a failure (`keyLosses.ts`). */
   lost = 0
   /** Whether a key of a record that an opaque filter refuses only gets a warning (`../schema/recordKeys.ts`). */
@@ -109,7 +120,12 @@ export class Walk {
     if (this.census === undefined) conformed = conform(value, before, this)
     else this.census.part(key, conform, value, before, this)
     this.keys.pop()
-    this.onPart?.(conformed)
+    return this.frozen(value, conformed)
+  }
+
+  /** Freezes a part as `freezes` says, and returns its conformed form. */
+  frozen(given: unknown, conformed: unknown, by = freeze): unknown {
+    if (this.freezes !== undefined) by(this.freezes === "given" ? given : conformed)
     return conformed
   }
 
@@ -124,6 +140,12 @@ export class Walk {
 
   warn(reason: string, refused?: unknown): void {
     this.onWarning?.(reason, () => this.path(), refused)
+  }
+
+  /** Meets a value that breaks a filter. */
+  breach(reason: string, value?: unknown): void {
+    if (this.breaches === undefined) this.warn(reason, value)
+    else this.breaches.push({ path: this.path(), reason, value })
   }
 
   /** Meets a field that the Schema lacks. One without a value loses nothing. */

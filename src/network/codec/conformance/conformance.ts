@@ -5,7 +5,7 @@
  * | value | outcome |
  * |---|---|
  * | another type, or nested too deeply | `Misfit`, with the path |
- * | breaks a filter | remains, with a warning |
+ * | breaks a filter | remains, and is listed in `Walk.breaches` or gets a warning |
  * | excess fields | `Misfit` if the walk refuses them. Otherwise they are dropped |
  * | a subclass, another order of fields | becomes what decoding gives |
  *
@@ -14,7 +14,7 @@
 import * as Predicate from "effect/Predicate"
 import type * as AST from "effect/SchemaAST"
 import type { Node } from "../../../core/internal/trie.js"
-import type { PageReader } from "../../../core/Pages.js"
+import { PageLost, type PageReader } from "../../../core/Pages.js"
 import { PersistentMap } from "../../../core/PersistentMap.js"
 import { CodecError } from "../bytes.js"
 import { type Combination, combinations, derivations, originalOf } from "../derivations.js"
@@ -24,6 +24,7 @@ import type { Codec } from "../types.js"
 import { filterRanksOf, hasClassFilter } from "./classKeys.js"
 import { countingValues, ValueCensus } from "./classValues.js"
 import { persistentMap } from "./collections.js"
+import { freeze } from "./freezing.js"
 import { hasKeyFilterIn } from "./keyLosses.js"
 import { hasReferee, refereed } from "./keyReferee.js"
 import { roundTrip, shortRoundTrip } from "./roundTrip.js"
@@ -48,6 +49,41 @@ export const isChecked = <A>(codec: Codec<A>): boolean => conformerOf(codec) !==
 /** Throws `Misfit`. `before` is an earlier version that conforms, or `nothing`. */
 export const conform = <A>(codec: Codec<A>, value: A, before: A | typeof nothing, walk: Walk): A =>
   Object.is(value, before) ? value : (hasReferee() ? refereedOf : conformerOf)(codec)(value, before, walk) as A // a value of the same codec
+
+/** Whether Schemas describe all of a value. That of a codec that was written by hand may have caches. */
+export const isData = <A>(codec: Codec<A>): boolean =>
+  derivations.has(originalOf(codec)) || "values" in codec ||
+  combinations.get(codec.encode)?.codecs.every(isData) === true
+
+/** Freezes all of a state that is in memory, as `Walk.freezes` does with its changed parts. */
+export const freezeState = <A>(codec: Codec<A>, state: A): void => {
+  freezeBy(conformerOf(codec), state, "state")
+  if (isData(codec)) freeze(state)
+}
+
+const freezeBy = (conformer: Conform, value: unknown, root: string): void => {
+  const walk = new Walk(root, undefined, true).keepingKeys()
+  walk.freezes = "given"
+  try {
+    conformer(value, nothing, walk)
+  } catch (error) {
+    if (error instanceof PageLost) throw error // any other is for the check of a command to report
+  }
+}
+
+/** Once a walk has frozen a map, the values that are read from its pages later are frozen too. */
+const mapOf = (values: Values<unknown>, member: Conform): Conform => {
+  const conformer = persistentMap(member)
+  const freezeValue = (value: unknown): void => {
+    if (typeof value !== "object") return
+    freezeBy(conformerOf(values.codec), value, "value")
+    freeze(value)
+  }
+  return (value, before, walk) => {
+    if (walk.freezes !== undefined) values.onRead = freezeValue
+    return conformer(value, before, walk)
+  }
+}
 
 /** Returns why a value has no encoding, with the path, or `undefined` if it has one as far as it can be checked. */
 export const misfitIn = <A>(
@@ -110,7 +146,7 @@ const conformersBy = (ofSchema: (ast: AST.AST, ofCodec: OfCodec) => Conform): Co
       stored(derivation.node) // the codec must encode whatever conforms
       return ofSchema(derivation.ast, of)
     }
-    if (codec.values?.codec !== undefined) return persistentMap(of(codec.values.codec))
+    if (codec.values?.codec !== undefined) return mapOf(codec.values, of(codec.values.codec))
     const combination = combinations.get(codec.encode)
     if (combination !== undefined) return combined(combination, combination.codecs.map(of))
     const isLarge = codec.steps !== undefined || codec.paged !== undefined || codec.digest !== undefined
@@ -182,7 +218,8 @@ const isSelection = (part: unknown, value: unknown): boolean =>
   Predicate.isRecord(part) && Predicate.isRecord(value) && Object.getPrototypeOf(part) === Object.prototype &&
   Object.keys(part).every((key) => Object.is(part[key], value[key]))
 
-const combined = ({ join, split }: Combination, parts: ReadonlyArray<Conform>): Conform => {
+const combined = ({ codecs, join, split }: Combination, parts: ReadonlyArray<Conform>): Conform => {
+  const areData = codecs.map(isData)
   const partsOf = (value: unknown): ReadonlyArray<unknown> | undefined => {
     try {
       return split(value as never) // a value of another type throws, or has parts that do not conform
@@ -202,6 +239,7 @@ const combined = ({ join, split }: Combination, parts: ReadonlyArray<Conform>): 
       if (one === value) walk.shared = value
       const conformed = Object.is(one, known) ? one : part(one, known, walk)
       walk.shared = shared
+      if (areData[i] && one !== value) walk.frozen(one, conformed)
       isSame &&= Object.is(conformed, one) || (one === value && isSelection(conformed, value))
       return conformed
     })

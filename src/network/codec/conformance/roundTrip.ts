@@ -10,6 +10,7 @@ import { isDeepStrictEqual } from "node:util"
 import { PageLost } from "../../../core/Pages.js"
 import { CodecError, Reader, Writer } from "../bytes.js"
 import type { Codec } from "../types.js"
+import { freezeDeep } from "./freezing.js"
 import type { Conform } from "./Walk.js"
 
 export const roundTrip = (codec: Pick<Codec<unknown>, "decode" | "encode">, writer = new Writer()): Conform => {
@@ -33,7 +34,7 @@ export const roundTrip = (codec: Pick<Codec<unknown>, "decode" | "encode">, writ
       const copy = codec.decode(reader)
       if (reader.remaining > 0) reader.fail("its codec reads less than it writes")
       if (!isSettled(copy, bytes, walk.depth)) reader.fail("it changes each time that it is encoded and decoded")
-      if (reader.breaches !== 0) walk.warn("the value breaks a filter of its Schema")
+      if (reader.breaches !== 0) walk.breach("the value breaks a filter of its Schema")
       return copy
     } catch (error) {
       if (error === tooLong) return value
@@ -63,6 +64,6 @@ export const shortRoundTrip = (codec: Codec<unknown>): Conform => {
   const check = roundTrip(codec, new ShortWriter())
   return (value, before, walk) => {
     if (typeof value !== "object" || !walk.isAtState || walk.isThorough) check(value, before, walk)
-    return value
+    return walk.isAtState ? value : walk.frozen(value, value, freezeDeep)
   }
 }

@@ -25,6 +25,7 @@ import type { Codec } from "../types.js"
 import { countingKeys, equalityOf } from "./classKeys.js"
 import { hasFixedLayout, ValueCensus } from "./classValues.js"
 import * as Collections from "./collections.js"
+import { freezeDeep } from "./freezing.js"
 import { countingLosses, hasKeyFilterIn, hasLostBytes, keyIdOf } from "./keyLosses.js"
 import { data, retiredCollection } from "./retiredTypes.js"
 import { roundTrip } from "./roundTrip.js"
@@ -133,7 +134,8 @@ const whole = (ast: AST.AST, nodeOf = (go: Compile) => go(ast)): Conform => {
     ast,
     (value, before, walk) => {
       if (!(walk.census instanceof ValueCensus)) {
-        return (walk.census ? counting : walk.keepsKeys ? keeping : dropping)(value, before, walk)
+        const conform = walk.census ? counting : walk.keepsKeys ? keeping : dropping
+        return walk.frozen(value, conform(value, before, walk), freezeDeep)
       }
       isFixed ??= hasFixedLayout(ast)
       if (isFixed) walk.census.addEncoded(keeper ??= nodeOf(compiler(true)), value)
@@ -159,7 +161,8 @@ const unknown: Conform = (value, before, walk) => {
   if (typeof value === "function" || typeof value === "symbol") return walk.expect("plain data", value)
   if (typeof value !== "object" || value === null) return value
   if (Array.isArray(value)) return unknownArray(value, Array.isArray(before) ? before : nothing, walk)
-  return isPlain(value) ? unknownRecord(value, isPlain(before) ? before : nothing, walk) : other(value, before, walk)
+  if (isPlain(value)) return unknownRecord(value, isPlain(before) ? before : nothing, walk)
+  return walk.frozen(value, other(value, before, walk), freezeDeep)
 }
 
 const isPlain = (value: unknown): boolean =>
@@ -169,7 +172,7 @@ const unknownArray = nested(Collections.array(unknown))
 const unknownRecord = nested(struct([], { conform: unknown }))
 const other = roundTrip(anything)
 
-/** A value that breaks a filter has an encoding, so it only gets a warning. */
+/** A value that breaks a filter has an encoding, so the caller of the walk decides about it. */
 const refined = (ast: AST.Refinement, from: Conform): Conform => {
   const reason = notA(ast) + breach
   const passes = (value: unknown): boolean => {
@@ -181,9 +184,8 @@ const refined = (ast: AST.Refinement, from: Conform): Conform => {
   }
   return (value, before, walk) => {
     const conformed = from(value, before, walk)
-    if (walk.isHeard && (walk.isThorough || typeof conformed !== "object") && !passes(conformed)) {
-      walk.warn(reason, conformed)
-    }
+    const isTested = walk.breaches !== undefined || (walk.isHeard && (walk.isThorough || typeof conformed !== "object"))
+    if (isTested && !passes(conformed)) walk.breach(reason, conformed)
     return conformed
   }
 }

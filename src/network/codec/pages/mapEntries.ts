@@ -49,9 +49,19 @@ export interface Values<V> {
   longs?: WeakMap<Leaf<V>, LongValue> | undefined
   /** Counts how often parts of such maps have left memory. Branches that are written or read later are younger. */
   age: number
+  /** Receives each value that is read from a page. */
+  onRead?: ((value: V) => void) | undefined
 }
 
 export type Decode<V> = (reader: Reader) => V
+
+/** Returns how to read a value for a leaf. */
+export const decoderOf = <V>({ codec, onRead }: Values<V>, decode: Decode<V> = codec.decode): Decode<V> =>
+  onRead === undefined ? decode : (reader) => {
+    const value = decode(reader)
+    onRead(value)
+    return value
+  }
 
 export const readLeaf = <V>(reader: Reader, decode: Decode<V>, level: number, path: number): Leaf<V> => {
   const key = reader.string()

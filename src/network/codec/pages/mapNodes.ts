@@ -16,6 +16,7 @@ import {
   bits,
   BRANCH,
   COLLISION,
+  decoderOf,
   deepest,
   EARLIER_LONG,
   EARLIER_PAGE,
@@ -136,8 +137,10 @@ export const readNode = <V>(
   }
 }
 
-const decoding = <V>({ codec: { decode, paged } }: Values<V>, pages: PageReader): Decode<V> =>
-  paged === undefined ? decode : (reader) => paged.read(reader, pages)
+const decoding = <V>(values: Values<V>, pages: PageReader): Decode<V> => {
+  const { paged } = values.codec
+  return decoderOf(values, paged && ((reader) => paged.read(reader, pages)))
+}
 
 const readKnown = <V>(reader: Reader, { add }: Values<V>): Known =>
   new Known(add, Digest.ofLanes([reader.u32(), reader.u32()]))
@@ -164,7 +167,7 @@ const readLong = <V>(
 const reading = <V>(key: string, long: LongValue, values: Values<V>) => (): V => {
   const pages = long.pages! // a value is read once
   const value = readPage(long.name, pages, (content) => {
-    const one = values.codec.decode(content)
+    const one = decoderOf(values)(content)
     if (content.breaches !== 0) surveyPage(new Leaf(0, key, one), values, pages)
     return one
   })

@@ -12,7 +12,7 @@ import type { PageName } from "../../../core/Pages.js"
 import { PageLost } from "../../../core/Pages.js"
 import { CodecError, Reader, type Writer } from "../bytes.js"
 import type { Values } from "./mapEntries.js"
-import { bits, BRANCH, COLLISION, deepest, LEAF, readCollision, readLeaf } from "./mapEntries.js"
+import { bits, BRANCH, COLLISION, decoderOf, deepest, LEAF, readCollision, readLeaf } from "./mapEntries.js"
 
 /** A branch with fewer children is quickly read from bytes again. */
 export const wideChildren = 8
@@ -61,9 +61,9 @@ class PackedChildren<V> extends PackedValues<V> {
     try {
       switch (reader.u8()) {
         case LEAF:
-          return readLeaf(reader, values.codec.decode, level + 1, below)
+          return readLeaf(reader, decoderOf(values), level + 1, below)
         case COLLISION:
-          return readCollision(reader, values.codec.decode, level + 1, below)
+          return readCollision(reader, decoderOf(values), level + 1, below)
         default:
           reader.offset--
           return readPacked(reader, values, name, level + 1, below)

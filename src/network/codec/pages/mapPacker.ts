@@ -14,7 +14,7 @@ import { Branch, Collision, hashOf, Leaf, ones, UnreadLeaf } from "../../../core
 import { Reader, Writer } from "../bytes.js"
 import { bufferOf } from "../slab.js"
 import type { Values } from "./mapEntries.js"
-import { bits, BRANCH, LEAF, readCollision } from "./mapEntries.js"
+import { bits, BRANCH, decoderOf, LEAF, readCollision } from "./mapEntries.js"
 import { digestBytes, isWide, packedBy, PackedValues, passOver, passValue, wideChildren } from "./mapPacked.js"
 
 /** A longer child remains an object. It is less than a page, so a packed child never needs a page of its own. */
@@ -83,7 +83,7 @@ export class MapPacker<V> extends PackedValues<V> implements Packer<V> {
     if (child.length > longestChild) return super.search(branch, at, key, hash, shift)
     const reader = readerOf(child)
     if (this.descend(reader, hash, shift) !== undefined) return undefined
-    const { decode } = this.values.codec
+    const decode = decoderOf(this.values)
     if (reader.u8() !== LEAF) return readCollision(reader, decode, 0, 0)
     return passes(reader, key) ? new Leaf(hash, key, decode(reader)) : undefined
   }
@@ -136,9 +136,9 @@ export class MapPacker<V> extends PackedValues<V> implements Packer<V> {
     const kind = reader.u8()
     if (kind === LEAF) {
       const key = reader.string()
-      return new Leaf(hashOf(key), key, values.codec.decode(reader))
+      return new Leaf(hashOf(key), key, decoderOf(values)(reader))
     }
-    if (kind !== BRANCH) return readCollision(reader, values.codec.decode, 0, 0)
+    if (kind !== BRANCH) return readCollision(reader, decoderOf(values), 0, 0)
     const bitmap = reader.u32() | 0
     const children: Array<Place> = []
     for (let left = bitmap; left !== 0; left &= left - 1) {

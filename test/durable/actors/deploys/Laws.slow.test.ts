@@ -1,19 +1,7 @@
 /** The rules for a changed Schema of a state, which replicated machines and durable actors have in common. */
 import { assert, describe, it } from "@effect/vitest"
-import { Cause, Effect, Either, Exit, Layer, Logger, LogLevel, Schema } from "effect"
-import {
-  Actor,
-  ActorStore,
-  Codec,
-  DurableActor,
-  DurableActors,
-  MachineChange,
-  Network,
-  Raft,
-  ReplicatedStateMachine,
-  SchemaChange,
-  Storage
-} from "synod"
+import { Cause, Effect, Exit, Layer, Logger, LogLevel, Schema } from "effect"
+import { Actor, ActorStore, DurableActor, DurableActors, Network, Raft, ReplicatedStateMachine, Storage } from "synod"
 import { going } from "../../../virtualTime.js"
 
 const { Int, Literal, String, Struct, optional, optionalWith } = Schema
@@ -22,7 +10,6 @@ const { Int, Literal, String, Struct, optional, optionalWith } = Schema
 const adapters = {
   "a replicated machine": {
     mayRefuse: true,
-    keepsUndeclared: true,
     run: (definition, change) =>
       Effect.gen(function*() {
         const replica = yield* (yield* ReplicatedStateMachine.Consensus).replicate(
@@ -34,15 +21,11 @@ const adapters = {
           })
         )
         if (change !== undefined) yield* replica.propose(JSON.stringify(change))
-        const kept = (yield* MachineChange.keptStates(replica)).map(({ bytes, description }) =>
-          Either.getOrThrow(SchemaChange.decoder(description, Struct({ credit })))(new Codec.Reader(bytes))
-        )
-        return { state: yield* replica.read((state) => state), kept }
+        return { state: yield* replica.read((state) => state) }
       })
   },
   "a durable actor": {
     mayRefuse: false,
-    keepsUndeclared: false,
     run: ({ initial, ...definition }, change) => {
       const Cart = DurableActor.make("Cart", { ...definition, messages: [Change, Read], initial: () => initial }).on({
         Change: (state, { json }) => Actor.reply(undefined, { ...state, ...JSON.parse(json) }),
@@ -53,7 +36,7 @@ const adapters = {
         const ref = yield* DurableActor.ref(Cart, "ann")
         const ask = (request) => DurableActor.ask(ref, request, { timeout: "60 seconds" })
         if (change !== undefined) yield* ask(new Change({ json: JSON.stringify(change) }))
-        return { state: JSON.parse(yield* ask(new Read())), kept: [] }
+        return { state: JSON.parse(yield* ask(new Read())) }
       }).pipe(Effect.provide(Layer.provide(DurableActors.layer([Cart]), ActorStore.layerConsensus)))
     }
   }
@@ -70,7 +53,7 @@ const release = (fields = {}, initial = {}, edits = {}) => ({
   ...edits
 })
 
-describe.each(Object.entries(adapters))("%s", (_, { keepsUndeclared, mayRefuse, run }) => {
+describe.each(Object.entries(adapters))("%s", (_, { mayRefuse, run }) => {
   /** `deploy` starts one release after the other on the same disk. `said` has its warnings and its refusal. */
   const law = (name, body) =>
     it.scoped(name, () =>
@@ -133,12 +116,9 @@ describe.each(Object.entries(adapters))("%s", (_, { keepsUndeclared, mayRefuse, 
     yield* serve(release({ credit }), { credit: 500 })
     yield* deploy(release(), { items: 2 })
     const note = optional(String)
-    // the hosts of actors refuse a new release that lacks a stored field
-    const hotfix = yield* serve(release(keepsUndeclared ? { note } : { credit, note }), { items: 3, note: "fixed" })
-    const { kept, state } = yield* serve(release({ credit, note: optional(String) }))
-    assert.deepInclude(state, { items: 3, note: "fixed" })
-    assert.deepStrictEqual([state, ...kept].flatMap((one) => one.credit ?? []), [500])
-    if (state.credit === undefined) assert.include(hotfix.said, "credit")
+    // a new release that lacks a stored field is refused
+    yield* serve(release({ credit, note }), { items: 3, note: "fixed" })
+    assert.deepStrictEqual((yield* serve(release({ credit, note }))).state, { items: 3, credit: 500, note: "fixed" })
   })
 
   law("keeps the value of a renamed field in both directions", function*({ serve }) {
@@ -158,13 +138,13 @@ describe.each(Object.entries(adapters))("%s", (_, { keepsUndeclared, mayRefuse, 
     assert.deepStrictEqual(state, { items: 1 })
     assert.notInclude(said, "credit")
     const later = yield* serve(release({ credit, note: optional(String) }))
-    assert.deepStrictEqual([later.state, later.kept], [{ items: 1 }, []])
+    assert.deepStrictEqual(later.state, { items: 1 })
   })
 
   law("says what to write for a field that is not declared as removed", function*({ deploy, serve }) {
     yield* serve(release({ credit }), { credit: 500 })
     const { said, state } = yield* deploy(release(), { items: 1 })
-    assert.deepStrictEqual(state, keepsUndeclared ? { items: 1 } : undefined)
+    assert.isUndefined(state)
     assert.include(said, `removed: ["credit"]`)
   })
 

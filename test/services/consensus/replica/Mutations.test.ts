@@ -1,65 +1,111 @@
-import { Effect, Hash, HashMap, Layer, Schema } from "effect"
-import * as Nodes from "synod/lab/testing/Nodes"
-import { checking } from "synod/services/consensus/internal/replica/values/check"
-import { Warnings } from "synod/services/consensus/internal/replica/values/Warnings"
-import * as Raft from "synod/services/Raft"
-import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
-import { expect, it } from "vitest"
-import { simulate } from "../../../lab/testing/nodesSupport.js"
+/** A replica freezes its state, so a command that changes it in place fails at each replica alike. */
+import { describe, expect, it } from "@effect/vitest"
+import { Effect, Hash, HashMap, Option, Schema } from "effect"
+import { PersistentMap } from "synod/core/PersistentMap"
+import * as Codec from "synod/network/Codec"
+import { Batch } from "synod/services/consensus/internal/replica/batch"
+import { batched } from "synod/services/consensus/internal/replica/batchMachine"
+import { machine } from "synod/services/ReplicatedStateMachine"
+import { foundation } from "../../foundations.js"
+import { going, quiet } from "../../support.js"
 
-class Item extends Schema.Class<Item>("Item")({ price: Schema.Int }) {}
-const state = Schema.Struct({
-  list: Schema.mutable(Schema.Array(Schema.Int)),
-  map: Schema.MapFromSelf({ key: Schema.Int, value: Schema.Int }),
-  items: Schema.HashMapFromSelf({ key: Schema.Int, value: Item })
+const { Int, Struct } = Schema
+
+class Item extends Schema.Class<Item>("Item")({ price: Int }) {}
+const State = Struct({
+  list: Schema.mutable(Schema.Array(Int)),
+  map: Schema.MapFromSelf({ key: Int, value: Int }),
+  set: Schema.SetFromSelf(Int),
+  date: Schema.DateFromSelf,
+  option: Schema.OptionFromSelf(Struct({ n: Int })),
+  items: Schema.HashMapFromSelf({ key: Int, value: Item })
 })
-type State = typeof state.Type
+type State = typeof State.Type
 const stateOf = (n: number): State => ({
   list: [n],
   map: new Map([[n, n]]),
+  set: new Set([n]),
+  date: new Date(n),
+  option: Option.some({ n }),
   items: HashMap.make([0, new Item({ price: n })])
 })
 const itemOf = ({ items }: State) => [...items][0]![1]
-const shop = () => ({
-  command: Schema.Int,
-  result: Schema.Void,
-  state,
-  initial: stateOf(0),
-  apply: (_: State, n: number) => [stateOf(n), undefined] as const
-})
 const changes: ReadonlyArray<(state: State) => unknown> = [
   (whole) => Object.assign(whole, { list: [] }),
   ({ list }) => list.push(7),
   ({ map }) => map.set(7, 7),
+  ({ set }) => set.clear(),
+  ({ date }) => date.setTime(7),
+  ({ option }) => Object.assign(Option.getOrThrow(option), { n: 7 }),
   (whole) => Object.assign(itemOf(whole), { price: 7 })
 ]
 
-it("a simulation refuses a change of the state in place", () =>
-  simulate(Effect.gen(function*() {
-    class Shop extends ReplicatedStateMachine.Tag<Shop>()("Shop", shop()) {}
-    const a = yield* (yield* Nodes.make()).start(
-      "a",
-      Layer.provide(Shop.layer, Raft.layer({ node: "a", nodes: ["a"] }))
-    )
-    const replica = yield* a.run(Shop)
-    yield* a.run(replica.propose(1))
-    const read = yield* a.run(replica.read((whole) => whole))
-    for (const change of changes) expect(() => change(read)).toThrow(TypeError)
-    expect(Hash.hash(itemOf(read))).toBe(Hash.hash(new Item({ price: 1 })))
-  })))
+/** A command is the index of a change in place, or the number for a new state. */
+const shop = () =>
+  machine("Shop", {
+    command: Int,
+    result: Schema.Void,
+    state: State,
+    initial: stateOf(0),
+    apply: (state, n) => {
+      changes[n]?.(state)
+      return [n < changes.length ? state : stateOf(n), undefined]
+    }
+  })
 
-it("production allows it, and warns", () => {
-  const warningsAfter = (change: (state: State) => unknown) => {
-    const machine = ReplicatedStateMachine.machine("Shop", shop())
-    const [warnings, texts] = [new Warnings(), new Array<string>()]
-    warnings.follow(machine)
-    const { apply } = checking(machine)
-    const [first] = apply(machine.initial, 1)
-    change(first)
-    apply(first, 2)
-    warnings.drain((text) => texts.push(text))
-    return texts
-  }
-  for (const change of changes) expect(warningsAfter(change)).toEqual([expect.stringContaining("in place")])
-  expect(warningsAfter((whole) => Hash.hash(itemOf(whole)))).toEqual([])
+const failureOf = <A, E>(proposal: Effect.Effect<A, E>) => Effect.map(Effect.exit(proposal), String)
+
+it.scoped("a change in place fails its command: of the initial state, of a new one, and of one from a snapshot", () =>
+  going(quiet(Effect.gen(function*() {
+    const { start } = yield* foundation("Raft", ["a"])
+    let replica = yield* start("a", shop())
+    for (const step of ["initial", "command", "snapshot"]) {
+      if (step === "command") yield* replica.propose(100)
+      if (step === "snapshot") replica = yield* start("a", shop())
+      for (const n of changes.keys()) {
+        expect(yield* failureOf(replica.propose(n)), `${step} ${n}`).toContain("ApplyFailed")
+      }
+      const [state, expected] = [yield* replica.read((whole) => whole), stateOf(step === "initial" ? 0 : 100)]
+      expect(Schema.equivalence(State)(state, expected)).toBe(true)
+      expect(Hash.hash(itemOf(state))).toBe(Hash.hash(itemOf(expected)))
+    }
+  }))))
+
+it.scoped("so does a change of a value that is read from a page later", () =>
+  going(quiet(Effect.gen(function*() {
+    const keys = Array.from({ length: 3_000 }, (_, i) => i)
+    const valueOf = (i: number) => ({ list: [i], note: "x".repeat(i === 1 ? 20_000 : 50) })
+    const lists = () =>
+      machine("lists", {
+        command: Int,
+        result: Schema.Void,
+        state: Codec.persistentMap(Codec.fromSchema(Struct({ list: State.fields.list, note: Schema.String }))),
+        initial: PersistentMap.empty<ReturnType<typeof valueOf>>(),
+        apply: (all, i) => {
+          all.get(`${i}`)?.list.push(7)
+          return [i < 0 ? PersistentMap.from(keys.map((key) => [`${key}`, valueOf(key)])) : all, undefined]
+        }
+      })
+    const { start } = yield* foundation("Raft", ["a"], { pagedImageBytes: 256 })
+    yield* (yield* start("a", lists())).propose(-1)
+    const replica = yield* start("a", lists())
+    for (const i of [0, 1, 2, 1_500, 2_999]) expect(yield* failureOf(replica.propose(i))).toContain("ApplyFailed")
+  }))))
+
+describe.each([0, 1, 2, 4, 5, 6])("a stored batch of kind %i that changes the state in place", (kind) => {
+  const run = (replica: ReturnType<typeof batched<State, number, void>>, before, n: number, of: number) =>
+    replica.apply(before, new Batch([n], new Uint8Array(1), () => [n]), 1, {}, of * 2 ** 44).state
+
+  it("has its effect again, and the state is frozen afterwards", () => {
+    const replica = batched(shop())
+    const replayed = run(replica, run(replica, replica.initial, 100, kind), 1, kind)
+    expect([replayed.revision, replayed.state.list]).toEqual([2, [100, 7]])
+    expect(run(replica, replayed, 1, 3).revision).toBe(2)
+  })
+
+  it("stops a replica whose process has frozen the state", () => {
+    const replica = batched(shop())
+    run(replica, replica.initial, 100, 3)
+    expect(() => run(replica, replica.initial, 1, kind)).toThrow(/changes the state in place.*Restart the process/)
+  })
 })

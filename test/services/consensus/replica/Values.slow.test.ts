@@ -142,9 +142,9 @@ const mistakes = machine("mistakes", {
 describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "PBFT", "a shared log"] as const)(
   "values over %s",
   (algorithm) => {
-    it.effect("a value without an encoding fails its command alone, and one that breaks a filter is stored", () =>
+    it.effect("a value without an encoding or one that breaks a filter fails its command alone", () =>
       story(Effect.gen(function*() {
-        const { lines, start } = yield* cluster(mistakes, { algorithm, nodes: ["a", "b", "c"] })
+        const { start } = yield* cluster(mistakes, { algorithm, nodes: ["a", "b", "c"] })
         const replicas = [yield* start("a"), yield* start("b"), yield* start("c")]
         for (const replica of replicas) {
           yield* replica.propose("count")
@@ -155,19 +155,17 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "PBFT", "a shared log"
               "executed",
               expect.stringMatching(/state\.list\.next.*nesting beyond 512 levels/),
               expect.stringContaining("result: expected a number, found a string"),
-              "executed"
+              expect.stringMatching(/state\.(left|stock\.ada): not a NonNegative, so it breaks a filter/)
             ]
           )
           expect(yield* replica.propose("negative result")).toBe(-1)
         }
         yield* repeated(16, replicas[0]!.propose("count"))
-        lines.length = 0
         replicas[1] = yield* start("b")
         for (const replica of replicas) {
           const { count, left, stock } = yield* replica.read(whole)
-          expect([count, left, [...stock]]).toEqual([31, -1, [["ada", -2]]])
+          expect([count, left, [...stock]]).toEqual([28, undefined, []])
         }
-        expect(lines.join("\n")).toMatch(/^WARN.*state\.(left|stock\.ada): not a NonNegative, so it breaks a filter/m)
       })))
   }
 )
@@ -232,7 +230,7 @@ describe("values", () => {
       expect(yield* (yield* start()).read((all) => all.length)).toBe(20)
     })))
 
-  it.effect("drafts of a series keep a command that fails apart, and pages keep what breaks a filter", () =>
+  it.effect("drafts of a series keep a command that fails apart, and pages keep what an unchecked one has stored", () =>
     story(Effect.gen(function*() {
       const Account = Schema.Struct({ cents: Schema.NonNegativeInt, note: Schema.String })
       const accountOf = (i: number) => ({
@@ -251,17 +249,20 @@ describe("values", () => {
           return [draft.finish(), sizes.map(([size]) => size)]
         }
       })
-      const { lines, start } = yield* cluster(bank, { pagedImageBytes: 4_096 })
-      const first = yield* start()
+      const { lines, start } = yield* cluster(bank, { pagedImageBytes: 4_096, nodes: ["r"] })
+      const first = yield* start("r")
       const propose = (from: number, count: number) =>
         Effect.forEach(Array.from({ length: count }, (_, i) => from + i), (i) => verdictOf(first.propose(i)), {
           concurrency: "unbounded"
         })
       yield* propose(20, 1_500)
-      expect((yield* propose(0, 20)).flatMap((verdict, i) => verdict === "executed" ? [] : [i])).toEqual([13])
+      expect((yield* propose(0, 20)).flatMap((verdict, i) => verdict === "executed" ? [] : [i])).toEqual([7, 9, 13])
+      unchecked.add("r")
+      for (const i of [7, 9]) yield* first.propose(i)
+      unchecked.delete("r")
       yield* Effect.sleep(100)
       lines.length = 0
-      const second = yield* start()
+      const second = yield* start("r")
       const read = yield* second.read((all) => [all.size, all.get("k7")?.cents, all.get("k9")?.cents, all.has("k13")])
       expect(read).toEqual([1_519, -7, -9, false])
       yield* second.propose(2_000)

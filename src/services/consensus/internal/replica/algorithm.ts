@@ -22,7 +22,7 @@ import type { PacingPort } from "./snapshot/Pacing.js"
 import type { PagedImages } from "./snapshot/pagedImages.js"
 import type { Waiting } from "./status/obstacle.js"
 import type { BackoffPort } from "./timeouts/Backoff.js"
-import type { Shelf, ShelfError } from "./upgrade/KeptStates.js"
+import type { KeptStates } from "./upgrade/KeptStates.js"
 import type { Layout } from "./upgrade/layout.js"
 
 /** The options with their defaults. */
@@ -79,8 +79,8 @@ export interface Algorithm<P extends Vocabulary> {
   readonly codecs: Node.NodeOptions<P>["codecs"]
   /** The layout of the machine's values in the data. */
   readonly layout: Layout
-  /** The place of kept states, if the journal of the node is not durable. */
-  readonly shelf?: Shelf<ShelfError>
+  /** Set if the data are in a shared log, and the journal of the node is not durable. */
+  readonly keptInLog?: KeptStates
   /** Returns the state from which a node starts. Throws `CodecError` if it cannot start from these data. */
   readonly recovered?: (durable: P["durable"]) => P["durable"]
   /** Whether there are commands that the node has not applied. Absent if it takes no snapshot on request. */

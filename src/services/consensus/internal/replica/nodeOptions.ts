@@ -32,13 +32,13 @@ import { withPages } from "./snapshot/pageMessages.js"
 import type { SnapshotKeeper } from "./snapshot/snapshots.js"
 import type { Readiness } from "./status/Readiness.js"
 import type { BackoffPort } from "./timeouts/Backoff.js"
-import type { DropGate } from "./upgrade/DropGate.js"
+import type { ReleaseGate } from "./upgrade/ReleaseGate.js"
 
 interface Parts<S, C, R, P extends Replicating<S, C, R>> {
   readonly client: Pick<Client<S, C, R>, "recording">
   readonly feed: Feed<C, R>
   readonly founding: Founding<S, C, R, P> | undefined
-  readonly gate: DropGate<P>
+  readonly gate: ReleaseGate<P>
   readonly keeper: SnapshotKeeper
   /** `undefined` if the protocol compares the states itself. */
   readonly divergence: DivergenceCheck<S, C, R> | undefined
@@ -102,7 +102,6 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
         algorithm.layout.cleanStop.open(journal),
         condemnAtClose(journal, settings.node, () => divergence?.verdict)
       ], { discard: true }),
-    beforeStart: keeper.keeping.save,
     node: settings.node,
     nodes: settings.nodes,
     cluster: clusterOf(settings, machine),

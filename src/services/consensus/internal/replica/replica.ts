@@ -12,7 +12,7 @@
  * | `LiveMajority` | checks a change of the members |
  * | `Founding` | begins a new machine in a running cluster |
  * | `Separation` | ignores the nodes of another cluster of the same name |
- * | `DropGate` | keeps the node out while a member has a field that its release lacks |
+ * | `ReleaseGate` | stops a starting node whose release cannot run beside that of a member |
  * | `RevisionSkip` | the first revision of a restored cluster |
  * | `StatusSource`, `StatusLog`, `Changes` | the status, also as log messages and as a stream |
  *
@@ -28,7 +28,7 @@ import { Network } from "../../../../network/Network.js"
 import { joinSetting } from "../../../../node/internal/identity/policy.js"
 import { RecoveryFailed } from "../../../../node/NodeError.js"
 import * as Node from "../../../../node/ProtocolNode.js"
-import type { Storage } from "../../../../storage/Storage.js"
+import { Storage } from "../../../../storage/Storage.js"
 import { captureState } from "../../../internal/backup.js"
 import type { Machine, Replica, StartError, Status } from "../../ReplicatedStateMachine.js"
 import type { Algorithm, Replicating, Settings } from "./algorithm.js"
@@ -64,9 +64,9 @@ import { StopNotice } from "./status/stopNotice.js"
 import { storedReader } from "./storedReplica.js"
 import { siblingsOf } from "./timeouts/Backoff.js"
 import { guarded } from "./upgrade/callGate.js"
-import { DropGate } from "./upgrade/DropGate.js"
-import { keptByReplica } from "./upgrade/KeptStates.js"
-import { keepingOf, unversionedEdits } from "./upgrade/start.js"
+import { keptByReplica, keptInJournal } from "./upgrade/KeptStates.js"
+import { ReleaseGate } from "./upgrade/ReleaseGate.js"
+import { unversionedEdits } from "./upgrade/start.js"
 
 /** Starts the replica of this node. */
 export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
@@ -84,7 +84,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const client = clientOf(settings, machine, algorithm, capacity, host, { alarm, now, onDoubt })
     const skip = yield* makeSkip(host, (entry) => client.order(entry))
     const readiness = new Readiness(algorithm.isAdministrable === true, skip)
-    const gate = new DropGate(settings.node, algorithm.layout, host)
+    const gate = new ReleaseGate(settings.node, algorithm.layout, host)
     const founding = yield* makeFounding<S, C, R, P>(settings.node, machine.name, algorithm, host)
     const statusSource = new StatusSource(
       settings,
@@ -97,7 +97,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
         divergence: divergence?.divergence,
         sizes: { ...capacity.sizes(client.counters.largestCommandBytes), ...machine.disk?.sizes() }
       }),
-      () => troublesOf(repair, keeper, gate.problem ?? client.recording?.problem),
+      () => troublesOf(repair, keeper, client.recording?.problem),
       readiness,
       yield* RemovalNotice,
       (waiting) => founding?.waiting(waiting) ?? waiting
@@ -120,8 +120,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
       alarm: (text) => statusLog.alarm(text),
       now
     })
-    const keeping = yield* keepingOf(algorithm, journalOf(settings, machine))
-    const keeper = yield* makeKeeper(machine, algorithm, capacity, host, { ...port, status, client, keeping })
+    const keeper = yield* makeKeeper(machine, algorithm, capacity, host, { ...port, status, client })
     const liveMajority = liveMajorityOf(algorithm, host, status, now)
     const listeners = { client, divergence, feed, gate, keeper, liveMajority, readiness, repair, separation, skip }
     const options = nodeOptionsOf(settings, machine, algorithm, {
@@ -155,7 +154,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     feed.begin((client.started() ?? node.unsafeState())?.machine.revision ?? 0)
     yield* warnOfStart(settings, machine, algorithm, status(), statusLog)
     const stop = Effect.sync(() => stopServing({ changes, client, feed, statusSource }))
-    yield* Effect.addFinalizer(() => Effect.ensuring(leaving(algorithm, host, keeper, gate, client), stop))
+    yield* Effect.addFinalizer(() => Effect.ensuring(leaving(algorithm, host, keeper, client), stop))
     yield* afterEnd(node.await, statusSource, stop)
     yield* Effect.forkScoped(ticking(alarm, client))
     const tail = tailReader(machine, algorithm, host.state)
@@ -163,7 +162,8 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const rest = () =>
       statusSource.isStopped || rivalry?.check() !== undefined ? undefined : restOf<S, C, R, P>(algorithm, host.state())
     const replica = replicaOf(settings, algorithm, { ...listeners, changes, node, rest, status, stored, tail })
-    keptByReplica.set(replica.status, keeping.all)
+    const kept = algorithm.keptInLog ?? keptInJournal(yield* Storage, journalOf(settings, machine))
+    keptByReplica.set(replica.status, kept)
     const gated = yield* guarded(replica, machine, settings, { ...listeners, algorithm, host, rivalry, status, now })
     const capture = capturing(gated, { algorithm, client, host, machine, tail })
     return { ...gated, [captureState]: capture }
@@ -255,10 +255,12 @@ const warnOfUnknown = (
 
 /** What the node does before it stops. */
 const leaving = <S, C, R, P extends Replicating<S, C, R>>(
-  { checkpointed, isBehind, layout, shelf }: Pick<Algorithm<P>, "checkpointed" | "isBehind" | "layout" | "shelf">,
+  { checkpointed, isBehind, layout, keptInLog }: Pick<
+    Algorithm<P>,
+    "checkpointed" | "isBehind" | "layout" | "keptInLog"
+  >,
   host: Host<P>,
   { last }: SnapshotKeeper,
-  gate: DropGate<P>,
   client: { readonly stop: () => void; readonly reads: { readonly seen: number } }
 ): Effect.Effect<void> => {
   const { lastDisputable } = layout.outcomes
@@ -268,7 +270,7 @@ const leaving = <S, C, R, P extends Replicating<S, C, R>>(
       return state === undefined || checkpointed(state) >= lastDisputable
     })
   }
-  return isBehind === undefined || gate.problem !== undefined ? Effect.void : leave({
+  return isBehind === undefined ? Effect.void : leave({
     ask: host.request,
     leads: host.isLeader,
     isBehind: () => {
@@ -278,9 +280,9 @@ const leaving = <S, C, R, P extends Replicating<S, C, R>>(
     applied: () => host.state()?.applied ?? 0,
     imageWriter: last,
     outcomes: layout.outcomes,
-    isRemote: shelf !== undefined,
+    isRemote: keptInLog !== undefined,
     // data that have met no other Schemas have no release to go back to
-    endCalls: shelf !== undefined || !layout.isMixed ? undefined : () => {
+    endCalls: keptInLog !== undefined || !layout.isMixed ? undefined : () => {
       const applied = host.state()?.applied
       if (applied === undefined) return 0
       client.stop()

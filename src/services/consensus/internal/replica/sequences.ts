@@ -5,14 +5,14 @@
  *
  * Sequences come in ranges of eight kinds, which repeat. A client changes its request by skipping to the next range of that kind.
  *
- * | kind | checked | vote |
+ * | kind | check | vote |
  * |---|---|---|
- * | 0 | no | |
- * | 1 | yes, and a field that the Schema lacks fails its command | skipped |
- * | 2 | the same | required |
- * | 4 | yes, and such a field is dropped | unspecified |
- * | 5 | the same, only in stored logs | skipped |
- * | 6 | the same, only in stored logs | required |
+ * | 0 | none | |
+ * | 3 | strict | skipped |
+ * | 7 | strict | required |
+ * | 4 | types | unspecified |
+ * | 1, 2 | fields, only in stored logs | skipped, required |
+ * | 5, 6 | types, only in stored logs | skipped, required |
  *
  * In PBFT, the position within a range with a specified vote also names the Schema of the state (`upgrade/SchemaTags.ts`). Elsewhere it is
  * a stamp, which says whether other releases may execute the batch (`upgrade/ClassGuard.ts`).
@@ -23,21 +23,43 @@
 /** It is unspecified in the machines of Synod itself, and in logs from before there were votes. */
 export type Vote = "unspecified" | "skipped" | "required"
 
-const votes: ReadonlyArray<Vote> = ["unspecified", "skipped", "required"]
+/**
+ * What fails a command. Each check includes the one before it.
+ *
+ * - `types`: a state without an encoding. A field that the Schema lacks is dropped.
+ * - `fields`: such a field too.
+ * - `strict`: also a value that breaks a filter, and a change of the state in place.
+ */
+export type Check = "none" | "types" | "fields" | "strict"
+
+const checks: ReadonlyArray<Check> = ["none", "fields", "fields", "strict", "types", "types", "types", "strict"]
+
+const votes: ReadonlyArray<Vote> = [
+  "unspecified",
+  "skipped",
+  "required",
+  "skipped",
+  "unspecified",
+  "skipped",
+  "required",
+  "required"
+]
+
+/** The kinds of the checked batches that a client proposes. */
+const checkedKinds: Record<Vote, number> = { unspecified: 4, skipped: 3, required: 7 }
 
 /** At 100,000 batches a second, a range lasts five years. */
 const range = 2 ** 44
 
-const firstDropping = 4
 const kinds = 8
 
 const kindAt = (sequence: number): number => Math.floor(sequence / range) % kinds
 
-export const isCheckedAt = (sequence: number): boolean => kindAt(sequence) > 0
+export const checkAt = (sequence: number): Check => checks[kindAt(sequence)]!
 
-export const refusesExcessAt = (sequence: number): boolean => isCheckedAt(sequence) && kindAt(sequence) < firstDropping
+export const isCheckedAt = (sequence: number): boolean => checkAt(sequence) !== "none"
 
-export const voteAt = (sequence: number): Vote => votes[kindAt(sequence) % firstDropping] ?? "required"
+export const voteAt = (sequence: number): Vote => votes[kindAt(sequence)]!
 
 /** A range has a part for each tag. The tag 0 stands for none. */
 export const maxSchemaTag = 4_095
@@ -65,7 +87,7 @@ export const sequenceAfter = (
   width = 1
 ): number => {
   const [next, round] = [last + 1, kinds * range]
-  const kind = !isChecked ? 0 : vote === "unspecified" ? firstDropping : votes.indexOf(vote)
+  const kind = isChecked ? checkedKinds[vote] : 0
   if (kindAt(next) === kind && (tag === undefined || Math.floor(schemaTagAt(next) / width) === tag)) return next
   const inThisRound = next - next % round + kind * range + (tag ?? 0) * width * tagRange
   const first = inThisRound >= next ? inThisRound : inThisRound + round

@@ -1,25 +1,18 @@
-/** A release deletes the values of a field only if it says so. Otherwise it keeps the earlier state aside, or refuses. */
+/** A release deletes the values of a field only if it says so. Otherwise it is refused. */
 import { afterEach, assert, describe, it, vi } from "@effect/vitest"
-import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
-import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as Schema from "effect/Schema"
 import { PersistentMap } from "synod/core/PersistentMap"
 import * as Codec from "synod/network/Codec"
-import * as Network from "synod/network/Network"
-import * as SchemaChange from "synod/network/SchemaChange"
+import { bytesOf } from "synod/network/codec/bytes"
 import { digestOf } from "synod/services/consensus/internal/replica/divergence/digest"
+import { nameOf } from "synod/services/consensus/internal/shared-log/name"
 import * as MachineChange from "synod/services/MachineChange"
-import * as Raft from "synod/services/Raft"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
-import * as MemoryDisk from "synod/storage/MemoryDisk"
-import * as Storage from "synod/storage/Storage"
-import { StorageFailed } from "synod/storage/StorageError"
 import { inSoak } from "../../../../scale.js"
 import { foundation } from "../../../foundations.js"
-import { going } from "../../../support.js"
+import { going, id } from "../../../support.js"
 
 const { Array: List, Int, String, Struct, optional, optionalWith } = Schema
 
@@ -46,15 +39,7 @@ const stateOf = (replica: Replica) => replica.read((state) => state)
 const snapshotProblemOf = (replica: Replica) =>
   Effect.map(Effect.delay(replica.status, "6 seconds"), ({ snapshotProblem }) => snapshotProblem ?? "")
 
-const keptAs = <S, C, R, A, I>(replica: ReplicatedStateMachine.Replica<S, C, R>, shape: SchemaChange.Shape<A, I>) =>
-  Effect.map(
-    MachineChange.keptStates(replica),
-    (all) =>
-      all.map(({ bytes, description }) =>
-        Either.getOrThrow(SchemaChange.decoder(description, shape))(new Codec.Reader(bytes))
-      )
-  )
-const credits = (replica: Replica) => keptAs(replica, Struct({ credit: optional(Int) }))
+const refusalOf = <A, E>(starting: Effect.Effect<A, E>) => Effect.map(Effect.flip(starting), (error) => `${error}`)
 
 /** Runs a test with the warnings of its nodes. */
 const logging = <A, E, R>(test: (warnings: Array<string>) => Effect.Effect<A, E, R>) => {
@@ -74,44 +59,46 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as con
       yield* set(yield* start("a", withCredit), { credit: 500 })
     }))
 
-  it.scoped("a hotfix keeps the state aside once, names the field, and serves", () =>
-    logging((warnings) =>
+  it.scoped("a hotfix is refused with the remedy, and loses nothing", () =>
+    logging(() =>
       Effect.gen(function*() {
-        const { crash, start } = yield* stored
-        yield* start("a", hotfix)
-        yield* crash("a")
-        const replica = yield* start("a", hotfix)
-        yield* set(replica, { items: 2 })
-        assert.deepStrictEqual(yield* stateOf(replica), { items: 2 })
-        assert.match(
-          warnings.join(),
-          /credit is not in the Schema.*keep it in the Schema.*removed: \["credit"]/
-        )
-        const later = yield* start("a", hotfix)
-        assert.deepStrictEqual(yield* credits(later), [{ credit: 500 }])
-        assert.deepInclude((yield* MachineChange.keptStates(later))[0], { revision: 2, fields: ["credit"] })
+        const { start } = yield* stored
+        for (let i = 0; i < 2; i++) {
+          assert.match(
+            yield* refusalOf(start("a", hotfix)),
+            /credit is not in the Schema.*keep it in the Schema.*removed: \["credit"]/
+          )
+        }
+        assert.deepStrictEqual(yield* stateOf(yield* start("a", withCredit)), { items: 1, credit: 500 })
       })
     ))
 
-  it.scoped("a hotfix also keeps a value that equals the default of its field", () =>
+  it.scoped("a rollback that would lose values is refused with the remedy", () =>
+    logging(() =>
+      Effect.gen(function*() {
+        const { start } = yield* stored
+        assert.match(yield* refusalOf(start("a", plain)), /Schemas that wrote it.*removed: \["credit"]/)
+        assert.deepStrictEqual(yield* stateOf(yield* start("a", withCredit)), { items: 1, credit: 500 })
+      })
+    ))
+
+  it.scoped("a hotfix is also refused for a value that equals the default of its field", () =>
     logging(() =>
       Effect.gen(function*() {
         const { start } = yield* stored
         yield* set(yield* start("a", cart({ credit: optionalWith(Int, { default: () => 5 }) }, { credit: 5 })), {
           credit: 5
         })
-        const replica = yield* start("a", hotfix)
-        yield* stateOf(replica)
-        assert.deepStrictEqual(yield* credits(replica), [{ credit: 5 }])
+        assert.include(yield* refusalOf(start("a", hotfix)), "state has credit")
       })
     ))
 
-  it.scoped("a declared removal keeps nothing, also if an earlier release had the same Schema", () =>
+  it.scoped("a declared removal deletes the field, also if an earlier release had the same Schema", () =>
     logging((warnings) =>
       Effect.gen(function*() {
         const replica = yield* (yield* stored).start("a", cart({}, {}, { removed: ["credit"] }))
         assert.deepStrictEqual(yield* stateOf(replica), { items: 1 })
-        assert.deepStrictEqual([yield* credits(replica), warnings], [[], []])
+        assert.deepStrictEqual(warnings, [])
       })
     ))
 
@@ -132,12 +119,11 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as con
       })
     ))
 
-  it.scoped("a hotfix of that removal keeps the state aside", () =>
-    logging((warnings) =>
+  it.scoped("a hotfix of that removal is refused", () =>
+    logging(() =>
       Effect.gen(function*() {
-        const replica = yield* (yield* returned).start("a", cart({ note: optional(String) }, {}, removal))
-        assert.deepStrictEqual([yield* stateOf(replica), yield* credits(replica)], [{ items: 1 }, [{ credit: 500 }]])
-        assert.match(warnings.join(), /credit was stored after/)
+        const refusal = yield* refusalOf((yield* returned).start("a", cart({ note: optional(String) }, {}, removal)))
+        assert.match(refusal, /credit was stored after/)
       })
     ))
 
@@ -145,18 +131,20 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as con
     logging((warnings) =>
       Effect.gen(function*() {
         const replica = yield* (yield* returned).start("a", cart({}, {}, { removed: ["credit", "credit"] }))
-        assert.deepStrictEqual([yield* stateOf(replica), yield* credits(replica), warnings], [{ items: 1 }, [], []])
+        assert.deepStrictEqual([yield* stateOf(replica), warnings], [{ items: 1 }, []])
       })
     ))
 
-  it.scoped("a hotfix of a removal keeps the state aside if the field has returned with its first Schemas", () =>
+  it.scoped("a hotfix of a removal is refused if the field has returned with its first Schemas", () =>
     logging(() =>
       Effect.gen(function*() {
         const { start } = yield* stored
         yield* stateOf(yield* start("a", cart({}, {}, removal)))
         yield* set(yield* start("a", withCredit), { credit: 600 })
-        const replica = yield* start("a", cart({ note: optional(String) }, {}, removal))
-        assert.deepStrictEqual([yield* stateOf(replica), yield* credits(replica)], [{ items: 1 }, [{ credit: 600 }]])
+        assert.match(
+          yield* refusalOf(start("a", cart({ note: optional(String) }, {}, removal))),
+          /credit was stored after/
+        )
       })
     ))
 
@@ -177,15 +165,14 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as con
     ))
 
   it.scoped(
-    "a removal that runs a second time keeps the state aside",
+    "a removal that runs a second time is refused",
     () =>
       logging(() =>
         Effect.gen(function*() {
           const { start } = yield* stored
           yield* stateOf(yield* start("a", cart({}, {}, removal)))
           yield* set(yield* start("a", withCredit), { credit: 600 })
-          const replica = yield* start("a", cart({}, {}, removal))
-          assert.deepStrictEqual([yield* stateOf(replica), yield* credits(replica)], [{ items: 1 }, [{ credit: 600 }]])
+          assert.match(yield* refusalOf(start("a", cart({}, {}, removal))), /credit was stored after/)
         })
       )
   )
@@ -201,15 +188,13 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as con
       })
     ))
 
-  it.scoped("a hotfix is refused after a kill, until a clean stop has put all values into a snapshot", () =>
+  it.scoped("a hotfix is refused after a kill", () =>
     logging(() =>
       Effect.gen(function*() {
         const { crash, start } = yield* stored
         yield* crash("a")
-        assert.match(`${yield* Effect.flip(start("a", hotfix))}`, /may have stored credit.*stop it cleanly/)
-        yield* stateOf(yield* start("a", withCredit))
-        const replica = yield* start("a", hotfix)
-        assert.deepStrictEqual([yield* stateOf(replica), yield* credits(replica)], [{ items: 1 }, [{ credit: 500 }]])
+        assert.match(`${yield* Effect.flip(start("a", hotfix))}`, /(stored|state has) credit.*keep it in the Schema/)
+        assert.deepStrictEqual(yield* stateOf(yield* start("a", withCredit)), { items: 1, credit: 500 })
       })
     ))
 
@@ -240,7 +225,7 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as con
         const token = /SYNOD_ACCEPT_DISK=(\S+)/.exec(yield* objectionTo(start("a", plain)))![1]!
         vi.stubEnv("SYNOD_ACCEPT_DISK", token)
         assert.deepInclude(yield* stateOf(yield* start("a", plain)), { items: 1 })
-        assert.match(warnings.join(), /credit is not in the Schema.*is not kept aside/)
+        assert.match(warnings.join(), /credit is not in the Schema.*drops what the last commands have stored/)
         yield* crash("a")
         vi.unstubAllEnvs()
         yield* stateOf(yield* start("a", plain))
@@ -348,7 +333,7 @@ describe("in a cluster", () => {
           assert.match(yield* snapshotProblemOf(a), /credit/)
           yield* stop("b")
           assert.strictEqual(yield* snapshotProblemOf(a), "")
-          assert.deepStrictEqual(yield* stateOf(yield* start("b", hotfix)), { items: 2 })
+          assert.deepStrictEqual(yield* stateOf(yield* start("b", plain)), { items: 2 })
         })
       ))
   })
@@ -480,41 +465,37 @@ describe.each([["whole", Infinity], ["in pages", 256]])("a map that is stored %s
       })
     ))
 
-  it.scoped("is kept aside whole", () =>
-    logging((warnings) =>
+  it.scoped("loses no field of its values without a declaration", () =>
+    logging(() =>
       Effect.gen(function*() {
         const { start } = yield* filled
-        yield* (yield* start("a", orders({ qty: Int }))).read(() => {})
-        const [kept, ...others] = yield* keptAs(yield* start("a", orders({ qty: Int })), codecOf(first))
-        assert.deepStrictEqual([kept![0], kept![1].size, others], [2_000, 2_000, []])
-        assert.deepStrictEqual(kept![1].get("7"), { lines: [{ qty: 7, note: "x".repeat(600) }] })
-        assert.include(warnings.join(), `removed: ["lines.note"]`)
+        assert.include(yield* refusalOf(start("a", orders({ qty: Int }))), `removed: ["lines.note"]`)
+        const kept = yield* (yield* start("a", orders(first))).read(([, map]) => map.get("7"))
+        assert.deepStrictEqual(kept, { lines: [{ qty: 7, note: "x".repeat(600) }] })
       })
     ))
 })
 
-it.scoped("a node that cannot keep its state aside does not start, and keeps its data", () =>
-  logging(() =>
-    Effect.gen(function*() {
-      const { storage } = MemoryDisk.make()
-      const full = new StorageFailed({ operation: "open", file: "cart.kept", code: "ENOSPC", cause: undefined })
-      const failing: Storage.StorageService = {
-        open: (options) => options.journal === "cart.kept" ? Effect.fail(full) : storage.open(options)
-      }
-      const run = <A, E>(machine: typeof plain, act: (replica: Replica) => Effect.Effect<A, E>) =>
-        Layer.build(Layer.provide(Raft.layer({ node: "a", nodes: ["a"] }), [
-          Network.layerMemory(),
-          Layer.succeed(Storage.Storage, failing)
-        ])).pipe(
-          Effect.flatMap((built) => Context.get(built, ReplicatedStateMachine.Consensus).replicate(machine)),
-          Effect.flatMap(act),
-          Effect.scoped
-        )
-      yield* run(withCredit, (replica) => set(replica, { credit: 500 }))
-      assert.include((yield* Effect.flip(run(hotfix, stateOf))).message, "the disk is full")
-      assert.deepStrictEqual(yield* run(withCredit, stateOf), { items: 0, credit: 500 })
-    })
-  ))
+it.scoped.each(["Raft", "a shared log"] as const)(
+  "a state that an earlier version has kept is readable, over %s",
+  (kind) =>
+    going(Effect.gen(function*() {
+      const { disk, log, start } = yield* foundation(kind, ["a"])
+      const head = { revision: 2, description: "{}", fields: ["credit"] }
+      const piece = bytesOf((writer) => {
+        writer.string("id")
+        for (const number of [1_000, 1, 0]) writer.varint(number)
+        writer.string(JSON.stringify(head))
+        writer.u8(7)
+      })
+      const replica = yield* start("a", plain)
+      const place = kind === "Raft"
+        ? disk.storage.open({ cluster: "synod/cart", node: id("a"), journal: "cart.kept" })
+        : log.connect("a").open(nameOf("test", "cart", "kept"))
+      yield* Effect.scoped(Effect.flatMap(place, (one) => one.append([piece])))
+      assert.deepStrictEqual(yield* MachineChange.keptStates(replica), [{ ...head, bytes: Uint8Array.of(7) }])
+    }))
+)
 
 it("a declaration does not change the digest of a state", () => {
   const [one, other] = [undefined, ["credit"]].map((removed) => {

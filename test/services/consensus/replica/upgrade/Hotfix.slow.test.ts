@@ -1,9 +1,8 @@
-/** A release that lacks a field, and does not declare that, takes no part while a member has the field. */
+/** A release that lacks a field, and does not declare that, is refused, and loses nothing. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
-import * as MachineChange from "synod/services/MachineChange"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
 import { isSoak } from "../../../../scale.js"
 import { type Foundation, foundation } from "../../../foundations.js"
@@ -61,22 +60,15 @@ describe.each(["Raft", "Multi-Paxos"] as const)("a hotfix that lacks a field, ov
     isSoak ? [...ofRaft, ...ofPaxos] : kind === "Raft" ? ofRaft : ofPaxos
 
   for (const end of share<"stop" | "crash">(["stop"], ["crash"])) {
-    test(`stops at each start beside members that have it, and can be taken back, after a ${end}`, () =>
+    test(`is refused at each start beside members that have it, and can be taken back, after a ${end}`, () =>
       Effect.gen(function*() {
         const { replicas: [, b], start, ...ground } = yield* cluster(kind)
         // a command after the snapshot that the upgrade has caused, which the disk of `a` has
         yield* Effect.zipRight(Effect.delay(b!.propose(["credit", 0]), "2 seconds"), Effect.sleep(200))
         yield* ground[end]("a")
         for (let i = 0; i < 2; i++) {
-          if (end === "crash") {
-            assert.match(`${yield* Effect.flip(start("a", hot))}`, /may have stored credit.*keep it in the Schema/)
-            yield* b!.propose(["credit", 7])
-            continue
-          }
-          const a = yield* start("a", hot)
+          assert.match(`${yield* Effect.flip(start("a", hot))}`, /(stored|state has) credit.*keep it in the Schema/)
           yield* b!.propose(["credit", 7])
-          assert.match(yield* problemOf(a), /runs a release whose state has credit.*keep it in the Schema/)
-          yield* Effect.flip(a.propose(["items", 1]))
         }
         assert.strictEqual(yield* creditAt(yield* start("a", credit)), 514)
       }))
@@ -89,7 +81,7 @@ describe.each(["Raft", "Multi-Paxos"] as const)("a hotfix that lacks a field, ov
         Effect.gen(function*() {
           const { replicas, roll, start } = yield* cluster(kind)
           for (const node of nodes.slice(0, count)) {
-            yield* problemOf(yield* start(node, hot))
+            yield* Effect.flip(start(node, hot))
             if (node === "a") yield* replicas[2]!.propose(["credit", 7])
           }
           assert.deepStrictEqual(yield* Effect.forEach(yield* roll(next), creditAt), [507, 507, 507])
@@ -105,26 +97,18 @@ describe.each(["Raft", "Multi-Paxos"] as const)("a hotfix that lacks a field, ov
         const d = yield* start("d", hot)
         yield* creditAt(a!)
         yield* a!.changeMembership([{ _tag: "AddLearner", id: id("d"), promote: false }])
-        assert.match(yield* problemOf(d), /runs a release whose state has credit/)
+        assert.match(yield* problemOf(d), /state has credit/)
         assert.strictEqual(yield* creditAt(yield* start("d", credit)), 500)
       }))
   }
 
-  test("waits for every voter after all nodes were stopped, and then serves", () =>
+  test("is refused after all nodes were stopped, until it declares the removal", () =>
     Effect.gen(function*() {
-      const { start, stop } = yield* cluster(kind)
+      const { roll, start, stop } = yield* cluster(kind)
       yield* Effect.forEach(nodes, stop)
-      const [a, b] = [yield* start("a", hot), yield* start("b", hot)]
-      assert.match(yield* problemOf(a), /lacks credit.*waits for c/)
-      yield* start("c", hot)
-      yield* a.propose(["seen", 1])
-      assert.deepStrictEqual(yield* b.read((state) => state), { items: 1, seen: 1 })
-      assert.deepInclude((yield* MachineChange.keptStates(a))[0], { fields: ["credit"] })
-      // the field is gone, so it can be added like any other
-      yield* Effect.sleep("1 second")
-      assert.strictEqual(yield* creditAt(yield* start("c", merged)), 0)
-      yield* stop("c")
-      yield* (yield* start("a", hot)).propose(["seen", 1])
+      for (const node of nodes) assert.include(`${yield* Effect.flip(start(node, hot))}`, `removed: ["credit"]`)
+      const [a] = yield* roll(wallet(["items", "seen"], ["credit"]))
+      assert.deepStrictEqual(yield* a!.read((state) => state), { items: 1, seen: 0 })
     }))
 
   test("stops at a node that has never had the field, and leaves the others running", () =>
@@ -159,8 +143,8 @@ describe.each(["Raft", "Multi-Paxos"] as const)("a hotfix that lacks a field, ov
         yield* replicas[0]!.propose(["credit", 500])
         yield* Effect.forEach(replicas, creditAt)
       }
-      const a = yield* start("a", wallet(["items", "seen"], ["credit"]))
-      assert.match(yield* problemOf(a), /runs a release whose state has credit.*once more in `removed`/)
+      const refusal = yield* Effect.flip(start("a", wallet(["items", "seen"], ["credit"])))
+      assert.match(`${refusal}`, /state has credit.*once more in `removed`/)
       assert.strictEqual(yield* creditAt(yield* start("a", credit)), 500)
     }))
 
@@ -184,10 +168,11 @@ describe("a hotfix that lacks a field, over a shared log", () => {
       }))
   }
 
-  test("serves after all nodes were stopped", () =>
+  test("is refused after all nodes were stopped", () =>
     Effect.gen(function*() {
-      const { roll, stop } = yield* cluster("a shared log")
+      const { roll, start, stop } = yield* cluster("a shared log")
       yield* Effect.forEach(nodes, stop)
-      for (const one of yield* roll(hot)) assert.deepStrictEqual(yield* one.read((all) => all), { items: 1, seen: 0 })
+      assert.match(`${yield* Effect.flip(start("a", hot))}`, /state has credit.*removed: \["credit"]/)
+      assert.deepStrictEqual(yield* Effect.forEach(yield* roll(credit), creditAt), [500, 500, 500])
     }))
 })

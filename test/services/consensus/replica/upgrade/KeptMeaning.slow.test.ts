@@ -149,7 +149,8 @@ describe("a map whose values are edited", () => {
       going(Effect.gen(function*() {
         const start = yield* disk(pagedImageBytes)
         const broken = { balance: 0.5, debt: 5 }
-        yield* start(machineOf(earlier.state, () => broken), (replica) => replica.propose(keys))
+        const [initial] = machineOf(earlier.state, () => broken).apply(PersistentMap.empty(), keys)
+        yield* start({ ...earlier, initial }, (replica) => replica.propose(0))
         assert.deepStrictEqual(yield* start(later, contentOf), accounts.map(() => broken))
       })))
 

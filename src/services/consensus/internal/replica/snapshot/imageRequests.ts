@@ -68,8 +68,6 @@ export interface Host {
   readonly stalled: () => void
   /** Whether calls wait for the image. */
   readonly isAwaited: () => boolean
-  /** Makes the kept states durable. */
-  readonly save: Effect.Effect<void, unknown>
   readonly now: () => number
 }
 
@@ -81,13 +79,11 @@ interface Digested extends Made {
 /** Waits for what an image relies on. */
 function* preparing<S, C, R>(
   { disk }: Machine<S, C, R>,
-  { kept, outcomes }: Layout,
-  save: Host["save"],
+  { outcomes }: Layout,
   isSigned: boolean
 ): ImageWriter.Making<void> {
   // a quorum signs a checkpoint, so that needs no record
   if (outcomes.unrecorded.length > 0 && !isSigned) yield outcomes.allRecorded
-  if (!kept.isSaved) yield save // the image replaces what they came from
   if (disk !== undefined) yield disk.flush // the image refers to the state
 }
 
@@ -97,7 +93,7 @@ export const make = <S, C, R>(
   layout: Layout,
   images: PagedImages,
   size: StateSize,
-  { answered, crash, isAwaited, now, request, save, stalled }: Host,
+  { answered, crash, isAwaited, now, request, stalled }: Host,
   digests?: CheckpointDigests<Versioned<S>, Results<R>>
 ): Effect.Effect<ImageWriter.ImageWriter<Versioned<S>, Results<R>, Digested>, never, Scope.Scope> =>
   Effect.gen(function*() {
@@ -135,7 +131,7 @@ export const make = <S, C, R>(
       measured = size.due("Snapshot")
       dueAt = now()
       bytesAtDue = size.appliedBytes
-      yield* preparing(machine, layout, save, digests !== undefined)
+      yield* preparing(machine, layout, digests !== undefined)
       const made = yield* encoded(image)
       if (digests === undefined) return made
       let digest: string | undefined

@@ -26,10 +26,8 @@ import type { CheckpointDigests } from "../algorithms/checkpointDigests.js"
 import { makeFork } from "../background.js"
 import type { Results, Versioned } from "../batch.js"
 import { batched, imageCodec } from "../batchMachine.js"
-import { schemasIn } from "../divergence/messages.js"
 import type { Limits } from "../limits.js"
 import type { Machine } from "../machine.js"
-import { stillInUse } from "../upgrade/edits.js"
 import type { Layout } from "../upgrade/layout.js"
 import { unreadableCheckpoint } from "../upgrade/SchemaTags.js"
 import { type PagedImages, readReference, type Reference, sizeOf } from "./pagedImages.js"
@@ -104,8 +102,6 @@ export interface Host<S, R> {
   readonly limits: Pick<Limits, "pagesBytes" | "resultBytes" | "snapshotBytes">
   readonly tell: (text: string) => void
   readonly warn: (text: string) => void
-  /** Makes the kept states durable. */
-  readonly save: Effect.Effect<void, unknown>
   readonly now: () => number
 }
 
@@ -128,7 +124,7 @@ export const make = <S, C, R>(
   layout: Layout,
   images: PagedImages,
   size: StateSize,
-  { crash, limits, links, members, now, request, save, tell, warn }: Host<S, R>,
+  { crash, limits, links, members, now, request, tell, warn }: Host<S, R>,
   digests?: CheckpointDigests<Versioned<S>, Results<R>>
 ): Effect.Effect<Receiver, never, Scope.Scope> =>
   Effect.gen(function*() {
@@ -151,7 +147,7 @@ export const make = <S, C, R>(
     /** The PBFT members whose states this node could not decode. One of more than f is honest. */
     const unreadable = new Set<NodeId>()
     const restorer = yield* Restorer.make<Versioned<S>, Results<R>>({
-      restore: restorerOf(machine, layout, images, exchange, digests, { links, save, warn }),
+      restore: restorerOf(machine, layout, images, exchange, digests, warn),
       // Without a reply the node has crashed, and its journal may name the state. So the state is not released.
       ask: (answer, onReply) => request(answer, (reply) => reply && onReply(reply._tag === "SnapshotKept")),
       kept: (restored) => {
@@ -208,7 +204,7 @@ const restorerOf = <S, C, R>(
   images: PagedImages,
   exchange: Exchange.PageExchange,
   digests: CheckpointDigests<Versioned<S>, Results<R>> | undefined,
-  { links, save, warn }: Pick<Host<S, R>, "links" | "save" | "warn">
+  warn: Host<S, R>["warn"]
 ) => {
   const codec = imageCodec(machine, digests === undefined ? layout : undefined)
   const pagedImageOf = (reference: Reference): Image<Versioned<S>, Results<R>> =>
@@ -216,12 +212,6 @@ const restorerOf = <S, C, R>(
       ? layout.imageOf(images, reference) as Image<Versioned<S>, Results<R>> // the layout is that of this machine
       : images.imageOf<Image<Versioned<S>, Results<R>>>(reference, (_, decode) => decode(codec)).image
   const { disk } = machine
-  /** Call it when the image was read, because that shows which Schemas are the earlier ones. */
-  const assertFollows = (from: NodeId): void => {
-    const declaration = links()?.peer?.(from)?.declaration
-    const lost = declaration === undefined ? [] : layout.lostSince(schemasIn(declaration))
-    if (lost.length > 0) throw new NodeHalted({ blames: "release", detail: stillInUse(from, lost) })
-  }
   function* restore(
     { data, from, index, layout: text }: SnapshotArrived
   ): Making<Restored<Versioned<S>, Results<R>>> {
@@ -234,8 +224,6 @@ const restorerOf = <S, C, R>(
     const reference = readReference(data)
     if (reference === undefined) {
       const own = renewed(layout, data, text, index)
-      assertFollows(from)
-      yield layout.kept.isSaved ? undefined : save
       const image = yield* codec.decodeSteps(new Reader(own))
       if (disk === undefined) return { data: own, image, size: own.length, release: () => {} }
       const { release, state } = yield* disk.receive(image.state.state, from, index)
@@ -254,8 +242,6 @@ const restorerOf = <S, C, R>(
       // equal pages are sent once, and may still make a state that no memory can hold
       if (digests !== undefined && pages.sizeOf(root) > digests.maxImageBytes) throw new PageLost(root, "too large")
       const image = pagedImageOf(reference)
-      assertFollows(from)
-      if (!layout.kept.isSaved) yield save
       isRestored = true
       return { data, image, size, release }
     } finally {

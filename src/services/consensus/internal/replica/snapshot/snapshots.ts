@@ -26,7 +26,6 @@ import type { Machine } from "../machine.js"
 import type { StatusLog } from "../status/logMessages.js"
 import { PromptSnapshot } from "../upgrade/PromptSnapshot.js"
 import { stageAt } from "../upgrade/stages.js"
-import type { Keeping } from "../upgrade/start.js"
 import * as Snapshots from "./imageRequests.js"
 import { PagedImages } from "./pagedImages.js"
 import * as Arriving from "./receiver.js"
@@ -89,14 +88,13 @@ export interface Port {
   readonly status: () => Status
   readonly client: Pick<Client<unknown, unknown, unknown>, "order">
   readonly statusLog: Pick<StatusLog, "tell" | "warn">
-  readonly keeping: Keeping
   readonly now: () => number
 }
 
 const decidedIn = ({ commitIndex, leader }: Status): number | undefined =>
   leader === undefined ? undefined : commitIndex
 
-export interface SnapshotKeeper extends Pick<Receiver, "progress" | "received">, Pick<Port, "keeping"> {
+export interface SnapshotKeeper extends Pick<Receiver, "progress" | "received"> {
   /** Called for each event of the protocol that is not the execution of a command. */
   readonly heard: (event: { readonly _tag: string }) => void
   /** Called for each batch of commands that was executed. */
@@ -128,11 +126,11 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
   >,
   { limits, size }: Capacity,
   host: Host<P>,
-  { client, keeping, statusLog, now, status }: Port
+  { client, statusLog, now, status }: Port
 ): Effect.Effect<SnapshotKeeper, never, Scope.Scope> =>
   Effect.gen(function*() {
     const { crash, links, request } = host
-    const [{ save }, members] = [keeping, () => status().members]
+    const members = () => status().members
     const prompt = new PromptSnapshot({
       request,
       commitIndex: () => decidedIn(status()),
@@ -145,9 +143,8 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
     }
     let stage: { readonly until: number } | undefined
     const answered = (index: number, isKept: boolean) => {
-      if (!isKept) return prompt.abandoned()
-      layout.dropping = []
-      prompt.kept(index)
+      if (isKept) prompt.kept(index)
+      else prompt.abandoned()
     }
     const stalled = () => prompt.failed()
     const digests = isSelfChecking === true
@@ -158,7 +155,7 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
       layout,
       images,
       size,
-      { request, crash, answered, stalled, isAwaited: () => prompt.isSaving, now, save },
+      { request, crash, answered, stalled, isAwaited: () => prompt.isSaving, now },
       digests
     )
     layout.outcomes.onImageVoid = abandoning(prompt, imageWriter)
@@ -168,7 +165,7 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
       layout,
       images,
       size,
-      { request, crash, links, members, limits, tell: (text) => statusLog.tell(text), warn, now, save },
+      { request, crash, links, members, limits, tell: (text) => statusLog.tell(text), warn, now },
       digests
     )
     const measure = yield* makeMeasure(machine, size, () => {
@@ -193,8 +190,7 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
         receiver.see(arrived?.snapshot.index, applied)
         noteUnsaved()
         prompt.see(applied)
-        // without a leader, the node may still stop before it has dropped anything
-        if (layout.dropping.length === 0 || status().leader !== undefined) layout.kept.drain(warn)
+        layout.drainWarnings(warn)
         tidy()
       },
       isSaving: () => {
@@ -210,7 +206,6 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
       received: receiver.received,
       progress: receiver.progress,
       measure,
-      keeping,
       last: imageWriter
     }
   })

@@ -8,7 +8,7 @@
  *
  * | a node | is refused by |
  * |---|---|
- * | starts beside a member with the other release | `DropGate`, with `refusalAt` |
+ * | starts beside a member with the other release | `ReleaseGate`, with `refusalAt` |
  * | was cut off while the others were stopped | the others, which ignore it (`shuns`) |
  * | meets a command of the other release | `assertExecutable` |
  * | gets a new release after a kill | `assertReplayable`. PBFT has only this, because a liar can name any release in a batch |

@@ -1,8 +1,8 @@
 /**
  * Reads the image of a state that a release with other Schemas has written.
  *
- * A state loses the parts that a later Schema has removed. Unless the release declares that, the earlier state is kept aside
- * (`KeptStates.ts`).
+ * A state loses only the fields that the release declares as removed. A new release that lacks any other field is refused. One to
+ * which a node goes back is refused if the field has values.
  *
  * @internal
  */
@@ -10,7 +10,6 @@ import * as Either from "effect/Either"
 import * as Sides from "../../../../../edition/Sides.js"
 import { type Codec, CodecError } from "../../../../../network/Codec.js"
 import type { Difference } from "../../../../../network/codec/translation/differences.js"
-import { isUndeclared } from "../../../../../network/codec/translation/edits.js"
 import { isDescribed } from "../../../../../network/SchemaChange.js"
 import type { Image } from "../../../../../protocols/replication/Types.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
@@ -18,8 +17,7 @@ import { Advised, type Results, type Versioned } from "../batch.js"
 import { headCodec, imageCodec } from "../batchMachine.js"
 import type { Decode } from "../snapshot/pagedImages.js"
 import { parse, partOf } from "./descriptions.js"
-import { findingsBetween, isRenaming, mergeRefusal, refusalsIn, returnedIn, undeclaredIn } from "./edits.js"
-import type { KeptStates } from "./KeptStates.js"
+import { findingsBetween, isRenaming, mergeRefusal, namesOf, refusalsIn, returnedIn, undeclaredIn } from "./edits.js"
 import type { KnownSchemas } from "./KnownSchemas.js"
 import { bytesUnder } from "./otherLayout.js"
 import { isConverted, lacking, readerOf } from "./otherSchema.js"
@@ -35,7 +33,6 @@ type ReadState<R> = <A>(state: Codec<A>) => ImageOf<A, R>
 
 interface Port<S, R> {
   readonly schemaHistory: SchemaHistory
-  readonly kept: KeptStates
   /** The codec that reads the results of the release of a text. */
   readonly resultUnder: (text: string) => Codec<R>
   /** The codec of the state without the lines of `removed` that had run before that release, if there are any. */
@@ -105,13 +102,10 @@ export class ImageReader<S, C, R> {
     if (unsafe !== undefined && (Either.isRight(found) ? this.known.isOlder(version, written) : lost.length > 0)) {
       throw new CodecError({ reason: `state: ${unsafe.replace(/\.$/, "")}`, offset: -1 })
     }
-    const keepAside = () => {
-      if (!isInitial) this.keepAside(read, written, version, lost) // no command has stored the initial values
-    }
+    const isDropping = lost.length > 0 && this.known.isOlder(version, written)
+    // also without values, because a member that has the field may still store some. No command has stored the initial values
+    if (isDropping && !isInitial) throw undeclared(lost)
     if (Either.isRight(found)) {
-      // a command may have stored the value that is the default
-      const hadDefault = findings.some((one) => isUndeclared(one) && one.skipped?.field.default !== undefined)
-      if (hadDefault && this.known.isOlder(version, written)) keepAside()
       const removed = this.known.isLater(version, written) ? lacking(written, state) : undefined
       if (removed === undefined) return Sides.right(found)
       throw new CodecError({ reason: `state: ${removed}`, offset: -1 })
@@ -120,33 +114,26 @@ export class ImageReader<S, C, R> {
     const rest = Either.try(() => read(readerOf("state", written, state, true)))
     const error = Sides.left(found)
     if (Either.isLeft(rest) || !(error instanceof CodecError)) throw error
-    if (!this.known.isOlder(version, written)) throw new Advised(error, lost.map(({ message }) => message).join(" "))
-    keepAside()
+    if (!isDropping) throw new Advised(error, adviceOn(lost))
     return Sides.right(rest)
   }
 
-  /**
-   * A field may return after its removal, and the earlier declaration does not name its new values. A node that goes back
-   * refuses them. Any other release may remove the field on purpose again, so it keeps the state aside.
-   */
+  /** A field may return after its removal, and the earlier declaration does not name its new values. */
   private guardReturned(read: ReadState<R>, text: string, written: string, version: number): void {
     const { state } = machineAt(this.machine, version)
     const spent = this.port.spent(text, version)
     const lost = spent === undefined ? [] : returnedIn(written, state, spent)
     if (spent === undefined || lost.length === 0) return
     if (Either.isRight(Either.try(() => read(readerOf("state", written, spent, false))))) return // it has no values
-    const own = this.known.indexOf(this.known.text)
-    if (own >= 0 && own < this.known.indexOf(text)) {
-      const reason = `state: ${lost.map(({ message }) => message).join(" ").replace(/\.$/, "")}`
-      throw new CodecError({ reason, offset: -1 })
-    }
-    this.keepAside(read, written, version, [...undeclaredIn(findingsBetween(written, state)), ...lost])
+    throw undeclared(lost)
   }
+}
 
-  private keepAside(read: ReadState<R>, written: string, version: number, lost: ReadonlyArray<Difference>): void {
-    const { revision, state: bytes } = read(bytesUnder(written, machineAt(this.machine, version).state)).state
-    this.port.kept.add({ revision, description: written, bytes }, lost)
-  }
+const adviceOn = (lost: ReadonlyArray<Difference>): string => lost.map(({ message }) => message).join(" ")
+
+const undeclared = (lost: ReadonlyArray<Difference>): Advised => {
+  const reason = `the stored state has ${namesOf(lost)}, which this release would drop. Nothing was dropped`
+  return new Advised(new CodecError({ reason, offset: -1 }), adviceOn(lost))
 }
 
 /** Returns the version in an image, if it can matter. */

@@ -6,10 +6,11 @@
 import { CodecError } from "../../../../../network/Codec.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
 import { type Descriptions, isSameSchemas, parse, type Part, partOf, textOf } from "./descriptions.js"
+import { assertFixedDefaults } from "./edits.js"
 import { belowMinimum } from "./firstVersion.js"
 import { describe, isSameDescription } from "./otherSchema.js"
 import { merged } from "./schemaHistory.js"
-import { machineAt, minVersionOf, stagesOf } from "./stages.js"
+import { machineAt, machinesOf, minVersionOf, stagesOf } from "./stages.js"
 
 export class KnownSchemas<S, C, R> {
   readonly own: Descriptions
@@ -27,6 +28,7 @@ export class KnownSchemas<S, C, R> {
       minVersion: minVersionOf(machine)
     }
     this.text = textOf(this.own)
+    for (const stage of machinesOf(machine)) assertFixedDefaults(stage)
   }
 
   get texts(): ReadonlyArray<string> {

@@ -36,6 +36,8 @@ import { type Finding, findingsOf, some } from "../../../../../network/codec/tra
 import { type EditedSide, relateSides } from "../../../../../network/codec/translation/sides.js"
 import { InvalidDescription, isDescribed } from "../../../../../network/SchemaChange.js"
 import { acceptance } from "../../../../../node/internal/identity/policy.js"
+import type { Machine } from "../machine.js"
+import { describe } from "./otherSchema.js"
 
 /** Returns the codec of a state with what its definition declares. Throws a `RangeError` if that does not fit. */
 export const withDeclared = <S>(name: string, state: Codec<S>, { removed, renamed }: Edits): Codec<S> => {
@@ -48,6 +50,23 @@ export const withDeclared = <S>(name: string, state: Codec<S>, { removed, rename
     removed: (removed ?? []).toSorted(),
     renamed: Object.fromEntries(Object.entries(renamed ?? {}).toSorted(([a], [b]) => a < b ? -1 : 1))
   })
+}
+
+/** Throws a `RangeError` for a default whose two evaluations in a description differ. Each replica would fill in another value. */
+export const assertFixedDefaults = <S, C, R>({ command, name, state }: Machine<S, C, R>): void => {
+  for (const [part, description] of [["command", describe(command)], ["state", describe(state)]] as const) {
+    if (description === null || !description.includes("null]")) continue // the notation of such a field
+    for (const { node, path } of placesIn(nodeOf(description))) {
+      const { shape } = bare(node).base
+      const field = shape.kind === "struct" ? shape.fields.find((one) => one.default === null) : undefined
+      if (field === undefined) continue
+      throw new RangeError(
+        `machine ${JSON.stringify(name)}: the default of ${path && `${path}.`}${field.name} in the ${part} varies or ` +
+          "throws, so the replicas would differ. Give it a constant default. Let the caller put a time or a random " +
+          "value into the command"
+      )
+    }
+  }
 }
 
 export type Stored = Description | string

@@ -34,7 +34,6 @@ import { DiskResults } from "./DiskResults.js"
 import { findingsBetween, removedIn, replayRefusal, returnedIn, undeclaredIn, withoutRemovals } from "./edits.js"
 import { type ImageOf, ImageReader } from "./ImageReader.js"
 import { InitialState } from "./InitialState.js"
-import { KeptStates } from "./KeptStates.js"
 import { KnownSchemas } from "./KnownSchemas.js"
 import type { Layout, Loss } from "./layout.js"
 import { isConverted, isForeign, isSameDescription, isSameLayout } from "./otherSchema.js"
@@ -45,7 +44,6 @@ import { machineAt, machinesOf, stagesOf } from "./stages.js"
 export class SchemaReader<S, C, R> implements Layout {
   readonly text: string
   readonly initial: InitialState<Versioned<S>>
-  readonly kept = new KeptStates()
   readonly cleanStop: CleanStop
   readonly schemaTags: SchemaTags<S, C, R> | undefined
   readonly diskResults: DiskResults<S, C, R>
@@ -56,7 +54,7 @@ export class SchemaReader<S, C, R> implements Layout {
   private readonly imageReader: ImageReader<S, C, R>
   private readonly losses = new Map<string, ReadonlyArray<Difference>>()
   private unsaved: Unsaved | undefined
-  dropping: ReadonlyArray<Difference> = []
+  private readonly warnings = new Set<string>()
   isUntried = false
   /** The Schemas under which the snapshot was written from which the node has started. */
   private saved: string | undefined
@@ -83,7 +81,6 @@ export class SchemaReader<S, C, R> implements Layout {
     this.reader = new BatchReader(machine, this.known, () => this.previous, this.isSigned)
     this.imageReader = new ImageReader(machine, this.known, {
       schemaHistory: this,
-      kept: this.kept,
       resultUnder: (text) => this.reader.reading(text).result,
       spent: (text, version) => this.spent(text, version, true),
       onConverted: () => this.converted(0)
@@ -98,7 +95,7 @@ export class SchemaReader<S, C, R> implements Layout {
       texts: () => this.texts,
       predecessors: () =>
         isOnSharedLog ? [] : [...this.texts.slice(0, this.texts.indexOf(this.text)), this.saved ?? this.text],
-      warn: (warning) => this.kept.warn(warning),
+      warn: (warning) => void this.warnings.add(warning),
       editsUnder: (text) => this.reader.classEditsUnder(text)
     })
     const states = machinesOf(machine).map(({ state }) => state)
@@ -113,7 +110,7 @@ export class SchemaReader<S, C, R> implements Layout {
       reject: machine.disk?.reject,
       signers,
       tokenAt: (index) => this.replayToken(index),
-      warn: (warning) => this.kept.warn(warning),
+      warn: (warning) => void this.warnings.add(warning),
       onAccepted: (index) => this.converted(index) // without a snapshot, the next start would need the token again
     })
     const version = this.known.own.minVersion
@@ -177,18 +174,18 @@ export class SchemaReader<S, C, R> implements Layout {
   judgeReplay(text: string, position: number): string | undefined {
     const token = this.replayToken(position)
     if (!acceptedTokens().includes(token)) return replayRefusal(this.lostInReplay(text), token)
-    this.kept.warn(this.replayWarning(text))
+    const lost = this.lostInReplay(text).map(({ message }) => message)
+    this.warnings.add(
+      `state: ${lost.join(" ")} As its token allows, this node drops what the last commands have stored there`
+    )
     this.converted(0) // without a snapshot, the next start on a shared log would need the token again
     return undefined
   }
 
-  /** The warning for a node that applies commands again whose release, of this text, had more fields in its state. */
-  replayWarning(text: string | undefined): string | undefined {
-    const written = text === undefined ? null : this.stateIn(text)
-    if (text === undefined || written === null) return undefined
-    const lost = this.lostFrom(text)
-    return lost.length === 0 ? undefined : `state: ${lost.map(({ message }) => message).join(" ")} This release ` +
-      "applies the commands after the last snapshot again, so what they stored in such a field is not kept aside"
+  drainWarnings(warn: (text: string) => void): void {
+    if (this.warnings.size === 0) return
+    for (const text of this.warnings) warn(text)
+    this.warnings.clear()
   }
 
   /** The state under a text, if it can be compared with that of this release. */
@@ -202,7 +199,8 @@ export class SchemaReader<S, C, R> implements Layout {
     return isMigrated ? null : partOf(theirs, version) ?? null
   }
 
-  lostFrom(text: string): ReadonlyArray<Difference> {
+  /** The fields of the state under a text that this release lacks, unless a line of `removed` means them. */
+  private lostFrom(text: string): ReadonlyArray<Difference> {
     return cached(this.losses, text, () => {
       const written = text === this.text ? null : this.stateIn(text)
       if (written === null) return []
@@ -242,18 +240,11 @@ export class SchemaReader<S, C, R> implements Layout {
     })
   }
 
+  /** The fields that this release lacks, if these data have had the state of that text before the one of this release. */
   lostSince(text: string): ReadonlyArray<Difference> {
     const { version = 1 } = this.machine
     if (!this.mayDrop || this.lostFrom(text).length === 0) return []
     return this.known.isOlder(version, this.stateIn(text)!) ? this.lostFrom(text) : [] // it has the lost fields
-  }
-
-  /** Notes the fields that this release lacks, among those of the releases from the one that wrote the snapshot on. */
-  private noteDropping(snapshot: Logged["snapshot"]): void {
-    const first = snapshot === undefined ? 0 : this.known.indexOf(this.images.get(snapshot.data) ?? this.text)
-    const lost = first < 0 ? [] : this.texts.slice(first).flatMap((text) => this.lostSince(text))
-    this.dropping = distinct(lost)
-    if (lost.length > 0) this.converted(0)
   }
 
   private converted(index: number): void {
@@ -336,7 +327,6 @@ export class SchemaReader<S, C, R> implements Layout {
     }
     if (log.last === 0 || snapshot !== undefined) initial.reset()
     if (snapshot === undefined && !initial.isFixed) this.unsaved = { reason: "Entries", index: 1 }
-    if (log.last > 0) this.noteDropping(snapshot)
     const foreign = lastForeign(durable)
     const seen = this.cleanStop.recovered(log.last)
     const applied = Math.max(log.floor, snapshot?.index ?? 0)
@@ -346,7 +336,6 @@ export class SchemaReader<S, C, R> implements Layout {
     if (seen > applied && isBehind({ applied, durable })) {
       this.assertSameClasses(log, applied, seen)
       this.assertReplayable(durable, seen)
-      this.kept.warn(this.replayWarning(this.previous))
     }
     const saved = this.saved = snapshot && (this.images.get(snapshot.data) ?? this.text)
     this.isUntried = saved === undefined || !isSameState(saved, this.text, this.machine.version ?? 1)
@@ -374,7 +363,7 @@ export class SchemaReader<S, C, R> implements Layout {
   }
 
   /**
-   * Only a snapshot can be kept aside, so the commands after it must not have stored a field that this release drops. Those after
+   * The commands after the snapshot must not have stored a field that this release drops. Those after
    * `seen` have arrived during a clean stop.
    */
   private assertReplayable({ log, snapshot }: Logged, seen: number): void {

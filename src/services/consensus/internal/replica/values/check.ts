@@ -1,21 +1,32 @@
 /**
  * Checks the state and the result that a command produces, so that a replica can store what it acknowledges.
  *
- * A log may have batches that were executed without this check, and must give the same state again. So the sequence of
- * each batch says whether it is checked (`../sequences.ts`).
+ * A log may have batches that were executed with a weaker check, and must give the same state again. So the sequence of
+ * each batch names its check (`../sequences.ts`).
+ *
+ * Another release may have other filters. A command that breaks one therefore fails like one for which a constructor throws, and
+ * the log records that (`../outcomes/constructors.ts`).
  *
  * @internal
  */
 import type { Codec } from "../../../../../network/Codec.js"
-import { conform, isChecked, keyChangeOf, misfitIn } from "../../../../../network/codec/conformance/conformance.js"
+import {
+  conform,
+  freezeState,
+  isChecked,
+  isData,
+  keyChangeOf,
+  misfitIn
+} from "../../../../../network/codec/conformance/conformance.js"
+import { freeze, isChangeOfFrozen } from "../../../../../network/codec/conformance/freezing.js"
 import { hasKeyFilter, maySkipKeys } from "../../../../../network/codec/conformance/keyLosses.js"
-import { type Conform, Misfit, nothing, Walk } from "../../../../../network/codec/conformance/Walk.js"
-import { derivations, originalOf } from "../../../../../network/codec/derivations.js"
+import { type Breach, type Conform, Misfit, nothing, Walk } from "../../../../../network/codec/conformance/Walk.js"
 import { NodeHalted } from "../../../../../node/NodeError.js"
-import { type OtherTypes, Thrown, Unreadable, unwritten, withoutEncoding } from "../batch.js"
+import { type Foreign, type OtherTypes, Thrown, Unreadable, unwritten, withoutEncoding } from "../batch.js"
 import type { Machine } from "../machine.js"
 import { type Conformed, judged, noteKeyChange } from "../outcomes/verdicts.js"
-import { Guards, mutations } from "./mutations.js"
+import { checkAt } from "../sequences.js"
+import { newBreachIn } from "./breaches.js"
 import { StoredKeys } from "./storedKeys.js"
 import { warningOf } from "./Warnings.js"
 
@@ -31,49 +42,96 @@ const storedKeysOf = <S>(state: Codec<S>): StoredKeys<S> | null => {
   return storedKeys.get(state) as StoredKeys<S> | null // it was made for this codec
 }
 
-const guardsOf = new WeakMap<object, Guards>()
+/** The states that are frozen whole. */
+const frozenStates = new WeakSet<object>()
+
+/** The codecs of the states that this process has frozen. */
+const frozenCodecs = new WeakSet<object>()
 
 type Applying<S, C, R> = Pick<Machine<S, C, R>, "apply" | "applyAll" | "name">
 
+interface Rules {
+  /** Whether a field that the Schema lacks fails its command. */
+  readonly refusesExcess: boolean
+  /** Whether a value that breaks a filter does, and a change in place. */
+  readonly isStrict: boolean
+}
+
+/** Returns a function that gives `apply` with the check that a batch asks for. */
+export const applierOf = <S, C, R>(machine: Machine<S, C, R>) => {
+  const unchecked = machine.isInitialFixed === true ? machine : { ...machine, apply: replaying(machine) }
+  const known = new Map<number, Applying<S, C, R>>()
+  return (sequence: number, foreign: Foreign<C> | undefined, version: number): Applying<S, C, R> => {
+    const check = checkAt(sequence)
+    if (check === "none") return unchecked
+    const other = foreign?.typesAt?.(version)
+    const isStrict = check === "strict"
+    // another release may have confirmed the command, so a field that only this one gives it must not fail it
+    const refusesExcess = check !== "types" && foreign?.isConverted !== true && other === undefined
+    const key = 2 * Number(isStrict) + Number(refusesExcess)
+    if (other === undefined && known.has(key)) return known.get(key)!
+    const applying = checking(machine, other, { refusesExcess, isStrict })
+    if (other === undefined) known.set(key, applying)
+    return applying
+  }
+}
+
 /**
  * Returns functions that give the states and results as they are after encoding and decoding. They throw for a state that
- * has no encoding, and with `refusesExcess` for one with a field that its Schema lacks. `other` is set if the batch has other Schemas.
+ * fails the check. `other` is set if the batch has other Schemas.
  */
-export const checking = <S, C, R>(
+const checking = <S, C, R>(
   machine: Machine<S, C, R>,
-  other?: OtherTypes,
-  refusesExcess = false
+  other: OtherTypes | undefined,
+  { isStrict, refusesExcess }: Rules
 ): Applying<S, C, R> => {
-  const { apply, applyAll, name, state } = machine
+  const { applyAll, name, state } = machine
   const warn = warningOf(machine)
-  const guards = guardsOf.get(machine) ?? new Guards(warn)
-  guardsOf.set(machine, guards)
-  // the value of a codec that was written by hand may have caches
-  const isData = derivations.has(originalOf(state))
-  if (isData && mutations.areRefused) guards.next()?.(machine.initial)
+  const freezes = isStrict && isChecked(state)
+  const freezesRoot = freezes && isData(state)
+  const apply = freezes ? machine.apply : replaying(machine)
   const stored = storedKeysOf(state)
+  if (freezes) frozenCodecs.add(state)
+  /** Freezes a state that no strict command has produced, such as that of a snapshot. */
+  const frozen = (before: S): S => {
+    if (!freezes || typeof before !== "object" || before === null || frozenStates.has(before)) return before
+    freezeState(state, before)
+    frozenStates.add(before)
+    return before
+  }
   const stateOf = (after: S, before: S, revision: number | undefined): S => {
-    const conformed = stored === null ? ownStateOf(after, before, revision).value : judged({
-      run: () => ownStateOf(after, before, revision),
+    const breaches = isStrict ? [] : undefined
+    const conformed = stored === null ? ownStateOf(after, before, revision, breaches).value : judged({
+      run: () => ownStateOf(after, before, revision, breaches),
       storedKeys: () => stored.find(after, revision === 1 ? nothing : before, before),
       onFiltered: (value) => stored.passOn(before, value)
     })
     const misfit = other?.state?._tag === "Narrower" ? refusalBy(other.state.check, conformed, before) : undefined
     if (misfit !== undefined) throw explained(misfit)
+    const breach = breaches?.length ? newBreachIn(state, conformed, before) : undefined
+    if (breach !== undefined) {
+      throw new Refused(`${unstorable}: ${breach}. Test the rule in \`apply\`, or widen the Schema`)
+    }
     if (stored !== null) noteKeyChange(keyChangeOf(state, conformed, before))
+    if (freezesRoot) freeze(conformed)
+    if (freezes && typeof conformed === "object" && conformed !== null) frozenStates.add(conformed)
     return conformed
   }
-  const ownStateOf = (after: S, before: S, revision: number | undefined): Conformed<S> => {
+  const ownStateOf = (
+    after: S,
+    before: S,
+    revision: number | undefined,
+    breaches: Array<Breach> | undefined
+  ): Conformed<S> => {
     const walk = new Walk("state", warn)
-    walk.onPart = guards.next()
+    walk.freezes = freezes ? "returned" : undefined
+    walk.breaches = breaches
     walk.refusesExcess = refusesExcess
     try {
       // `initial` has not been checked
       const value = conform(state, after, revision === 1 ? nothing : before, walk)
       const earlier = walk.lost > 0 && revision !== 1 ? lostIn(before, after) : 0
-      const conformed = earlier === 0 ? { value, lost: walk.lost } : keepingKeys(after, before, walk, earlier)
-      if (isData) walk.onPart?.(conformed.value)
-      return conformed
+      return earlier === 0 ? { value, lost: walk.lost } : keepingKeys(after, before, walk, earlier)
     } catch (error) {
       // the repair of a state that an unchecked command has left may take several commands
       if (error instanceof Misfit && isRepair(after, before, revision)) {
@@ -104,16 +162,35 @@ export const checking = <S, C, R>(
   return {
     name,
     apply: (before, command, version, revision) => {
-      const [after, one] = apply(before, command, version, revision)
+      const [after, one] = apply(frozen(before), command, version, revision)
       return [stateOf(after, before, revision), resultOf(one)]
     },
     applyAll: applyAll && ((before, commands, version, revision, series) => {
       // a draft of the series would change `before`, which is compared, and which remains if the check fails
-      const [after, all] = applyAll(before, commands, version, revision, isChecked(state) ? {} : series)
+      const [after, all] = applyAll(frozen(before), commands, version, revision, isChecked(state) ? {} : series)
       return [stateOf(after, before, revision), all.map(resultOf)]
     })
   }
 }
+
+/**
+ * `apply` for the commands of an earlier release, which could change the state in place. They precede all strict ones, so a new
+ * process replays them before it freezes anything. A replica that restarts within its process may find frozen parts.
+ */
+const replaying =
+  <S, C, R>({ apply, name, state }: Machine<S, C, R>): Machine<S, C, R>["apply"] =>
+  (before, command, version, revision) => {
+    try {
+      return apply(before, command, version, revision)
+    } catch (error) {
+      if (!frozenCodecs.has(state) || !isChangeOfFrozen(error)) throw error
+      throw new Undecided({
+        detail:
+          `machine ${name}: a command of an earlier version of Synod changes the state in place (${error.message}), ` +
+          "and this process has frozen the state. Nothing was lost. Restart the process, and let `apply` change a copy"
+      })
+    }
+  }
 
 const resultCheckOf = <S, C, R>({ name, result }: Machine<S, C, R>, other: OtherTypes | undefined) => (one: R): R => {
   try {
@@ -157,6 +234,11 @@ export const undecided = (machine: string, { message }: { readonly message: stri
 /** A command has produced a state that fails its check. */
 export class Unstorable extends TypeError {}
 
+/** The case of a filter. */
+export class Refused extends Unstorable {}
+
+const unstorable = "the command produced a value that cannot be stored"
+
 /**
  * Gives the failures among these results one encoding in all releases. Their details may name a Schema or a variable, and PBFT
  * members that sign different results reach no checkpoint. The callers of this node still get the details.
@@ -170,5 +252,5 @@ export const summarizeFailures = (results: ReadonlyArray<unknown>): void => {
 
 const explained = (error: unknown): unknown =>
   error instanceof Misfit
-    ? new Unstorable(`the command produced a value that cannot be stored: ${error.message}`)
+    ? new Unstorable(`${unstorable}: ${error.message}`)
     : error
