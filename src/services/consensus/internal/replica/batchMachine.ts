@@ -25,7 +25,6 @@ import { caught } from "./caught.js"
 import { type Control, controlOf, skipsFrom } from "./controlEntries.js"
 import type { Untyped } from "./machine.js"
 import { mustFail, noteInvalidValue } from "./outcomes/verdicts.js"
-import { isCheckedAt, refusesExcessAt } from "./sequences.js"
 import { costOf, type PagedImages, type ReadUnder } from "./snapshot/pagedImages.js"
 import type { StateSize } from "./snapshot/StateSize.js"
 import { storedState } from "./snapshot/storedState.js"
@@ -34,7 +33,7 @@ import { migrated } from "./upgrade/migration.js"
 import { type SchemaHistory, schemaHistoryCodec } from "./upgrade/schemaHistory.js"
 import { imagesOfStages } from "./upgrade/stagedCodecs.js"
 import { machineAt } from "./upgrade/stages.js"
-import { checking, Undecided, Unstorable } from "./values/check.js"
+import { applierOf, Refused, Undecided, Unstorable } from "./values/check.js"
 
 /**
  * The answer to a mark. The first reader can take the state at its position. Afterwards it keeps no state in memory.
@@ -102,7 +101,8 @@ const oneByOne = <S, C, R>(
       if (error instanceof StorageFailed || error instanceof StorageCorrupt) throw error // a state on disk
       if (error instanceof Undecided) throw error
       caught.report(error, "`apply` of a machine")
-      if (!isValidationError(error)) return new (error instanceof Unstorable ? Invalid : Thrown)(textOf(error))
+      const isOfFilter = isValidationError(error) || error instanceof Refused
+      if (!isOfFilter) return new (error instanceof Unstorable ? Invalid : Thrown)(textOf(error))
       noteInvalidValue()
       return new Unconstructible(textOf(error))
     }
@@ -261,8 +261,7 @@ export const batched = <S, C, R>(
   paging?: Paging<S, R>
 ): StateMachine<Versioned<S>, Batch<C>, Results<R>> => {
   const codec = imageCodec(machine, schemaHistory)
-  const dropping = checking(machine)
-  const refusing = checking(machine, undefined, true)
+  const applierAt = applierOf(machine)
   let series = {}
   let marked: object | undefined
   /** It remains decoded, because watchers read it next. */
@@ -293,10 +292,7 @@ export const batched = <S, C, R>(
         return { state: { ...before, revision: before.revision + result.executed }, result }
       }
       size?.applied(machine, before.state, commands, batch.bytes.length)
-      const other = batch.foreign?.typesAt?.(before.version)
-      // another release may have confirmed the command, so a default that only this one gives it must not fail it
-      const checked = refusesExcessAt(sequence) && batch.foreign?.isConverted !== true ? refusing : dropping
-      const rules = !isCheckedAt(sequence) ? machine : other === undefined ? checked : checking(machine, other)
+      const rules = applierAt(sequence, batch.foreign, before.version)
       const { executed, results, state } = together(rules, before, commands, given === marked ? series : given) ??
         oneByOne(rules, before, commands)
       applied(batch)

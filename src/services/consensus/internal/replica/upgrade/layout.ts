@@ -7,7 +7,6 @@ import type { PagedImages, Reference } from "../snapshot/pagedImages.js"
 import type { ClassGuard } from "./ClassGuard.js"
 import type { CleanStop } from "./CleanStop.js"
 import { InitialState } from "./InitialState.js"
-import type { KeptStates } from "./KeptStates.js"
 import type { Unsaved } from "./PromptSnapshot.js"
 import type { SchemaHistory } from "./schemaHistory.js"
 
@@ -49,19 +48,13 @@ export interface Layout extends SchemaHistory {
   readonly isMixed: boolean
   /** The record of the initial state, which is stored with a text. */
   readonly initial: Pick<InitialState<unknown>, "isMissing" | "note" | "problem" | "reset" | "stored">
-  /** The states from which this node has dropped values. */
-  readonly kept: KeptStates
+  /** Passes on the warnings that have arisen since the last call. */
+  readonly drainWarnings: (warn: (text: string) => void) => void
   readonly cleanStop: CleanStop
   readonly outcomes: Outcomes
-  /** The undeclared fields that the data have and this release lacks, until it has a snapshot without them. */
-  dropping: ReadonlyArray<Difference>
   /** Whether the data from which the node has started have no snapshot with the state of this release. */
   readonly isUntried: boolean
-  /** The fields of the state under a text that this release lacks, unless a line of `removed` means them. */
-  readonly lostFrom: (text: string) => ReadonlyArray<Difference>
-  /** The same, if these data have had that state before the one of this release. */
-  readonly lostSince: (text: string) => ReadonlyArray<Difference>
-  /** The same, if the release of that text cannot hold the state of this one either, so that neither follows the other. */
+  /** The fields of the state under a text that this release lacks, if neither of the two releases follows the other. */
   readonly lostToBranch: (text: string) => ReadonlyArray<Difference>
   /** Takes the texts of a shared log in their order. Returns whether that of this node must be added once more. */
   readonly noteOrder: (texts: ReadonlyArray<string>) => boolean
