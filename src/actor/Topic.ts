@@ -13,6 +13,7 @@ import type { Tagged } from "./Actor.js"
 import type { ActorRef } from "./ActorRef.js"
 import { ActorSystem } from "./ActorSystem.js"
 import * as Relays from "./internal/Relays.js"
+import { RemoteRef } from "./internal/remote/RemoteRef.js"
 import { systemBehind } from "./internal/SystemImpl.js"
 
 /**
@@ -74,12 +75,14 @@ export const make = <const Classes extends ReadonlyArray<abstract new(...args: n
 export const subscribe = <M>(
   topic: Topic<M>,
   ref: ActorRef<NoInfer<M>>
-): Effect.Effect<void, never, ActorSystem | Scope.Scope> =>
-  Effect.flatMap(ActorSystem, (service) => Relays.subscribe(systemBehind(service), topic, ref))
+): Effect.Effect<void, never, ActorSystem | Scope.Scope> => {
+  const subscriber = ref instanceof RemoteRef ? ref.asSubscriber : ref
+  return Effect.flatMap(ActorSystem, (service) => Relays.subscribe(systemBehind(service), topic, subscriber))
+}
 
 /**
  * Tells a message to all subscribers. Like `tell`, it waits while the mailbox of a subscriber is full and has the policy
- * `suspend`. Without subscribers it does nothing.
+ * `suspend`. It does not wait for a node that has stopped answering. Without subscribers it does nothing.
  *
  * @example
  * ```ts

@@ -24,6 +24,7 @@ import { addressOf, exported, locationOf } from "./addressCodec.js"
 import type { Frame, Of } from "./frames.js"
 import type { Host } from "./Link.js"
 import { threadToward } from "./threadNames.js"
+import { topicPrefix } from "./topicPrefix.js"
 
 type Change = Of<"Changes">["entries"][number]
 
@@ -45,6 +46,8 @@ interface Connection {
 }
 
 export class Directory {
+  /** The incarnations of the other node's relays of topics. */
+  readonly relays = new Set<number>()
   private announcer: Announcer | undefined = undefined
   /** The number of the last frame of the other node that was applied. */
   private known: number | undefined = undefined
@@ -107,6 +110,7 @@ export class Directory {
     this.announcer = undefined
     this.known = undefined
     this.held = []
+    this.relays.clear()
     receptionist.lose(this.peer.node)
   }
 
@@ -115,6 +119,10 @@ export class Directory {
     if (frame.number === (this.known ?? 0) + 1) {
       this.known = frame.number
       for (const entry of frame.entries) {
+        if (entry.key.startsWith(topicPrefix)) {
+          if (entry.isListed) this.relays.add(entry.incarnation)
+          else this.relays.delete(entry.incarnation)
+        }
         receptionist.set(node, entry.key, refAt(addressOf(entry, node)), entry.isListed)
       }
     }

@@ -7,6 +7,7 @@ import type { SystemImpl } from "../SystemImpl.js"
 import type { Tagged } from "../types.js"
 import type { Frame, Payload } from "./frames.js"
 import type { MessageSchemas } from "./messageCodec.js"
+import type { Addressee } from "./Obstacle.js"
 import type { Passage } from "./RemoteRef.js"
 import type { Content, OnDrop } from "./wire.js"
 
@@ -40,6 +41,8 @@ export interface Link {
   readonly isBusy: boolean
   /** Returns the number of messages that may be told to the actor with this incarnation now. */
   creditOf(lane: number): number
+  /** Whether the messages for this actor come from a topic. */
+  isSubscriber(to: Addressee): boolean
   request(request: Request<Content>): void
   send(frame: Frame): void
   /** Sends a frame with an encoded message or answer, with its description and span. */

@@ -13,6 +13,8 @@ import type { Tagged, Verdict } from "../types.js"
 /** The actor to which a message is sent. */
 export interface Addressee {
   readonly address: Address
+  /** Whether the messages come from a topic. */
+  readonly isSubscriber?: boolean
 }
 
 export class Obstacle {

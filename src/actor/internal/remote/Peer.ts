@@ -152,6 +152,10 @@ export class Peer implements Link, RemoteNode {
     return creditOf(windows, this.state, lane)
   }
 
+  isSubscriber(to: Addressee): boolean {
+    return to.isSubscriber === true || this.directory.relays.has(to.address.incarnation)
+  }
+
   send(frame: Frame): void {
     this.request({ _tag: "Send", data: { frame } })
   }
@@ -336,6 +340,7 @@ export class Peer implements Link, RemoteNode {
       this.heardIn = theirs
       this.heard = sequence
       this.signs++
+      if (frame._tag === "Credit") this.tells.silence.end() // unlike a heartbeat, it shows that both directions work
     }
     this.perform()
     // the two directions of a connection open at different times
@@ -346,6 +351,7 @@ export class Peer implements Link, RemoteNode {
     this.receipts.onReceived(frame)
     switch (frame._tag) {
       case "Receipt":
+        this.tells.silence.end()
         return this.receipts.confirm(frame.heard)
       case "Tells":
         return this.arrivals.deliverBatch(frame)

@@ -27,6 +27,8 @@ export interface Passage {
   deliver(to: Addressee, entry: Tagged): void
   /** Calls a function when all that was passed on before has left, or was lost with the session. */
   inTurn(step: (isLost: boolean) => void): void
+  /** Returns the credit of publishers if the node is given up. Returns whether some still wait for theirs. */
+  release(): boolean
 }
 
 /** The connection to the actor system of another node, as a ref uses it. `Peer` implements it. */
@@ -68,7 +70,14 @@ export class RemoteRef implements LikeCell, Equal.Equal {
     delete: (watcher: Watcher): boolean => this.peer?.unwatch(watcher) ?? false
   }
 
-  constructor(readonly system: RemoteSystem, readonly address: Address) {}
+  private subscriber: RemoteRef | undefined = undefined
+
+  constructor(readonly system: RemoteSystem, readonly address: Address, readonly isSubscriber = false) {}
+
+  /** The ref by which topics send to this actor. */
+  get asSubscriber(): RemoteRef {
+    return this.subscriber ??= new RemoteRef(this.system, this.address, true)
+  }
 
   get [TypeId](): (message: never) => void {
     return () => {}

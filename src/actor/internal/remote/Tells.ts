@@ -1,6 +1,7 @@
 /**
  * The messages that this node tells the actors of another. A sender that can wait does so while the actor's lane has no
- * credit, or the link is busy. Senders to one actor continue in the order of their arrival.
+ * credit, or the link is busy. Senders to one actor continue in the order of their arrival. A publisher does not
+ * wait for a node that has stopped answering (see `Silence`).
  *
  * A burst of messages of one class to one actor leaves in batches, so that the address, the step of the protocol and
  * the frame are paid once for each batch. The first messages of a burst leave at once, because their sender may compute
@@ -17,6 +18,7 @@ import { locationOf } from "./addressCodec.js"
 import type { Link } from "./Link.js"
 import { codecFor, Routed, Sealed, write, type Written } from "./messageCodec.js"
 import { type Addressee, type Obstacle, unencodable, unreachable } from "./Obstacle.js"
+import { Silence } from "./Silence.js"
 
 const unbatched = 32
 const batchMessages = 256
@@ -46,14 +48,18 @@ export class Tells {
   private batch: Batch | undefined = undefined
   /** The encoded messages of the batch. */
   private writer = new Writer()
+  /** The bytes of all batches so far. */
+  private encodedBytes = 0
   /** The number of messages since other code last ran. */
   private burst = 0
   /** The number of messages that still leave at once. It is renewed after a short burst. */
   private singles = unbatched
   private readonly maxBytes: number
+  readonly silence: Silence
 
   constructor(private readonly link: Link) {
     this.maxBytes = Math.min(batchBytes, (link.host.maxMessageBytes ?? Infinity) / 4)
+    this.silence = new Silence(link, () => this.admitPublishers())
   }
 
   /** Sends a message without credit. */
@@ -79,11 +85,12 @@ export class Tells {
   offer(to: Addressee, message: Tagged): Effect.Effect<void> | undefined {
     const span = this.spanOf(message)
     const lane = to.address.incarnation
-    if ((this.lanes.size === 0 || !this.lanes.has(lane)) && this.send(to, message, span)) return undefined
+    if ((this.lanes.size === 0 || !this.lanes.has(lane)) && this.sendOrSkip(to, message, span)) return undefined
     return Callers.callback<void>((resume) => {
       const sender = { to, message, span, resume: () => resume(Effect.void) }
       const senders = this.lanes.get(lane) ?? new Set()
       this.lanes.set(lane, senders.add(sender))
+      if (this.link.isSubscriber(to)) this.silence.watch(lane)
       this.admit(lane) // there may be credit: Effect may have run other fibers in between
       return Effect.sync(() => {
         if (senders.delete(sender) && senders.size === 0) this.lanes.delete(lane)
@@ -95,7 +102,7 @@ export class Tells {
   pass(to: Addressee, message: Sealed): void {
     const { batch } = this
     if (batch?.as !== message.schema.of || batch.messages[0]?._tag !== message._tag) this.flush()
-    this.send(to, message, this.spanOf(message))
+    this.send(to, message, this.spanOf(message), false)
   }
 
   /** Lets the senders of a lane continue, as far as they can. */
@@ -106,9 +113,10 @@ export class Tells {
     // a step of the session may call this method again, so the lane is not listed meanwhile
     this.lanes.delete(lane)
     for (const sender of senders) {
-      if (!this.send(sender.to, sender.message, sender.span)) break
-      senders.delete(sender)
-      sender.resume()
+      if (this.sendOrSkip(sender.to, sender.message, sender.span)) {
+        senders.delete(sender)
+        sender.resume()
+      } else if (!this.silence.isSilent) break
     }
     if (senders.size > 0) this.lanes.set(lane, senders)
     if (senders.size < before) this.flush()
@@ -122,8 +130,20 @@ export class Tells {
     }
   }
 
+  /** Lets the publishers continue that need not wait any longer. Returns whether some still wait. */
+  private admitPublishers(): boolean {
+    const { lanes, link, silence } = this
+    const isPublishing = link.transit.release()
+    if (silence.isSilent) { for (const lane of Array.from(lanes.keys())) this.admit(lane) }
+    for (const senders of lanes.values()) {
+      for (const { to } of senders) if (link.isSubscriber(to)) return true
+    }
+    return isPublishing
+  }
+
   /** Called when the session ends. */
   lose(): void {
+    this.silence.lose()
     const waiting = [...this.lanes.values()]
     this.lanes.clear()
     for (const senders of waiting) {
@@ -161,12 +181,33 @@ export class Tells {
     return this.link.host.system.isTraced ? spanOf(message) : undefined
   }
 
+  /** Like `send`, but a published message skips the wait for a silent node. */
+  private sendOrSkip(to: Addressee, message: Tagged, span: Tracer.AnySpan | undefined): boolean {
+    const { link, silence } = this
+    if (this.send(to, message, span, message.constructor !== Sealed)) {
+      silence.onSent(to.address.incarnation)
+      return true
+    }
+    if (!silence.isSilent || !link.isSubscriber(to)) return false
+
+    silence.watch(to.address.incarnation)
+    if (link.isLinked && silence.hasAllowance) {
+      const before = this.encodedBytes
+      this.send(to, message, span, false)
+      this.flush() // the next message must not join this batch, as if it had credit
+      silence.spend(this.encodedBytes - before)
+      return true
+    }
+    if (link.isLinked && !silence.isGivenUp) return false
+    unreachable.dropTell(link.host.system, to, message)
+    return true
+  }
+
   /** Returns false if the sender has to wait. */
-  private send(to: Addressee, message: Tagged, span: Tracer.AnySpan | undefined): boolean {
+  private send(to: Addressee, message: Tagged, span: Tracer.AnySpan | undefined, mayWait: boolean): boolean {
     const { batch, link } = this
     if (batch?.to === to && batch.Class === message.constructor && batch.span === span) return this.add(batch, message)
     this.flush()
-    const mayWait = message.constructor !== Sealed
     if (mayWait && link.isBusy) return false
     if (!link.isLinked) {
       this.tell(to, message, span)
@@ -198,9 +239,10 @@ export class Tells {
       // a message that is too large for the network must not take others with it
       writer.truncate(start)
       this.flush()
-      return this.send(batch.to, message, batch.span)
+      return this.send(batch.to, message, batch.span, message.constructor !== Sealed)
     }
     writer.patchU32(start, writer.length - start - 4)
+    this.encodedBytes += writer.length - start
     if (batch.messages.push(message) === batch.room || isFull) this.flush()
     return true
   }

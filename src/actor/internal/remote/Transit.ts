@@ -4,7 +4,8 @@
  *
  * A message leaves at once, even without credit, so that nothing overtakes it. Its sender gets its own credit back only
  * when the next lane has credit again. So a slow actor slows the sender, and at most the two windows are under way.
- * Only a busy link holds messages back, and then everything waits in one queue.
+ * Only a busy link holds messages back, and then everything waits in one queue. A publisher gets its credit back
+ * earlier if the next node has stopped answering (see `Silence`).
  */
 import { Ask } from "../Envelope.js"
 import { Ring } from "../Ring.js"
@@ -26,6 +27,8 @@ export class Transit implements Passage {
   private readonly held = new Ring<Step>()
   /** For each lane without credit, the functions that return the credit of its senders. */
   private readonly debts = new Map<number, Array<() => void>>()
+  /** The functions that return the credit of publishers, until it is returned. */
+  private readonly publishers = new Set<() => void>()
 
   constructor(private readonly link: Link, private readonly tells: Tells, private readonly asks: Asks) {}
 
@@ -34,6 +37,31 @@ export class Transit implements Passage {
   }
 
   offer(to: Addressee, messages: ReadonlyArray<Sealed>, settle: () => void): void {
+    const { link, publishers, tells: { silence } } = this
+    if (!link.isSubscriber(to)) return this.pass(to, messages, settle)
+
+    const lane = to.address.incarnation
+    if (!this.isHolding && !link.isBusy && this.hasCredit(lane)) silence.onSent(lane)
+    else if (silence.isGivenUp) {
+      silence.watch(lane)
+      for (const message of messages) unreachable.dropTell(link.host.system, to, message)
+      return settle()
+    }
+    const settleOnce = (): void => {
+      if (publishers.delete(settleOnce)) settle()
+    }
+    publishers.add(settleOnce)
+    this.pass(to, messages, settleOnce)
+    if (publishers.has(settleOnce)) silence.watch(lane)
+  }
+
+  release(): boolean {
+    const { publishers, tells: { silence } } = this
+    if (silence.isGivenUp) { for (const settle of Array.from(publishers)) settle() }
+    return publishers.size > 0
+  }
+
+  private pass(to: Addressee, messages: ReadonlyArray<Sealed>, settle: () => void): void {
     const lane = to.address.incarnation
     this.whenFree((isLost) => {
       for (const message of messages) {
