@@ -186,7 +186,7 @@ export const synchronous = (
 
 /**
  * Returns a detector whose timeout grows by half after each false suspicion, up to `most`. This must be more than the
- * longest interval and delay together. Times are in milliseconds.
+ * longest interval and delay together. It shrinks again after 30 punctual heartbeats: see `Patience.growing`. Times are in milliseconds.
  *
  * @since 0.1.0
  * @category detectors

@@ -22,6 +22,10 @@ export interface Estimate {
   readonly rhythm: Millis
   /** The additional time after mistakes. */
   readonly grown: Millis
+  /** The part of `grown` that a quiet time does not remove. Defaults to 0. */
+  readonly kept?: Millis
+  /** The number of punctual heartbeats in a row, while `grown` is more than `kept`. Defaults to 0. */
+  readonly punctual?: number
   /** The last intervals between heartbeats, the oldest first. Empty if the rule does not need them. */
   readonly intervals: ReadonlyArray<Millis>
 }
@@ -56,20 +60,30 @@ export const fixed = (timeout: Millis): Patience => ({
 })
 
 /**
- * Returns a patience whose limit grows by half after each false suspicion, up to `most` milliseconds. When the network
- * has become stable, it errs at most ceil(log1.5(needed / initial)) more times, where `needed` is the longest silence
- * between two heartbeats. Nothing is guaranteed if `needed` is more than `most`.
+ * Returns a patience whose limit grows by half after each false suspicion, up to `most` milliseconds. After `quiet`
+ * heartbeats in a row that needed no growth, the limit returns to the first one, plus 1 % of it for each return so far.
+ *
+ * That remainder keeps the accuracy: without it, a network that is late after each quiet time would cause mistakes
+ * forever. Let `needed` be the longest silence between two heartbeats on the stable network. After at most
+ * 100 needed / initial returns, the limit stays above `needed`. Between two returns, it errs at most
+ * ceil(log1.5(needed / initial)) times. Nothing is guaranteed if `needed` is more than `most`.
  *
  * @since 0.1.0
  * @category combinators
  */
-export const growing = (patience: Patience, most: Millis): Patience => ({
-  initial: patience.initial,
+export const growing = (patience: Patience, most: Millis, quiet = 30): Patience => ({
+  initial: { ...patience.initial, kept: 0, punctual: 0 },
   heard: (estimate, silence, wasSuspected) => {
-    const next = patience.heard(estimate, silence, wasSuspected)
-    if (!wasSuspected) return next
-    const grown = Math.min(estimate.grown + Math.ceil(limit(estimate) / 2), Math.max(0, most - next.rhythm))
-    return grown === next.grown ? next : { ...next, grown }
+    const { grown, kept = 0, punctual = 0 } = estimate
+    const next = { ...patience.heard(estimate, silence, wasSuspected), kept, punctual: 0 }
+    if (wasSuspected) {
+      return { ...next, grown: Math.min(grown + Math.ceil(limit(estimate) / 2), Math.max(0, most - next.rhythm)) }
+    }
+    if (grown <= kept || silence > next.rhythm + kept) return next
+    if (punctual + 1 < quiet) return { ...next, punctual: punctual + 1 }
+
+    const remainder = Math.min(grown, kept + Math.ceil(next.rhythm / 100))
+    return { ...next, grown: remainder, kept: remainder }
   }
 })
 

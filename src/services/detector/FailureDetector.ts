@@ -122,7 +122,8 @@ export const layerTimeoutConfig = (
 
 /**
  * A detector with a timeout that grows by half after each mistake, up to `most`, which defaults to 60 intervals. It is
- * eventually perfect if no live node is silent for longer than that.
+ * eventually perfect if no live node is silent for longer than that. After 30 punctual heartbeats, the timeout shrinks
+ * again.
  *
  * @example
  * ```ts

@@ -117,6 +117,12 @@ const laws: ReadonlyArray<
     // half a second fast, then half a second slow, so the longest silence occurs every second
     { travel: (_from, _to, now) => now % 1_000 < 500 ? 2 : 490, from: 20_000, millis: 30_000 },
     (lines) => expect(lines).toEqual([])
+  ],
+  [
+    "false suspicions end, although the timeout shrinks between the late heartbeats",
+    "never-grows",
+    { travel: (_from, _to, now) => now % 5_000 < 4_500 ? 2 : 90, from: 150_000, millis: 200_000 },
+    (lines) => expect(lines).toEqual([])
   ]
 ]
 

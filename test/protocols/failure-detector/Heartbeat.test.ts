@@ -151,6 +151,28 @@ describe("patience", () => {
     }
   })
 
+  it("returns to about the first limit after eight mistakes and a quiet time", () => {
+    const patience = Patience.growing(Patience.fixed(1_900), 60_000)
+    let estimate = patience.initial
+    for (let i = 0; i < 8; i++) estimate = patience.heard(estimate, 60_000, true)
+    for (let i = 0; i < 29; i++) estimate = patience.heard(estimate, 1_000, false)
+    expect(Patience.limit(estimate)).toBeGreaterThan(48_000)
+    expect(Patience.limit(patience.heard(estimate, 1_000, false))).toBe(1_919)
+  })
+
+  it("stops erring on a network that is late after each quiet time", () => {
+    const patience = Patience.growing(Patience.fixed(100), 1_000)
+    let estimate = patience.initial
+    let lastMistake = 0
+    for (let round = 1; round <= 200; round++) {
+      const isMistake = Patience.limit(estimate) < 140
+      if (isMistake) lastMistake = round
+      estimate = patience.heard(estimate, 140, isMistake)
+      for (let i = 0; i < 50; i++) estimate = patience.heard(estimate, 50, false)
+    }
+    expect(lastMistake).toBe(40)
+  })
+
   it("never grows beyond its bound", () => {
     const patience = Patience.growing(Patience.fixed(100), 180)
     expect(Patience.limit(patience.heard(patience.heard(patience.initial, 500, true), 500, true))).toBe(180)

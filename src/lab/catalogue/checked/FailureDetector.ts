@@ -36,7 +36,7 @@ export const stable = partiallySynchronous({ delta: 1, tick: 1 })
 /**
  * Builds the model of detectors that watch each other, with a planted bug if one is given. It has no claims: add those
  * that the class of the detector makes under this timing. `timeout` is in ticks and defaults to 3. Without `most`, the
- * timeout does not grow.
+ * timeout does not grow. With it, one punctual heartbeat is a quiet time.
  */
 export const detectors = (
   { count, crashes = 0, most, time, timeout = 3 }: Options,
@@ -48,7 +48,7 @@ export const detectors = (
     interval: 1,
     ticks: 1,
     sequences: 3,
-    patience: most === undefined ? fixed : Patience.growing(fixed, most)
+    patience: most === undefined ? fixed : Patience.growing(fixed, most, 1)
   }
   return make<Words, undefined>({
     name: "heartbeat detector",
