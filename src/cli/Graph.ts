@@ -61,8 +61,11 @@ const options = {
       "edges have no direction; the file, or a .properties file of Graphalytics next to it, can also say so"
     )
   ),
+  simple: Options.boolean("simple").pipe(
+    Options.withDescription("leave out the edges from a vertex to itself, and of repeated edges all but the lightest")
+  ),
   keepLoops: Options.boolean("keep-loops").pipe(
-    Options.withDescription("keep the edges from a vertex to itself, which only pagerank and cdlp use")
+    Options.withDescription("with --simple, keep the edges from a vertex to itself")
   ),
   nodes: integer("nodes", { min: 1, max: 64 }).pipe(
     Options.withDefault(1),
@@ -99,24 +102,6 @@ interface Asked {
   readonly source: string | undefined
   readonly rounds: number | undefined
   readonly damping: number | undefined
-}
-
-/** The numbers of edges of the file that the graph does not have. */
-interface Removed {
-  readonly loops: number
-  readonly parallel: number
-}
-
-/** Returns the warnings about them. Many files list each undirected edge in both directions, which loses nothing. */
-const removalsOf = ({ loops, parallel }: Removed, { graph }: NamedGraph): ReadonlyArray<string> => {
-  const edges = (count: number, kind = "") => `${count} ${kind}${count === 1 ? "edge" : "edges"}`
-  const warnings: Array<string> = []
-  if (loops > 0) warnings.push(`left out ${edges(loops)} from a vertex to itself; --keep-loops keeps such edges`)
-
-  const isListedTwice = !graph.isDirected && parallel === graph.edges
-  const which = graph.leaving.weights === undefined ? "each edge counts once" : "only the lightest one counts"
-  if (parallel > 0 && !isListedTwice) warnings.push(`left out ${edges(parallel, "repeated ")}; ${which}`)
-  return warnings
 }
 
 /** How Graphalytics writes the distance of an unreachable vertex. */
@@ -197,7 +182,6 @@ export const graph = Command.make(
       const now = yield* Durations.makeStopwatch
       const properties = yield* readProperties(given.edges, Option.isSome(given.vertices))
       const warnings: Array<string> = []
-      let removed: Removed = { loops: 0, parallel: 0 }
       const loaded = now()
       const read = yield* readGraph({
         edges: given.edges,
@@ -208,8 +192,8 @@ export const graph = Command.make(
         isDirected: !given.undirected && properties.isDirected,
         isWeighted: algorithm === "sssp",
         weightName: Option.getOrUndefined(given.weight),
-        keepsLoops: given.keepLoops,
-        onRemoved: (counts) => removed = counts,
+        keepsLoops: !given.simple || given.keepLoops,
+        keepsParallel: !given.simple,
         properties,
         warn: (warning) => warnings.push(warning)
       })
@@ -233,7 +217,7 @@ export const graph = Command.make(
       const elapsedMillis = Math.round(now() - started)
       const cpu = process.cpuUsage(before)
 
-      for (const warning of [...warnings, ...removalsOf(removed, read)]) {
+      for (const warning of warnings) {
         printNote(`synod: warning: ${nameOf(given.edges)}: ${warning}`)
       }
       if (output !== undefined) yield* writeText(output, valueLines(read, valueOf))

@@ -120,17 +120,16 @@ export const sort = Command.make(
             Effect.mapError(({ reason }) => new CheckFailed({ message: `sort: ${nameOf(input)}: ${inWords(reason)}` }))
           )
           yield* elements.finish(file)
-          const { bytes, emptyLines = 0, format, type, warnings = [] } = elements
-          return { ...report, format, type, bytes, warnings, emptyLines }
+          const { bytes, format, type, warnings = [] } = elements
+          return { ...report, format, type, bytes, warnings }
         }))).pipe(
           Effect.ensuring(Effect.sync(bar.done))
         )
       const elapsedMillis = Number(process.hrtime.bigint() - begun) / 1e6
       const { system, user } = process.cpuUsage(cpu)
       const maxRssBytes = process.resourceUsage().maxRSS * 1024
-      const { attempts, bytes: size, counts, elements, emptyLines, format, type, warnings } = sorted
-      const removals = emptyLines === 0 ? [] : [`left out ${emptyLines} empty ${emptyLines === 1 ? "line" : "lines"}`]
-      for (const warning of [...warnings, ...removals]) {
+      const { attempts, bytes: size, counts, elements, format, type, warnings } = sorted
+      for (const warning of warnings) {
         printNote(`synod: warning: ${nameOf(input)}: ${warning}`)
       }
       const report = { input, output, format, type, elements, bytes: size, nodes: count, network, algorithm, attempts }

@@ -1,4 +1,4 @@
-/** A command says what it leaves out of its input. */
+/** A command leaves out nothing of its input, unless it is asked to. */
 import { afterAll, describe, expect, it } from "@effect/vitest"
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -40,44 +40,46 @@ const expectRanks = (stdout: string, links: Links) =>
 describe.sequential("synod graph", () => {
   const simple: Links = [[0, 1], [1, 2], [2, 0], [2, 3]]
   const all: Links = [...simple, [1, 1], [2, 3], [2, 3]]
-  const repeated = "left out 2 repeated edges; each edge counts once"
 
   it.each(["", "page"])(
-    "counts loops and repeated edges, and can keep the loops, in vertices like %s1",
+    "counts loops and repeated edges unless it has --simple, in vertices like %s1",
     async (name) => {
       const text = all.map(([from, to]) => `${name}${from} ${name}${to}\n`).join("")
-      const plain = await graph(text, "pagerank")
-      expect(plain.warnings).toEqual([
-        "left out 1 edge from a vertex to itself; --keep-loops keeps such edges",
-        repeated
-      ])
-      expectRanks(plain.stdout, simple)
-
-      const kept = await graph(text, "pagerank", "--keep-loops", "--nodes", "3")
-      expect(kept.warnings).toEqual([repeated])
-      expectRanks(kept.stdout, [...simple, [1, 1]])
+      expectRanks((await graph(text, "pagerank", "--nodes", "3")).stdout, all)
+      expectRanks((await graph(text, "pagerank", "--simple")).stdout, simple)
+      expectRanks((await graph(text, "pagerank", "--simple", "--keep-loops")).stdout, [...simple, [1, 1]])
     }
   )
 
-  it("says which of the repeated edges counts, and leaves the JSON as it was", async () => {
-    const { stdout, warnings } = await graph("1 2 5\n1 2 3\n", "sssp", "--source", "1", "--json")
-    expect(warnings).toEqual(["left out 1 repeated edge; only the lightest one counts"])
-    expect(JSON.parse(stdout)).not.toHaveProperty("warnings")
+  it.each(["lcc", "wcc", "bfs", "sssp"])("%s does not depend on loops and repeated edges", async (algorithm) => {
+    const text = "0 1 5\n0 1 2\n1 2 1\n2 0 1\n2 2 1\n2 3 4\n2 3 3\n1 0 9\n"
+    for (const direction of [[], ["--undirected"]]) {
+      const args = [algorithm, "--source", "0", "--nodes", "2", ...direction]
+      expect(await graph(text, ...args)).toEqual(await graph(text, ...args, "--simple"))
+    }
   })
 
-  it("does not warn if each undirected edge is listed in both directions", async () => {
-    expect((await graph("1 2\n2 1\n2 3\n3 2\n", "wcc", "--undirected")).warnings).toEqual([])
-    expect((await graph("1 2\n2 1\n2 3\n", "wcc", "--undirected")).warnings).toHaveLength(1)
+  it("gives a repeated edge a vote in cdlp each time", async () => {
+    expect((await graph("1 3\n2 3\n2 3\n", "cdlp", "--rounds", "1", "--undirected")).stdout).toBe("1 3\n2 3\n3 2\n")
   })
+
+  it.each([["1 2\n2 1\n2 3\n3 2\n3 3\n", 3], ["a b\nb a\n", 1], ["1 2\n2 1\n2 3\n", 3]])(
+    "counts an undirected edge once if all are listed in both directions: %j",
+    async (text, edges) => {
+      const { stdout } = await graph(text, "wcc", "--undirected", "--header", "no", "--json")
+      expect(JSON.parse(stdout)).toMatchObject({ edges })
+    }
+  )
 })
 
 describe.sequential("synod sort", () => {
   it.each([
-    ["3\n\n1\n \n2\n\n", "1\n2\n3\n", ["--type", "int64", "--format", "text"]],
-    ["n\n3\n\n1\n\n2\n\n", "n\n1\n2\n3\n", ["--column", "n"]]
-  ])("counts the empty lines between the values of %j", async (text, sorted, args) => {
+    ["3\n\n1\n \n2\n\n", "1\n2\n3\n\n\n\n", ["--type", "int64", "--format", "text"]],
+    ["n\n3\n\n1\n\n2\n\n", "n\n1\n2\n3\n\n\n\n", ["--column", "n"]],
+    ["\nb,3\n\na,1\n", "\na,1\nb,3\n\n", ["--column", "2", "--header", "no"]]
+  ])("keeps the empty lines of %j", async (text, sorted, args) => {
     const { warnings } = await run(text, ["sort", "--input", input, "--output", output, "--network", "memory", ...args])
-    expect(warnings).toEqual(["left out 2 empty lines"])
+    expect(warnings).toEqual([])
     expect(readFileSync(output, "utf8")).toBe(sorted)
   })
 })

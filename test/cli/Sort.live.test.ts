@@ -48,8 +48,8 @@ describe.sequential("synod sort of a text", () => {
     assert.strictEqual(`${await sorted(text, "--type", "int64")}`, order)
   })
 
-  it("keeps its encoding and its line ends, and leaves out empty lines and spaces", async () => {
-    assert.strictEqual(`${await sorted("\ufeff3\r\n 1 \r\n2\r\n\r\n", "--type", "int64")}`, "\ufeff1\r\n2\r\n3\r\n")
+  it("keeps its encoding and its line ends, and its empty lines, and leaves out spaces", async () => {
+    assert.strictEqual(`${await sorted("\ufeff3\r\n 1 \r\n2\r\n\r\n", "--type", "int64")}`, "\ufeff1\r\n2\r\n3\r\n\r\n")
     const wide = await sorted(utf16("\ufeff3\r\n1\r\n2\r\n"), "--type", "float64")
     assert.deepStrictEqual(wide, utf16("\ufeff1\r\n2\r\n3\r\n"))
   })

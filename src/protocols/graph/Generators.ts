@@ -7,11 +7,15 @@ import * as Prng from "../../core/Prng.js"
 import type { Graph } from "./Graph.js"
 import { make } from "./Graph.js"
 
+/** The generated graphs have no loops and no parallel edges. */
+const simple = { keepsLoops: false, keepsParallel: false }
+
 /** An undirected graph with these edges. */
 const joining = (vertices: number, pairs: ReadonlyArray<readonly [number, number]>): Graph =>
   make({
     vertices,
     isDirected: false,
+    ...simple,
     edges: {
       sources: Uint32Array.from(pairs, ([from]) => from),
       targets: Uint32Array.from(pairs, ([, to]) => to),
@@ -142,7 +146,7 @@ export const rMat = (
   }
   const weigh = Prng.make(seed, "weights")
   const weights = isWeighted ? new Float64Array(count).map(() => 1 + weigh.below(255)) : undefined
-  return make({ vertices, isDirected, edges: { sources, targets, weights } })
+  return make({ vertices, isDirected, ...simple, edges: { sources, targets, weights } })
 }
 
 const shuffled = (count: number, prng: Prng.Prng): Uint32Array => {

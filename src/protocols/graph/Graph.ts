@@ -17,7 +17,7 @@ import { fromEdges, transposed } from "./Rows.js"
  */
 export interface Graph {
   readonly vertices: number
-  /** The number of edges after cleaning. An undirected edge counts once. */
+  /** The number of edges. An undirected edge counts once. */
   readonly edges: number
   readonly isDirected: boolean
   /** The name of each vertex: ascending safe integers. */
@@ -46,9 +46,9 @@ export interface Options {
   readonly names?: Float64Array | undefined
   /** Ids that are not safe integers, ascending, instead of names. */
   readonly ids?: BigUint64Array | undefined
-  /** Keeps edges from a vertex to itself. Defaults to false. */
+  /** Keeps edges from a vertex to itself. Defaults to true. */
   readonly keepsLoops?: boolean | undefined
-  /** Keeps parallel edges. Otherwise only the lightest one stays. Defaults to false. */
+  /** Keeps parallel edges. Otherwise only the lightest one stays. Defaults to true. */
   readonly keepsParallel?: boolean | undefined
   /**
    * Receives the numbers of edges that were removed, which may be 0.
@@ -84,7 +84,7 @@ export const make = (options: Options): Graph => {
   const entries = leaving.targets.length
   const kept = isDirected ? entries : (entries + loopsOf(leaving)) / 2
   if (options.onRemoved !== undefined) {
-    const loops = options.keepsLoops === true ? 0 : loopsAmong(edges)
+    const loops = options.keepsLoops === false ? loopsAmong(edges) : 0
     options.onRemoved({ loops, parallel: edges.sources.length - loops - kept })
   }
   return {

@@ -39,8 +39,9 @@ export interface Edges {
 export const maxEdges = 0xffffffff
 
 /**
- * Returns the rows of edges between `vertices` vertices. By default, edges from a vertex to itself are removed, and of
- * parallel edges only the lightest one stays. Throws a `RangeError` for more than `maxEdges` edges.
+ * Returns the rows of edges between `vertices` vertices. If `keepsLoops` is false, edges from a vertex to itself are
+ * removed. If `keepsParallel` is false, only the lightest of parallel edges stays. Both default to true.
+ * Throws a `RangeError` for more than `maxEdges` edges.
  *
  * @since 0.1.0
  * @category constructors
@@ -48,7 +49,7 @@ export const maxEdges = 0xffffffff
 export const fromEdges = (
   vertices: number,
   edges: Edges,
-  { keepsLoops = false, keepsParallel = false }: {
+  { keepsLoops = true, keepsParallel = true }: {
     readonly keepsLoops?: boolean | undefined
     readonly keepsParallel?: boolean | undefined
   } = {}

@@ -24,6 +24,7 @@ import { make } from "./Graph.js"
 import { Growing } from "./Growing.js"
 import type { Ids } from "./Ids.js"
 import { IdReader, idsOf, numbered, placesIn } from "./Ids.js"
+import { listedOnce } from "./internal/listedOnce.js"
 import { Lines, MalformedLine, textOf } from "./Lines.js"
 
 export {
@@ -66,6 +67,7 @@ export class VertexReader {
   private readonly reader = new IdReader()
   private readonly numbers = new Growing()
   private delimiter: Delimiter = " "
+  /** Whether a line `sep=` or the header has shown the delimiter. */
   private isDelimiterGiven = false
   private unread: { readonly text: string; readonly line: number } | undefined
   private column = 0
@@ -118,10 +120,16 @@ export class VertexReader {
     if (!isFirst || id !== undefined || /^[-+]?\d/.test(text)) throw new MalformedLine(line, expectedVertex)
     // a title or a header
     this.unread ??= { text, line }
-    const column = idColumnOf(cells)
-    if (column < 0) return
-    this.column = column
-    this.width = cells.length
+    for (const delimiter of this.isDelimiterGiven ? [this.delimiter] : ["\t", ";", ",", "|", " "] as const) {
+      const header = cellsOf(text, delimiter) ?? []
+      const column = header.length > 1 ? idColumnOf(header) : -1
+      if (column < 0) continue
+      this.delimiter = delimiter
+      this.isDelimiterGiven = true
+      this.column = column
+      this.width = header.length
+      return
+    }
   }
 }
 
@@ -217,11 +225,12 @@ export class EdgeReader {
         targets: new Uint32Array(targets.finish())
       }
       : numbered(sources.finish(), targets.finish(), this.ids)
+    const edges = { ...ends, weights: hasWeights === true ? weights.finish().slice() : undefined }
     return make({
       ...options,
       ...(ids instanceof Float64Array ? { names: ids } : { ids }),
       vertices: ids.length,
-      edges: { ...ends, weights: hasWeights === true ? weights.finish().slice() : undefined }
+      edges: options.isDirected ? edges : listedOnce(ids.length, edges)
     })
   }
 

@@ -35,16 +35,16 @@ const refusal = (run: () => unknown): string => {
 }
 
 describe("rows", () => {
-  it("are sorted and have no loops; of parallel edges only the lightest remains", () => {
-    const graph = read("2 1 5\n0 2 1\n2 1 3\n1 1 9\n2 0 4\n2 1 7\n")
+  it("are sorted; on request they have no loops, and of parallel edges only the lightest", () => {
+    const graph = read("2 1 5\n0 2 1\n2 1 3\n1 1 9\n2 0 4\n2 1 7\n", { keepsLoops: false, keepsParallel: false })
     expect(pairsOf(graph)).toEqual(["0-2 1", "2-0 4", "2-1 3"])
     expect(graph.edges).toBe(3)
   })
 
-  it("keep loops and parallel edges on request; an undirected edge counts once", () => {
+  it("keep loops and parallel edges; an undirected edge counts once", () => {
     const text = "0 1\n1 0\n1 1\n0 1\n"
-    expect(pairsOf(read(text, { keepsLoops: true, keepsParallel: true }))).toEqual(["0-1", "0-1", "1-0", "1-1"])
-    const both = read(text, { isDirected: false, keepsLoops: true })
+    expect(pairsOf(read(text))).toEqual(["0-1", "0-1", "1-0", "1-1"])
+    const both = read(text, { isDirected: false, keepsParallel: false })
     expect([pairsOf(both), both.edges]).toEqual([["0-1", "1-0", "1-1"], 2])
   })
 

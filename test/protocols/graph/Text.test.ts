@@ -61,6 +61,9 @@ describe("vertices", () => {
     ) {
       expect(ids(text)).toBe("2 10")
     }
+    for (const delimiter of [",", "\t", ";"]) {
+      expect(ids("Id,Name of the city\n1,Frankfurt am Main\n2,Bonn\n".replaceAll(",", delimiter))).toBe(ids("1\n2\n"))
+    }
     expect(() => ids("alice\nbob\n")).toThrow("line 1: expected one vertex")
     expect(() => ids("1\nx\n")).toThrow("line 2: expected one vertex")
   })
@@ -146,7 +149,7 @@ describe("Matrix Market and DIMACS", () => {
 
   it("are recognised by their first line, and keep their ids", () => {
     expect(edges(matrix("pattern general", "4 4 2", "1 2", "2 3"))).toBe("1-2 2-3")
-    expect(edges(matrix("integer symmetric", "4 4 2", "2 1 7", "3 3 1"))).toBe("1-2:7 2-1:7")
+    expect(edges(matrix("integer symmetric", "4 4 2", "2 1 7", "3 3 1"))).toBe("1-2:7 2-1:7 3-3:1")
     expect(edges("c a comment\np sp 4 2\na 1 2 5\na 2 3 6\n")).toBe("1-2:5 2-3:6")
     expect(edges("p edge 4 2\ne 1 2\ne 2 3\n")).toBe("1-2 2-1 2-3 3-2")
     expect(edges("p edge 4 1\ne 1 2 7\n")).toBe("1-2:7 2-1:7")

@@ -11,8 +11,9 @@ const bytesOf = (file: string): Uint8Array => readFileSync(corpus("graphs", file
 
 export const textOf = (file: string): string => readFileSync(corpus("graphs", file)!, "utf8")
 
+/** The expected results are those of graphs without loops and parallel edges. */
 export const read = (file: string, options: ReaderOptions): Graph => {
-  const reader = new EdgeReader({ format: formatOf(file), ...options })
+  const reader = new EdgeReader({ format: formatOf(file), keepsLoops: false, keepsParallel: false, ...options })
   reader.push(bytesOf(file))
   return reader.finish()
 }

@@ -24,7 +24,7 @@ import { readPajek } from "./pajek.js"
 import type { Properties } from "./properties.js"
 
 /** What to read of a graph, and how. */
-export interface Asked extends Omit<Choices, "file" | "isListed">, Pick<Options, "keepsLoops" | "onRemoved"> {
+export interface Asked extends Omit<Choices, "file" | "isListed">, Pick<Options, "keepsLoops" | "keepsParallel"> {
   readonly edges: string
   /** A file of vertices. Defaults to the one of the properties, or to the vertices that edges name. */
   readonly vertices: string | undefined
@@ -139,7 +139,7 @@ const documents = {
 
 const readerOf = (layout: Layout, asked: Asked, list: string | undefined): Reader<NamedGraph> => {
   const { description, format, names } = layout
-  const { isWeighted, keepsLoops, onRemoved, properties: { weightColumn }, warn, weightName } = asked
+  const { isWeighted, keepsLoops, keepsParallel, properties: { weightColumn }, warn, weightName } = asked
   const isDirected = asked.isDirected && description.isUndirected !== true
   const onUnread = (columns: ReadonlyArray<string | number>) => {
     if (!layout.isKnown) warn(unreadWarning(columns))
@@ -155,7 +155,15 @@ const readerOf = (layout: Layout, asked: Asked, list: string | undefined): Reade
     }
   }
   const builder = () =>
-    new GraphBuilder({ isDirected, isWeighted, keepsLoops, onRemoved, weightName, warn, listed: listed(listedNames) })
+    new GraphBuilder({
+      isDirected,
+      isWeighted,
+      keepsLoops,
+      keepsParallel,
+      weightName,
+      warn,
+      listed: listed(listedNames)
+    })
   if (format === "edges" && names !== undefined) {
     const graph = builder()
     const sides = description.isBipartite === true ? { source: "left:", target: "right:" } : { source: "", target: "" }
@@ -179,7 +187,7 @@ const readerOf = (layout: Layout, asked: Asked, list: string | undefined): Reade
       isDirected,
       isWeighted,
       keepsLoops,
-      onRemoved,
+      keepsParallel,
       weightColumn,
       weightName,
       onUnread,

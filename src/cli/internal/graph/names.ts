@@ -7,6 +7,7 @@ import type { TakeEdge } from "../../../protocols/graph/EdgeTable.js"
 import type { Graph, Options } from "../../../protocols/graph/Graph.js"
 import { idOf, make, nameOf } from "../../../protocols/graph/Graph.js"
 import { Growing } from "../../../protocols/graph/Growing.js"
+import { listedOnce } from "../../../protocols/graph/internal/listedOnce.js"
 import { MalformedLine } from "../../../protocols/graph/Lines.js"
 import { quoted } from "../../Output.js"
 import { numberOf, rowsOf } from "./rows.js"
@@ -30,7 +31,7 @@ export const numbered = (graph: Graph): NamedGraph => ({
 /** Returns a name as it is, or as a JSON string if it would not be one word of a line. */
 export const wordOf = (name: string): string => /^[^\s"\p{C}]+$/u.test(name) ? name : quoted(name)
 
-export interface BuilderOptions extends Pick<Options, "keepsLoops" | "onRemoved"> {
+export interface BuilderOptions extends Pick<Options, "keepsLoops" | "keepsParallel"> {
   /** False if no edge has a direction, whatever the file says. */
   readonly isDirected: boolean
   readonly isWeighted: boolean
@@ -144,7 +145,7 @@ export class GraphBuilder {
       targets.push(sources.at(edge)!)
       if (weights.length > 0) weights.push(weights.at(edge)!)
     }
-    const { keepsLoops, onRemoved } = options
+    const { keepsLoops, keepsParallel } = options
     const placed = (ends: Growing) => new Uint32Array(ends.finish()).map((number) => places[number]!)
     const edges = {
       sources: placed(sources),
@@ -152,7 +153,13 @@ export class GraphBuilder {
       weights: weights.length > 0 ? weights.finish() : undefined
     }
     return {
-      graph: make({ vertices: names.length, isDirected, edges, keepsLoops, onRemoved }),
+      graph: make({
+        vertices: names.length,
+        isDirected,
+        edges: isDirected ? edges : listedOnce(names.length, edges),
+        keepsLoops,
+        keepsParallel
+      }),
       textOf: (vertex) => wordOf(names[order[vertex]!]!),
       find: (text) => {
         const number = [

@@ -61,14 +61,18 @@ export const fromCsv = ({ begin, column, file, folder, name, type }: Asked) =>
       const survey = new ColumnSurvey(table.delimiter)
       let headerEnd = table.start
       let maySplit = table.delimiter === "," && !column.hasHeader
-      let emptyLines = 0
-      for await (const { cell, emptyBefore, line, record } of rowsOf(table, column, signal, (end) => headerEnd = end)) {
-        emptyLines = emptyBefore
+      let hasTitle = false
+      const onHeader = (end: number, isEmpty: boolean) => {
+        headerEnd = end
+        hasTitle ||= !isEmpty
+      }
+      for await (const { cell, line, record } of rowsOf(table, column, signal, onHeader)) {
+        if (isEmptyLine(record)) continue
         survey.add(cell, line)
         maySplit &&= /^[-+]?[\d.]+,\d+$/.test(record.join().trim()) && record.length === 2
       }
       const keys = survey.keys(type)
-      const warnings = [keys.doubt ?? [], maySplit && headerEnd === table.start ? splitWarning : []].flat()
+      const warnings = [keys.doubt ?? [], maySplit && !hasTitle ? splitWarning : []].flat()
       const width = keys.width + placeBytes
       const written = async function*() {
         let [bytes, filled] = [Buffer.alloc(width * 1_024), 0]
@@ -83,9 +87,9 @@ export const fromCsv = ({ begin, column, file, folder, name, type }: Asked) =>
         yield bytes.subarray(0, filled)
       }
       await pipeline(written, createWriteStream(records), { signal })
-      return { table, keys, width, headerEnd, warnings, emptyLines }
+      return { table, keys, width, headerEnd, warnings }
     })
-    const { emptyLines, headerEnd, keys, table, warnings, width } = made
+    const { headerEnd, keys, table, warnings, width } = made
     const finish = (output: string) =>
       withFile(table.file, "r", (read) =>
         withFile(output, "w", (write) => {
@@ -105,7 +109,7 @@ export const fromCsv = ({ begin, column, file, folder, name, type }: Asked) =>
           return Effect.all([write((target) => target.writeFile(text.mark)), header, rows], { discard: true })
         }))
     const kind = `record${width}:${keys.width}` as const
-    return { type: keys.type, kind, file: records, sorted, finish, warnings, emptyLines }
+    return { type: keys.type, kind, file: records, sorted, finish, warnings }
   })
 
 /** The last row of a file may lack its line end. */
@@ -154,8 +158,15 @@ const delimiterOf = (head: string, { name }: Column): string => {
 /** Maximum number of lines before a header. */
 const maxTitles = 20
 
-/** Returns the cell of each row as Latin-1, which keeps its bytes. Empty lines are left out. */
-const rowsOf = async function*(table: Table, column: Column, signal: AbortSignal, onHeader: (end: number) => void) {
+const isEmptyLine = (record: ReadonlyArray<string>): boolean => record.length === 1 && record[0]!.trim() === ""
+
+/** Returns the cell of each row as Latin-1, which keeps its bytes. An empty line is a row with an empty cell. */
+const rowsOf = async function*(
+  table: Table,
+  column: Column,
+  signal: AbortSignal,
+  onHeader: (end: number, isEmpty: boolean) => void
+) {
   const parser = parse({
     delimiter: table.delimiter,
     record_delimiter: ["\r\n", "\n", "\r"],
@@ -168,14 +179,14 @@ const rowsOf = async function*(table: Table, column: Column, signal: AbortSignal
   pipeline(createReadStream(table.file, { start: table.start }), parser, { signal }).catch(() => {})
   let header: { readonly at: number; readonly width: number } | undefined
   let names: ReadonlyArray<string> = []
-  let emptyBefore = 0
   let [end, next] = [table.start, 1]
   for await (const { info, record } of parser as AsyncIterable<{ info: Info; record: ReadonlyArray<string> }>) {
     const [start, line] = [end, next]
     end = table.start + info.bytes
     next += record.join().split(/\r\n|\n|\r/).length
-    if (record.length === 1 && record[0]!.trim() === "") {
-      if (header !== undefined) emptyBefore++
+    if (isEmptyLine(record)) {
+      if (header === undefined) onHeader(end, true)
+      else yield { cell: "", line, start, end, record }
       continue
     }
     if (header === undefined) {
@@ -186,7 +197,7 @@ const rowsOf = async function*(table: Table, column: Column, signal: AbortSignal
       if (at < 0 && line > maxTitles) break
       if (at >= 0) header = { at, width: record.length }
       if (at < 0 || column.hasHeader) {
-        onHeader(end)
+        onHeader(end, false)
         continue
       }
     }
@@ -194,7 +205,7 @@ const rowsOf = async function*(table: Table, column: Column, signal: AbortSignal
     if (record.length < width || record.slice(width).some((cell) => cell.trim() !== "")) {
       throw new Error(`line ${line} has ${record.length} columns, and the first row has ${width}`)
     }
-    yield { cell: record[at]!.trim(), line, start, end, record, emptyBefore }
+    yield { cell: record[at]!.trim(), line, start, end, record }
   }
   if (header === undefined) {
     throw new Error(

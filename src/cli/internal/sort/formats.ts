@@ -38,8 +38,6 @@ export interface Elements {
   readonly sorted?: string
   /** What was guessed about the input. */
   readonly warnings?: ReadonlyArray<string>
-  /** The number of empty lines that the output lacks, without those at the end of the input. */
-  readonly emptyLines?: number
   /** Completes the output. */
   readonly finish: (output: string) => Effect.Effect<void, BadInput | CheckFailed>
 }
@@ -103,8 +101,7 @@ export const open = (asked: Asked): Effect.Effect<Elements, BadInput | CheckFail
       case "text": {
         const [records, sorted] = [join(folder, "records"), join(folder, "sorted")]
         const made = yield* toRecords({ file, name: nameOf(input), type: type as "float64" }, records)
-        const { emptyLines, kind } = made
-        return { ...raw, kind, emptyLines, file: records, sorted, finish: (output) => toText(made, sorted, output) }
+        return { ...raw, kind: made.kind, file: records, sorted, finish: (output) => toText(made, sorted, output) }
       }
     }
   })

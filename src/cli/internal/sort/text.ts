@@ -18,7 +18,7 @@ export interface Records {
   readonly kind: RecordName
   readonly width: number
   readonly text: Utf8
-  /** The number of empty lines before the last number. */
+  /** The number of empty lines. They come last. */
   readonly emptyLines: number
 }
 
@@ -55,15 +55,17 @@ export const toRecords = (
     const width = keyBytes + Math.ceil(Math.min(length, longest) / 4) * 4
     const text = new Utf8()
     let line = 0
-    let numbers = 0
     let emptyLines = 0
+    let isLastEmpty = false
     yield* withFile(records, "w", (write) =>
       Stream.runForEach(linesOf(file, text), (lines): Effect.Effect<void, BadInput | CheckFailed> => {
         const bytes = Buffer.alloc(lines.length * width)
         let filled = 0
         for (const number of lines) {
           line++
-          if (number === "") {
+          isLastEmpty = number === ""
+          if (isLastEmpty) {
+            emptyLines++
             continue
           }
           if (number.length > longest || !writeKey(number, type, bytes, filled)) {
@@ -71,13 +73,14 @@ export const toRecords = (
           }
           bytes.write(number, filled + keyBytes, "latin1")
           filled += width
-          numbers++
-          emptyLines = line - numbers
         }
         return write((target) =>
           target.writeFile(bytes.subarray(0, filled))
         )
       }))
+    if (isLastEmpty) {
+      emptyLines-- // no line follows the last line end
+    }
     return { kind: `record${width}:${keyBytes}`, width, text, emptyLines }
   })
 
@@ -89,14 +92,14 @@ const refusal = (line: string, type: NumberType): string => {
 /** The number of records in each piece of a file, except the last one. No piece ends within a record. */
 const recordsAtOnce = 32_768
 
-/** Writes the numbers of sorted records, each on a line. */
+/** Writes the numbers of sorted records, each on a line, and then the empty lines. */
 export const toText = (
-  { text, width }: Records,
+  { emptyLines, text, width }: Records,
   records: string,
   output: string
 ): Effect.Effect<void, BadInput | CheckFailed> =>
   withFile(output, "w", (write) =>
-    Effect.zipRight(
+    Effect.all([
       write((target) => target.writeFile(text.mark)),
       Stream.runForEach(readBytes(records, recordsAtOnce * width), (bytes) => {
         const all = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1")
@@ -106,5 +109,6 @@ export const toText = (
           lines += all.slice(record + keyBytes, end < 0 ? record + width : Math.min(end, record + width)) + text.lineEnd
         }
         return write((target) => target.writeFile(text.encode(lines)))
-      })
-    ))
+      }),
+      write((target) => target.writeFile(text.encode(text.lineEnd.repeat(emptyLines))))
+    ], { discard: true }))
