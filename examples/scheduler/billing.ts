@@ -21,7 +21,7 @@ export const bill = ({ customer, id }: Task) =>
         { _tag: "Put", key: id, value: customer }
       ]),
       TwoPhaseCommit.enlist(revenue, [{ _tag: "Add", key: "cents", amount: 5 }])
-    ], { await: "allAcked" })
+    ])
     if (outcome._tag === "Aborted") return yield* new TwoPhaseCommit.TxAborted({ outcome })
   })
 

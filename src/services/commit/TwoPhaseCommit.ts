@@ -253,7 +253,7 @@ export const layerPaxosCommitConfig = (
 ): Layer.Layer<TwoPhaseCommit, ConfigError | StartError, Network | Storage> => configured(options, layerPaxosCommit)
 
 /**
- * Runs a transaction. Returns when the decision is on disk, or with the reason of an abort. Fails with `InDoubt` if this
+ * Runs a transaction. Returns when reads see the commit, or with the reason of an abort. Fails with `InDoubt` if this
  * node does not know the outcome yet.
  *
  * @example

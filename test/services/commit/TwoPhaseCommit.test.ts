@@ -34,6 +34,25 @@ describe("the outcome", () => {
       expect(yield* going(commit.outcome(outcome.tx))).toBe("Committed")
     }))
 
+  it.scoped("is returned when all participants have committed", () =>
+    Effect.gen(function*() {
+      const { p, run } = yield* one
+      p.failures = 3
+      const { tx } = yield* going(run({}, {}))
+      expect([...p.committed]).toEqual([tx])
+    }))
+
+  it.scoped("is returned as a commit although a participant stays away", () =>
+    Effect.gen(function*() {
+      const { p, run } = yield* one
+      p.failures = Infinity
+      expect((yield* going(run({}, {})))._tag).toBe("Committed")
+      expect([...p.committed]).toEqual([])
+      p.failures = 0
+      yield* going(Effect.sleep("1 minute"), 1_000)
+      expect(p.committed.size).toBe(1)
+    }))
+
   it.scoped("is abort at the first no: no caller waits for a slow vote, and no participant stays prepared", () =>
     Effect.gen(function*() {
       const { commit, p, q, run } = yield* one

@@ -194,7 +194,7 @@ class Bank {
           }
         ])
       })
-      yield* TwoPhaseCommit.run(work, { await: draws.pick(["decision", "allAcked"]) }).pipe(
+      yield* TwoPhaseCommit.run(work, { await: draws.pick([undefined, undefined, "decision", "allAcked"]) }).pipe(
         Effect.match({
           onSuccess: ({ _tag, tx }) => {
             Object.assign(transfer, { tx, outcome: _tag })
@@ -208,6 +208,12 @@ class Bank {
         (running) => draws.chance(0.1) ? Effect.ignore(Effect.timeout(running, draws.size(1, 50))) : running
       )
       run.tell(`${transfer.key} (${transfer.tx}) from ${coordinator} in ${stores.join(", ")}: ${transfer.outcome}`)
+      const store = own.find(({ id }) => stores.includes(id))
+      if (transfer.outcome !== "Committed" || store === undefined || draws.chance(0.5)) return
+      const read = yield* Effect.option(Effect.timeout(store.get(transfer.key), run.configuration.tempo))
+      if (Option.exists(read, Option.isNone)) {
+        run.violation("a read sees the commit", `${store.id} lacks ${transfer.key}`)
+      }
     })
   }
 

@@ -274,7 +274,7 @@ export class Participants {
       if (left.length === 0) return
       yield* Effect.logWarning(
         `The node stops before its participants have ended ${left.length} of their transactions, such as ${left[0]}. ` +
-          `These may keep their locks until the next start. To wait for the participants, use await: "allAcked".`
+          `These may keep their locks until the next start.`
       )
     })
   }

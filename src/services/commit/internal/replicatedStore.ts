@@ -205,10 +205,7 @@ const execute = (log: Log, command: Command): Effect.Effect<Reply, Transient> =>
           Stream.filterMap(({ result }) => replyIn(result.replies)),
           Stream.runHead,
           Effect.mapError(transient),
-          Effect.flatMap(Option.match({
-            onSome: Effect.succeed,
-            onNone: () => Effect.fail(new Transient({ reason: "the replica has stopped" }))
-          }))
+          Effect.map(Option.getOrThrow) // a watch fails, and never ends
         )
     })
   })

@@ -20,7 +20,7 @@ import type { Elsewhere } from "./onePhase.js"
 import { onePhase } from "./onePhase.js"
 import type { Completion } from "./outcome.js"
 import { briefly, completionOf } from "./outcome.js"
-import { isMeant } from "./ownStore.js"
+import { isMeant, ownStoreOf } from "./ownStore.js"
 import { Unfit, writePayload } from "./payloads.js"
 import { unreachableIn, withSilent } from "./silence.js"
 
@@ -140,7 +140,7 @@ export class Runs {
             }
             // `undefined` as in `completionOf`
             const completion = new Awaited<Outcome | undefined, InDoubt | CoordinatorUnavailable>()
-            const ended = options.await === "allAcked" ? new Awaited<void>() : undefined
+            const ended = this.awaitsParticipants(work, options) ? new Awaited<void>() : undefined
             const isPatient = ended !== undefined
             if (isPatient) this.ending.set(tx, ended)
             const voteTimeout = options.prepareTimeout === undefined
@@ -162,7 +162,7 @@ export class Runs {
                 }
                 // it is committed, even if the caller leaves now
                 return outcome._tag === "Committed" && isPatient
-                  ? Effect.as(Effect.exit(restore(ended.wait)), outcome)
+                  ? Effect.as(Effect.exit(restore(this.carriedOut(tx, ended, options))), outcome)
                   : Effect.succeed(outcome)
               })
             })
@@ -181,6 +181,28 @@ export class Runs {
             )
           })
       )
+    )
+  }
+
+  /** A `TransactionalStore` makes the reads of a prepared key wait, so it needs no wait here. */
+  private awaitsParticipants(work: ReadonlyArray<{ node: NodeId; work: Work }>, options: RunOptions): boolean {
+    if (options.await !== undefined) return options.await === "allAcked"
+    const { participants, settings } = this.node
+    const isOwnStore = ({ participant }: Part) => ownStoreOf(participants.find(participant)) !== undefined
+    return !work.every(({ node, work }) => node === settings.node && work.every(isOwnStore))
+  }
+
+  /** Waits until all participants have committed, by default at most as long as for their votes. */
+  private carriedOut(tx: TxId, ended: Awaited<void>, options: RunOptions): Effect.Effect<void> {
+    if (options.await === "allAcked") return ended.wait
+    const millis = Duration.toMillis(options.prepareTimeout ?? this.node.settings.config.voteTimeout ?? 5_000)
+    const warning = () =>
+      Effect.logWarning(
+        `${tx} is committed, but a participant has not confirmed it within ${millis} ms. It commits when it answers again.`
+      )
+    return Effect.flatMap(
+      Effect.timeoutOption(Effect.interruptible(ended.wait), millis),
+      (inTime) => inTime._tag === "Some" ? Effect.void : warning()
     )
   }
 
