@@ -44,6 +44,19 @@ describe("the routes for many keys", () => {
       assert.include(wrong.text, "a limit is a whole number from 1 to 10000")
     })))
 
+  it.scopedLive("list all keys without a limit, or refuse", () =>
+    quiet(Effect.gen(function*() {
+      const { ask, store } = yield* serveStore()
+      yield* store.transact({
+        success: Array.from({ length: 1_500 }, (_, i) => ({ _tag: "Put", key: `a${i}`, value: "" }))
+      })
+      assert.lengthOf((yield* ask("GET", "/kv")).json().entries, 1_500)
+      for (const key of ["b", "c", "d"]) yield* store.put(key, "v".repeat(700_000))
+      const refused = yield* ask("GET", "/kv")
+      assert.strictEqual(refused.status, 400)
+      assert.include(refused.text, "the 1503 keys with this prefix do not fit into one answer; add limit=1000")
+    })))
+
   it.scopedLive("watch keys, continue after the last event, and report a compacted revision", () =>
     quiet(Effect.gen(function*() {
       const { ask, origin, server, store } = yield* serveStore({ watchCapacity: 10 })

@@ -24,7 +24,7 @@ export const keys = {
     list: {
       ...keyRoutes.list,
       description:
-        "The keys with a prefix, in order. Ask the same member for the next page within a minute, with `revision` and `after`."
+        "The keys with a prefix, in order. With `limit`, ask the same member for the next page within a minute, with `revision` and `after`."
     },
     watch: {
       method: "GET",

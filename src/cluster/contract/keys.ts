@@ -19,7 +19,10 @@ import {
 
 const Revision = wholeNumber(0, Number.MAX_SAFE_INTEGER, "a revision is a whole number")
 
-const Limit = wholeNumber(1, 10_000, "a limit is a whole number from 1 to 10000")
+/** Maximum number of entries in one answer. */
+export const maxEntries = 10_000
+
+const Limit = wholeNumber(1, maxEntries, `a limit is a whole number from 1 to ${maxEntries}`)
 
 const Prefix = parameter(Schema.String, "the keys that begin with it; all keys without it")
 
@@ -27,7 +30,7 @@ const Listing = query({
   ...Reading.fields,
   prefix: Prefix,
   after: parameter(Schema.String, "the last key of the previous page; the listing continues after it"),
-  limit: parameter(Limit, "the largest number of entries; defaults to 1,000"),
+  limit: parameter(Limit, "the largest number of entries; without it the answer has all keys, or is a refusal"),
   revision: parameter(Revision, "the revision of the previous page")
 })
 
@@ -153,7 +156,13 @@ const onLease = {
 
 /** The routes for keys and leases that `synod/client` calls. */
 export const keyRoutes = {
-  list: { method: "GET", url: "/kv", urlParams: Listing, successes: [Listed], errors: [Compacted, NotExecuted] },
+  list: {
+    method: "GET",
+    url: "/kv",
+    urlParams: Listing,
+    successes: [Listed],
+    errors: [BadRequest, Compacted, NotExecuted]
+  },
   transact: {
     method: "POST",
     url: "/txn",

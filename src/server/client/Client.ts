@@ -323,25 +323,15 @@ export const compareAndSet = Effect.serviceFunctionEffect(Client, (client) => cl
 export const transact = Effect.serviceFunctionEffect(Client, (client) => client.transact)
 
 /**
- * Lists the keys with a prefix, page by page. All pages show the same revision. Fails with `Compacted` if this revision
- * is no longer available.
+ * Lists all keys with a prefix at one revision, or a page of them if you give a `limit`. Fails with `Compacted` if the
+ * revision of a further page is no longer available.
  *
  * @example
  * ```ts
  * import { Effect } from "effect"
  * import { Client } from "synod/client"
  *
- * // all keys with the prefix, as they were at the revision of the first page
- * const all = Effect.gen(function*() {
- *   let page = yield* Client.list("stock/")
- *   const entries = [...page.entries]
- *   const { revision } = page
- *   while (page.more) {
- *     page = yield* Client.list("stock/", { after: entries.at(-1)!.key, revision })
- *     entries.push(...page.entries)
- *   }
- *   return entries
- * })
+ * const names = Effect.map(Client.list("stock/"), ({ entries }) => entries.map(({ key }) => key))
  * ```
  *
  * @since 0.2.0

@@ -3,6 +3,7 @@ import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Api from "../../cluster/contract/api.js"
+import { maxEntries } from "../../cluster/contract/keys.js"
 import * as Sides from "../../edition/Sides.js"
 import type { Compacted, OutcomeUnknown, Unavailable } from "../../services/consensus/ReplicatedStateMachine.js"
 import { contentOf } from "../../services/key-value/internal/bytes.js"
@@ -33,14 +34,10 @@ export const keysRoutes = (
   leases: LeaseAccess
 ): Handlers<typeof Api.keys> => ({
   list: ({ urlParams: { prefix = "", ...options } }) =>
-    store.list(prefix, options).pipe(
-      Effect.mapBoth({
-        onFailure: (error) =>
-          error._tag === "Compacted"
-            ? compacted(error)
-            : notExecuted(error),
-        onSuccess: (page) => new Api.Listed(page)
-      })
+    store.list(prefix, { ...options, limit: options.limit ?? maxEntries }).pipe(
+      Effect.mapError((error) => error._tag === "Compacted" ? compacted(error) : notExecuted(error)),
+      Effect.filterOrFail((page) => !page.more || options.limit !== undefined, ({ count }) => needsPages(count)),
+      Effect.map((page) => new Api.Listed(page))
     ),
   watch: ({ request, urlParams }) => watch(source, request, urlParams),
   transact: ({ request, urlParams }) =>
@@ -108,6 +105,12 @@ const compacted = ({ floor, message, wanted }: Compacted): Api.Compacted =>
     floor,
     message: wanted > floor + 1 ? `revision ${wanted} is ahead of this node, which is at ${floor + 1}` : message
   })
+
+const needsPages = (count: number) =>
+  badRequest(
+    `the ${count} keys with this prefix do not fit into one answer; add limit=1000, and while "more" is true, ask ` +
+      "again with the revision of the first page and the last key as after"
+  )
 
 const halfValue = badRequest("this value has half of a surrogate pair, which UTF-8 cannot hold; read it as text")
 

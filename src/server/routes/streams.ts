@@ -158,8 +158,11 @@ const changes = (
   const position = new Position(options.from - 1, latest, replica.unsafeHistory?.().join(".") ?? "")
   const applied = progressing(replica, options).pipe(
     Stream.map((change): Signal => ({ _tag: "Change", change })),
-    Stream.concat(Stream.succeed<Signal>({ _tag: "Close", revision: -1 })), // the member has stopped
-    Stream.catchAll((error) => Stream.succeed<Signal>({ _tag: "End", text: compacted(error) }))
+    Stream.catchAll((error) =>
+      Stream.succeed<Signal>(
+        error._tag === "Compacted" ? { _tag: "End", text: compacted(error) } : { _tag: "Close", revision: -1 }
+      )
+    )
   )
   // a member that stops in order first sends all its changes
   const refused = (refusal: Api.NotExecuted): Effect.Effect<Signal> =>
@@ -193,7 +196,7 @@ export const observe = (source: Source, request: Request, queue: LockQueue, key:
     const { freshness, gate, replica } = source
     const changed = progressing(replica, { prefix: `${key}/`, from: revision + 1 }).pipe(
       Stream.filter(({ events }) => events.length > 0),
-      Stream.catchAll(() => Stream.empty), // too slow: the client asks again
+      Stream.catchAll(() => Stream.empty), // too slow, or the member has stopped: the client asks again
       Stream.as("changed" as const)
     )
     const periodic = Stream.mapEffect(ticks, () => Effect.as(freshness.confirm, "due" as const))

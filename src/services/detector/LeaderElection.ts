@@ -21,7 +21,7 @@ import * as Stream from "effect/Stream"
 import type { NodeId } from "../../core/NodeId.js"
 import { onEach } from "../../edition/Instances.js"
 import { leaderOf } from "../../protocols/failure-detector/Omega.js"
-import type { Replica, Status } from "../consensus/ReplicatedStateMachine.js"
+import { type Replica, type Status, Unavailable } from "../consensus/ReplicatedStateMachine.js"
 import type { View } from "./FailureDetector.js"
 import { EventuallyPerfect } from "./FailureDetector.js"
 
@@ -59,8 +59,8 @@ export class ElectionEnded extends Data.TaggedError("ElectionEnded")<{ readonly 
 export interface LeaderElectionService {
   readonly node: NodeId
   readonly leader: Effect.Effect<Leadership>
-  /** The present leadership, and each change. */
-  readonly changes: Stream.Stream<Leadership>
+  /** The present leadership, and each change. Fails with `Unavailable` when this node stops. */
+  readonly changes: Stream.Stream<Leadership, Unavailable>
   /**
    * Waits until this node leads, and runs the effect. If the node loses the leadership, the effect is interrupted, and
    * starts again when the node leads again. Succeeds when the effect has ended within one leadership. `term` is the
@@ -150,7 +150,7 @@ export const layerConsensus = <E, R>(
     LeaderElection,
     Effect.flatMap(replica, ({ status, statusChanges }) =>
       Effect.map(status, ({ node }) =>
-        make(node, Effect.map(status, leadershipOf), Stream.map(statusChanges, leadershipOf))))
+        make(node, Effect.map(status, leadershipOf), Stream.concat(Stream.map(statusChanges, leadershipOf), stopped))))
   )
 
 /**
@@ -173,6 +173,8 @@ export const whileLeading = <A, E, R>(
 ): Effect.Effect<A, E | ElectionEnded, LeaderElection | R> =>
   Effect.flatMap(LeaderElection, (election) => election.whileLeading(effect))
 
+const stopped = Stream.suspend(() => Stream.fail(new Unavailable({ reason: "Stopped" })))
+
 /** A node that has stopped, or restarts, is not a leader. */
 const leadershipOf = ({ leader, node, role, term }: Status): Leadership => ({
   leader: role === "leader" ? node : leader,
@@ -183,7 +185,7 @@ const leadershipOf = ({ leader, node, role, term }: Status): Leadership => ({
 const make = (
   node: NodeId,
   leader: Effect.Effect<Leadership>,
-  all: Stream.Stream<Leadership>
+  all: Stream.Stream<Leadership, Unavailable>
 ): LeaderElectionService => {
   const changes = Stream.changesWith(all, (one, other) => one.leader === other.leader && one.term === other.term)
   return {
@@ -192,12 +194,10 @@ const make = (
     changes,
     whileLeading: (effect) =>
       changes.pipe(
+        Stream.mapError(() => new ElectionEnded({ node })),
         Stream.flatMap(({ isSelf, term }) => isSelf ? Stream.fromEffect(effect(term)) : Stream.empty, { switch: true }),
         Stream.runHead,
-        Effect.flatMap(Option.match({
-          onNone: () => Effect.fail(new ElectionEnded({ node })),
-          onSome: Effect.succeed
-        }))
+        Effect.map(Option.getOrThrow) // the changes fail, and never end
       )
   }
 }

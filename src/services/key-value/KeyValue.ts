@@ -119,17 +119,17 @@ export interface KeyValueService {
   /** Leases. A key with a lease is removed when the lease is not renewed in time. */
   readonly leases: Leases
   /**
-   * Returns the keys with a prefix and their values, in the order of the keys. A listing of several pages shows one
-   * revision: give the `revision` of the first page, and the last key as `after`, to the same node within a minute.
-   * Otherwise it fails with `Compacted`.
+   * Returns all keys with a prefix and their values, in the order of the keys, at one revision. With `limit` it returns
+   * a page. For the next one, give the `revision` of the first page, and the last key as `after`, to the same node within
+   * a minute. Otherwise it fails with `Compacted`.
    */
   readonly list: (prefix: string, options?: ListOptions) => Effect.Effect<Page, Unavailable | Compacted>
   /**
    * The changes of a key or of all keys with a prefix, from a revision or from the next one on. A revision that is no
    * longer kept, also because the consumer is too slow, fails with `Compacted`: list the keys again, and watch from the
-   * revision after the listing.
+   * revision after the listing. Fails with `Unavailable` when the store stops at this node.
    */
-  readonly watch: (options?: WatchOptions) => Stream.Stream<Change, Compacted>
+  readonly watch: (options?: WatchOptions) => Stream.Stream<Change, Compacted | Unavailable>
   /** The replica below: status, statistics, watching, and the synchronous `unsafePropose` and `unsafeRead`. */
   readonly replica: Replica<Semantics.Store, Semantics.Command, Semantics.Result>
 }
@@ -249,7 +249,7 @@ export const put = Effect.serviceFunctionEffect(KeyValue, (store) => store.put)
 export const compareAndSet = Effect.serviceFunctionEffect(KeyValue, (store) => store.compareAndSet)
 
 /**
- * Lists the keys with a prefix, page by page.
+ * Lists all keys with a prefix, or a page of them if you give a `limit`.
  *
  * @example
  * ```ts
@@ -288,7 +288,7 @@ export const list = Effect.serviceFunctionEffect(KeyValue, (store) => store.list
  * @since 0.2.0
  * @category operations
  */
-export const watch = (options?: WatchOptions): Stream.Stream<Change, Compacted, KeyValue> =>
+export const watch = (options?: WatchOptions): Stream.Stream<Change, Compacted | Unavailable, KeyValue> =>
   Stream.unwrap(Effect.map(KeyValue, (store) => store.watch(options)))
 
 /**

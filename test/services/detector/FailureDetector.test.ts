@@ -42,6 +42,23 @@ const three = <A, E, R>(layer: (node: string) => Layer.Layer<A, E, R>) =>
   })
 
 describe("FailureDetector", () => {
+  it.scoped("its changes, and those of an election, fail when the node stops", () =>
+    going(Effect.gen(function*() {
+      const network = Layer.succeedContext(yield* faultyNetwork)
+      const [{ context, stop }] = yield* three((node) =>
+        Layer.provideMerge(
+          LeaderElection.layerOmega,
+          Layer.provide(FailureDetector.layerAdaptive({ node, nodes: names }), network)
+        )
+      )
+      const ends = Effect.all([
+        Effect.flip(Stream.runDrain(Context.get(context, FailureDetector.FailureDetector).changes)),
+        Effect.flip(Stream.runDrain(Context.get(context, LeaderElection.LeaderElection).changes))
+      ], { concurrency: 2 })
+      const errors = yield* Effect.zipLeft(ends, Effect.delay(stop, 100), { concurrent: true })
+      expect([...errors, ...yield* ends].map(({ _tag }) => _tag)).toEqual(Array(4).fill("Unavailable"))
+    })))
+
   for (const [algorithm, layerOf] of Object.entries(layers)) {
     it.scoped(`${algorithm}: a stopped node is suspected by all, and trusted again when it returns without its memory`, () =>
       going(Effect.gen(function*() {

@@ -51,11 +51,27 @@ describe("the keys of a KeyValue store", () => {
       expect(gone).toMatchObject({ _tag: "Compacted", wanted: 6, floor: 7 })
     })))
 
+  it.scoped("law: a listing without a limit has all keys, at one revision", () =>
+    going(Effect.gen(function*() {
+      const { stores } = yield* memoryCluster()
+      const keys = Array.from({ length: 2_500 }, (_, i) => `k${10_000 + i}`)
+      const { revision } = yield* stores.a.transact({ success: keys.map((key) => ({ _tag: "Put", key, value: "" })) })
+      const all = yield* stores.b.list("k")
+      expect({ ...all, entries: keysOf(all) }).toEqual({ revision, count: 2_500, more: false, entries: keys })
+    })))
+
+  it.scoped("a watch fails when its store stops", () =>
+    going(Effect.gen(function*() {
+      const { stores } = yield* Effect.scoped(memoryCluster())
+      const error = yield* Effect.flip(Stream.runDrain(stores.a.watch()))
+      expect(error).toMatchObject({ _tag: "Unavailable", reason: "Stopped" })
+    })))
+
   it.scoped("a page ends early if its values are long", () =>
     going(Effect.gen(function*() {
       const { stores } = yield* memoryCluster()
       for (const key of ["a", "b", "c"]) yield* stores.a.put(key, "v".repeat(700_000))
-      const first = yield* stores.a.list("")
+      const first = yield* stores.a.list("", { limit: 10 })
       expect([keysOf(first), first.more]).toEqual([["a", "b"], true])
       const rest = yield* stores.a.list("", { after: "b", revision: first.revision })
       expect([keysOf(rest), rest.more]).toEqual([["c"], false])

@@ -154,12 +154,13 @@ export class StoreClient {
   /** Lists page by page. Returns why it has not reached the end. */
   private list(session: Session, prefix: string, level: ReadLevel): Effect.Effect<string | undefined, never, KeyValue> {
     const { run } = this
-    const limit = run.draws.size(1, 40)
+    const limit = run.draws.chance(0.3) ? undefined : run.draws.size(1, 40)
     const check = this.ledger.read(`the listing of "${prefix}"`, level, session)
     return Effect.gen(function*() {
       const store = yield* KeyValue
       const first = yield* store.list(prefix, { limit, level })
       const { count, revision } = first
+      if (limit === undefined && first.more) run.violation("listings", "a listing without a limit is incomplete")
       let { entries } = first
       for (let page: Page = first; page.more; entries = entries.concat(page.entries)) {
         if (page === first) run.count("listing of several pages")

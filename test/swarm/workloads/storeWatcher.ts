@@ -40,6 +40,7 @@ export class Watcher {
         this.check(change)
         return run.isHealed() || run.draws.chance(0.9) ? Effect.void : Effect.sleep(run.configuration.tempo)
       })
+      run.violation("watches", "a watch has ended without an error")
     }).pipe(Effect.catchAll(({ _tag }) =>
       Effect.sync(() => {
         if (_tag !== "Compacted" || !isCurrent()) return

@@ -13,6 +13,7 @@ import * as Stream from "effect/Stream"
 import type { Change, Leased, Listed, Transacted } from "../../../cluster/contract/keys.js"
 import { Transaction } from "../../../cluster/contract/keys.js"
 import type { Level } from "../../../cluster/contract/terms.js"
+import { wholeListing } from "../../../edition/Listings.js"
 import type {
   BadRequest,
   Compacted,
@@ -43,7 +44,7 @@ export interface ReadOptions {
 }
 
 export interface ListOptions extends ReadOptions {
-  /** The largest number of entries, up to 10,000. Defaults to 1,000. */
+  /** The largest number of entries, up to 10,000. Without it, all keys are returned. */
   readonly limit?: number | undefined
   /** The page starts after this key. Use the last key of the previous page. */
   readonly after?: string | undefined
@@ -96,8 +97,9 @@ export interface Store {
   readonly getBytes: (key: string, options?: ReadOptions) => Effect.Effect<Option.Option<Content>, ReadError>
   readonly putBytes: (key: string, content: Content) => Effect.Effect<Transacted, LeaseNotFound | WriteError>
   /**
-   * Returns the keys with a prefix, in order. For the next page, set `after` to the last key, and `revision` to that of
-   * the first page. Fails with `Compacted` after a minute, or if another member has to answer. Then start again.
+   * Returns all keys with a prefix, in order, or a page of them if you give a `limit`. For the next page,
+   * set `after` to the last key, and `revision` to that of the first page. It fails with `Compacted` after a minute,
+   * or if another member has to answer. Then start again.
    */
   readonly list: (prefix: string, options?: ListOptions) => Effect.Effect<Listed, Compacted | ReadError>
   /**
@@ -138,6 +140,17 @@ export const make = (members: Members, pipeline: Pipeline): Store => {
           api.keys.transact({ payload, urlParams: {} })),
       { isRepeatable: false }
     )
+  const page = (prefix: string, { after, level, limit, revision }: ListOptions): ReturnType<Store["list"]> => {
+    const urlParams = {
+      prefix,
+      ...after !== undefined && { after },
+      ...level !== undefined && { level },
+      ...limit !== undefined && { limit },
+      ...revision !== undefined && { revision }
+    }
+    return check.inQuery("after", after) ??
+      onlyRead(members.ask(({ api }) => api.keys.list({ urlParams }), { isRepeatable: true }))
+  }
   return {
     entry,
     transact,
@@ -155,18 +168,11 @@ export const make = (members: Members, pipeline: Pipeline): Store => {
       ),
     putBytes: (key, content) =>
       check.bytes(content?.bytes) ?? transact({ success: [{ _tag: "Put", key, ...valueOf(content) }] }),
-    list: (prefix, options) => {
-      const { after, level, limit, revision } = options ?? {}
-      const urlParams = {
-        prefix,
-        ...after !== undefined && { after },
-        ...level !== undefined && { level },
-        ...limit !== undefined && { limit },
-        ...revision !== undefined && { revision }
-      }
-      return check.text("prefix", prefix) ?? check.inQuery("prefix", prefix) ?? check.inQuery("after", after) ??
-        onlyRead(members.ask(({ api }) => api.keys.list({ urlParams }), { isRepeatable: true }))
-    },
+    list: (prefix, options) =>
+      check.text("prefix", prefix) ?? check.inQuery("prefix", prefix) ??
+        (options?.limit === undefined
+          ? wholeListing((position) => page(prefix, { ...options, ...position }), options ?? {})
+          : page(prefix, options)),
     watch: (options) => {
       const refusal = check.inQuery("key", options?.key) ?? check.inQuery("prefix", options?.prefix) ??
         check.revision("from", options?.from)

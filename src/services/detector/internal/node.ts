@@ -17,7 +17,7 @@ import * as Node from "../../../node/ProtocolNode.js"
 import type { Detector, DetectorWords, Event, Request } from "../../../protocols/failure-detector/Detector.js"
 import * as Heartbeat from "../../../protocols/failure-detector/Heartbeat.js"
 import * as Storage from "../../../storage/Storage.js"
-import type { StartError } from "../../consensus/ReplicatedStateMachine.js"
+import { type StartError, Unavailable } from "../../consensus/ReplicatedStateMachine.js"
 import type { ClusterNodeService } from "../../internal/types.js"
 import type { FailureDetectorService, TimeoutOptions, View } from "./types.js"
 
@@ -90,7 +90,11 @@ export const detect = <P extends DetectorWords>(
       seed,
       onBatch: see
     }).pipe(Effect.provide(services))
-    yield* Effect.addFinalizer(() => Effect.forEach(listeners, Queue.shutdown, { discard: true }))
+    let isStopped = false
+    yield* Effect.addFinalizer(() => {
+      isStopped = true
+      return Effect.forEach(listeners, Queue.shutdown, { discard: true })
+    })
     const want = (other: NodeId.NodeId, isWanted: boolean) =>
       Effect.sync(() => {
         if (other === node) return
@@ -98,14 +102,16 @@ export const detect = <P extends DetectorWords>(
         ask(isWanted ? "Watch" : "Forget", other)
       })
     /** A listener has at most one waiting signal, so a slow one skips views. */
-    const views: Stream.Stream<View> = Stream.unwrapScoped(Effect.gen(function*() {
+    const views: Stream.Stream<View, Unavailable> = Stream.unwrapScoped(Effect.gen(function*() {
+      const stopped = Stream.fail(new Unavailable({ reason: "Stopped" }))
+      if (isStopped) return stopped
       const signals = yield* Effect.acquireRelease(Queue.sliding<void>(1), Queue.shutdown)
       yield* Effect.acquireRelease(
         Effect.sync(() => listeners.add(signals)),
         () => Effect.sync(() => listeners.delete(signals))
       )
       Queue.unsafeOffer(signals, undefined)
-      return Stream.map(Callers.returningStream(Stream.fromQueue(signals)), () => view)
+      return Stream.concat(Stream.map(Callers.returningStream(Stream.fromQueue(signals)), () => view), stopped)
     }))
     return {
       algorithm,

@@ -4,6 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import type * as NodeId from "../../../core/NodeId.js"
 import type { Event, Opinion } from "../../../protocols/failure-detector/Detector.js"
+import type { Unavailable } from "../../consensus/ReplicatedStateMachine.js"
 
 /**
  * The nodes that this node watches, including itself, and those among them that it suspects.
@@ -33,7 +34,7 @@ export interface FailureDetectorService {
   readonly node: NodeId.NodeId
   readonly view: Effect.Effect<View>
   /** The present view, and each new one. A slow consumer misses some of them. */
-  readonly views: Stream.Stream<View>
+  readonly views: Stream.Stream<View, Unavailable>
   readonly suspected: Effect.Effect<ReadonlySet<NodeId.NodeId>>
   /** Returns the opinion about a node. It is `unknown` for this node itself, and for nodes that are not watched. */
   readonly opinion: (node: NodeId.NodeId) => Effect.Effect<Opinion>
@@ -41,7 +42,7 @@ export interface FailureDetectorService {
    * Starts with a `Suspect` for each suspected node, and continues with the changes. `Suspect` and `Trust` of a node
    * alternate while it is watched. After a restart of the detector, all nodes are trusted until they are silent again.
    */
-  readonly changes: Stream.Stream<Event>
+  readonly changes: Stream.Stream<Event, Unavailable>
   /**
    * Watches another node. The detector of that node must also watch this one, because a detector sends messages only to
    * watched nodes.

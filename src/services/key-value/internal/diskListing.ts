@@ -12,8 +12,8 @@ import { rereading } from "../../consensus/internal/replica/repair/retry.js"
 import type { ReadOptions, Unavailable } from "../../consensus/ReplicatedStateMachine.js"
 import { Compacted } from "../../consensus/ReplicatedStateMachine.js"
 import { type DiskStore, entriesIn } from "./diskStore.js"
-import type { ListOptions, Page } from "./listing.js"
-import { defaultLimit, Held, inSlices, pageCharacters } from "./listing.js"
+import type { Page, PageOptions } from "./listing.js"
+import { Held, inSlices, listOf, pageCharacters } from "./listing.js"
 
 /** Each kept version occupies a reader of the database. */
 const maxKept = 64
@@ -35,10 +35,9 @@ export class DiskListing {
 
   constructor(private readonly read: Read) {}
 
-  readonly list = (prefix: string, options: ListOptions = {}): Effect.Effect<Page, Unavailable | Compacted> =>
-    rereading(this.attempt(prefix, options), () => this.end())
+  readonly list = listOf((prefix, options) => rereading(this.attempt(prefix, options), () => this.end()))
 
-  private readonly attempt = (prefix: string, options: ListOptions): Effect.Effect<Page, Unavailable | Compacted> =>
+  private readonly attempt = (prefix: string, options: PageOptions): Effect.Effect<Page, Unavailable | Compacted> =>
     Effect.suspend((): Effect.Effect<Page, Unavailable | Compacted> => {
       const { revision: wanted } = options
       const known = wanted === undefined ? undefined : this.usable(wanted)
@@ -64,7 +63,7 @@ export class DiskListing {
     return this.kept.get(revision)
   }
 
-  private page(held: Held<Version>, prefix: string, options: ListOptions): Effect.Effect<Page, Compacted> {
+  private page(held: Held<Version>, prefix: string, options: PageOptions): Effect.Effect<Page, Compacted> {
     return this.counted(held, prefix, partOf(held.use(), prefix, options))
   }
 
@@ -114,7 +113,7 @@ export class DiskListing {
 const partOf = (
   { map, revision }: Version,
   prefix: string,
-  { after, limit = defaultLimit }: ListOptions
+  { after, limit }: PageOptions
 ): Omit<Page, "count"> => {
   const entries: Array<Entry> = []
   let characters = 0

@@ -10,6 +10,7 @@
 import * as Effect from "effect/Effect"
 import { difference } from "../../../core/internal/trieDifference.js"
 import { PersistentMap } from "../../../core/PersistentMap.js"
+import { wholeListing } from "../../../edition/Listings.js"
 import * as Durations from "../../../edition/time/Durations.js"
 import { turn } from "../../../edition/time/EventLoop.js"
 import { makeMutex } from "../../../edition/Waits.js"
@@ -27,14 +28,12 @@ const keepMillis = 60_000
 /** The number of revisions that a node keeps for listings. */
 const maxKept = 256
 
-export const defaultLimit = 1_000
-
 /** A page ends when its keys, values and content types have this many characters. */
 export const pageCharacters = 1_048_576
 
 const sliceMillis = 4
 
-/** One page of a listing. */
+/** A whole listing, or one page of it if the caller gave a limit. */
 export interface Page {
   /** The revision of the store that the page shows. Give it to the request for the next page. */
   readonly revision: number
@@ -47,13 +46,24 @@ export interface Page {
 }
 
 export interface ListOptions extends ReadOptions {
-  /** Maximum number of entries in a page. Defaults to 1,000. A page with long values has fewer. */
+  /** Maximum number of entries in a page. A page with long values has fewer. Without it, all keys are returned. */
   readonly limit?: number | undefined
   /** The page starts after this key. */
   readonly after?: string | undefined
   /** The revision of the previous page, so that both pages show the same state. Defaults to the current revision. */
   readonly revision?: number | undefined
 }
+
+export type PageOptions = ListOptions & { readonly limit: number }
+
+type Listed = Effect.Effect<Page, Unavailable | Compacted>
+
+/** Returns the function `list` of a store that can read pages. */
+export const listOf =
+  (page: (prefix: string, options: PageOptions) => Listed) => (prefix: string, options: ListOptions = {}): Listed =>
+    options.limit === undefined
+      ? wholeListing((position) => page(prefix, { ...options, ...position }), options, turn)
+      : page(prefix, { ...options, limit: options.limit })
 
 /** A store at a revision, with the order of its keys. */
 interface Version {
@@ -107,7 +117,7 @@ export class KeyListing {
 
   constructor(private readonly read: Read) {}
 
-  readonly list = (prefix: string, options: ListOptions = {}): Effect.Effect<Page, Unavailable | Compacted> =>
+  readonly list = listOf((prefix, options) =>
     rereading(
       Effect.map(Effect.suspend(() => this.versionOf(options)), (version) => {
         const page = pageOf(version, prefix, options)
@@ -116,6 +126,7 @@ export class KeyListing {
       }),
       () => this.end()
     )
+  )
 
   /** Releases the versions that it keeps. */
   end(): void {
@@ -174,8 +185,8 @@ function* next(base: Version, store: Store): Generator<void, KeyOrder> {
   return yield* base.order.changed(added, removed)
 }
 
-const pageOf = ({ order, revision, store }: Version, prefix: string, options: ListOptions): Page => {
-  const { after, limit = defaultLimit } = options
+const pageOf = ({ order, revision, store }: Version, prefix: string, options: PageOptions): Page => {
+  const { after, limit } = options
   const entries: Array<Entry> = []
   let characters = 0
   let more = false

@@ -8,7 +8,7 @@ import * as Stream from "effect/Stream"
 import type { Event } from "../../../protocols/key-value/Changes.js"
 import { eventsOf } from "../../../protocols/key-value/Changes.js"
 import type { Command, Result, Store } from "../../../protocols/key-value/KeyValue.js"
-import type { Compacted, Replica } from "../../consensus/ReplicatedStateMachine.js"
+import type { Compacted, Replica, Unavailable } from "../../consensus/ReplicatedStateMachine.js"
 
 /** The changes of one revision, in their order. */
 export interface Change {
@@ -32,7 +32,7 @@ export interface WatchOptions {
 export const progressing = (
   replica: Pick<Replica<Store, Command, Result>, "watch">,
   { from, key, prefix = "" }: WatchOptions = {}
-): Stream.Stream<Change, Compacted> => {
+): Stream.Stream<Change, Compacted | Unavailable> => {
   const isWatched = (event: Event): boolean => key === undefined ? event.key.startsWith(prefix) : event.key === key
   return Stream.mapChunks(replica.watch({ from }), (applied) => {
     const changes: Array<Change> = []
@@ -46,8 +46,12 @@ export const progressing = (
   })
 }
 
-/** Emits the changes of the watched keys. Fails with `Compacted` if the node no longer has the next command. */
+/**
+ * Emits the changes of the watched keys. Fails with `Compacted` if the node no longer has the next command, and with
+ * `Unavailable` when it stops.
+ */
 export const watch = (
   replica: Pick<Replica<Store, Command, Result>, "watch">,
   options?: WatchOptions
-): Stream.Stream<Change, Compacted> => Stream.filter(progressing(replica, options), ({ events }) => events.length > 0)
+): Stream.Stream<Change, Compacted | Unavailable> =>
+  Stream.filter(progressing(replica, options), ({ events }) => events.length > 0)

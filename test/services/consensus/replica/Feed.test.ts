@@ -98,15 +98,17 @@ describe("Feed", () => {
       expect(floor).toBeLessThanOrEqual(100 - 10)
     }))
 
-  it.effect("without a first revision it begins with the next event; it ends with the node", () =>
+  it.effect("without a first revision it begins with the next event; it fails when the node stops", () =>
     Effect.gen(function*() {
       const feed = new Feed<string, string>(100)
       feed.begin(41)
-      const watcher = yield* Effect.fork(take(feed, undefined, 9))
+      const watcher = yield* Effect.fork(take(feed, undefined, 1))
+      const longer = yield* Effect.fork(Effect.flip(take(feed, undefined, 9)))
       yield* settled
       feed.push(batch(42, "z"))
       yield* settled
       feed.close()
       expect(yield* Fiber.join(watcher)).toEqual(["42z"])
+      expect(yield* Fiber.join(longer)).toMatchObject({ _tag: "Unavailable", reason: "Stopped" })
     }))
 })

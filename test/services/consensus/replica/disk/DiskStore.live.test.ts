@@ -60,6 +60,7 @@ it.scopedLive("the keys are counted in several steps, once for all pages", () =>
     expect(steps).toBe(3)
     const last = yield* list("k", { after: keyOf(19_998), revision: 7 })
     expect(last).toEqual({ revision: 7, count: 20_000, entries: [{ key: keyOf(19_999), value: "" }], more: false })
+    expect((yield* list("k")).entries).toHaveLength(20_000)
     expect(steps).toBe(3)
   }))
 

@@ -13,7 +13,7 @@ import * as Stream from "effect/Stream"
 import * as Callers from "../../../../../edition/Callers.js"
 import type { Codec } from "../../../../../network/Codec.js"
 import type { Applied } from "../../../ReplicatedStateMachine.js"
-import { Compacted } from "../../../ReplicatedStateMachine.js"
+import { Compacted, Unavailable } from "../../../ReplicatedStateMachine.js"
 import type { Batch, Results } from "../batch.js"
 import { Thrown, Unreadable } from "../batch.js"
 import { copier } from "../values/copies.js"
@@ -111,22 +111,25 @@ export class Feed<C, R> {
   }
 
   /**
-   * All commands from revision `from` on, without gaps or repetitions. The stream ends with the node. `shown` returns the
-   * revision that readers get. It is ahead after an installed snapshot, which reaches the feed only with the next command.
+   * All commands from revision `from` on, without gaps or repetitions. The stream fails when the node stops. `shown`
+   * returns the revision that readers get. It is ahead after an installed snapshot, which reaches the feed only with
+   * the next command.
    */
-  watch(from: number | undefined, shown = () => 0): Stream.Stream<Applied<C, R>, Compacted> {
+  watch(from: number | undefined, shown = () => 0): Stream.Stream<Applied<C, R>, Compacted | Unavailable> {
     return Stream.suspend(() => {
       let next = from ?? Math.max(this.last, shown()) + 1
-      const pull: Effect.Effect<Chunk.Chunk<Applied<C, R>>, Option.Option<Compacted>> = Effect.suspend(() => {
-        if (next <= this.floor) return Effect.fail(Option.some(new Compacted({ wanted: next, floor: this.floor })))
-        if (next <= this.last) {
-          const some = this.slice(next)
-          next += some.length
-          return Effect.succeed(Chunk.unsafeFromArray(some))
+      const pull: Effect.Effect<Chunk.Chunk<Applied<C, R>>, Option.Option<Compacted | Unavailable>> = Effect.suspend(
+        () => {
+          if (next <= this.floor) return Effect.fail(Option.some(new Compacted({ wanted: next, floor: this.floor })))
+          if (next <= this.last) {
+            const some = this.slice(next)
+            next += some.length
+            return Effect.succeed(Chunk.unsafeFromArray(some))
+          }
+          if (this.isClosed) return Effect.fail(Option.some(new Unavailable({ reason: "Stopped" })))
+          return Effect.zipRight(this.until(next), pull)
         }
-        if (this.isClosed) return Effect.fail(Option.none())
-        return Effect.zipRight(this.until(next), pull)
-      })
+      )
       return Stream.repeatEffectChunkOption(pull)
     })
   }
