@@ -128,7 +128,7 @@ describe("text", () => {
 
   it("completes a symmetric matrix from one half", () => {
     const text = "%%MatrixMarket matrix coordinate real symmetric\n3 3 2\n2 1 0.5\n3 3 1\n"
-    expect(pairsOf(read(text, { format: "matrix-market" }))).toEqual(["0-1 0.5", "1-0 0.5"])
+    expect(pairsOf(read(text, { format: "matrix-market" }))).toEqual(["0-1 0.5", "1-0 0.5", "2-2 1"])
   })
 
   it("sorts vertices, and refuses one that is listed twice", () => {

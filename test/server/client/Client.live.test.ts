@@ -57,8 +57,8 @@ describe("a client over HTTP", () => {
       const requests = /method="POST",status="200"} (\d+)/.exec((yield* ask("GET", "/metrics")).text)![1]
       assert.isAtMost(Number(requests), 3)
       assert.strictEqual((yield* client.list("")).count, 298)
-      for (const key of ["!1", "!2", "!3"]) yield* client.put(key, "v".repeat(700_000))
-      assert.lengthOf((yield* client.list("")).entries, 301, "several pages")
+      yield* Effect.forEach(Array.from({ length: 900 }), (_, i) => client.put(`!${i}`, ""), { concurrency: 100 })
+      assert.lengthOf((yield* client.list("")).entries, 1_198, "several pages")
     })))
 
   it.scopedLive("holds locks exclusively, with growing tokens, in the order of the requests", () =>
