@@ -8,6 +8,7 @@ import { behaviorOf } from "./behavior.js"
 import type { Cell } from "./Cell.js"
 import { stop } from "./Lifecycle.js"
 import { RemoteRef } from "./remote/RemoteRef.js"
+import { topicPrefix } from "./remote/topicPrefix.js"
 import { offerToAll, openRoute } from "./Route.js"
 import type { SystemImpl } from "./SystemImpl.js"
 import type { ActorRef, Definition, Tagged } from "./types.js"
@@ -17,8 +18,7 @@ interface Topic {
   readonly messages: Definition["messages"]
 }
 
-/** No user would choose such a key, because it begins with a control character. */
-const keyOf = (topic: string): string => `\u0001topic/${topic}`
+const keyOf = (topic: string): string => topicPrefix + topic
 
 class Relay {
   private readonly subscribers = new Map<Cell, { count: number; readonly watcher: () => void }>()

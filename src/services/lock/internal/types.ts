@@ -158,9 +158,9 @@ export interface DistributedLockService {
   readonly inspect: (name: string) => Effect.Effect<LockInfo, Unavailable>
   /**
    * Events in the order of the log, from a revision or from now on. An owner that left before the log granted its
-   * request has no `Granted`.
+   * request has no `Granted`. Fails with `Unavailable` when this node's replica stops.
    */
-  readonly watch: (name: string, from?: number) => Stream.Stream<LockEvent, Compacted>
+  readonly watch: (name: string, from?: number) => Stream.Stream<LockEvent, Compacted | Unavailable>
 }
 
 /**

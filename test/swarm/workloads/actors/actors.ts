@@ -12,6 +12,7 @@ import * as Layer from "effect/Layer"
 import type * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
+import * as Actor from "../../../../src/actor/Actor.js"
 import * as ActorRef from "../../../../src/actor/ActorRef.js"
 import * as ActorSystem from "../../../../src/actor/ActorSystem.js"
 import * as ActorThread from "../../../../src/actor/ActorThread.js"
@@ -68,6 +69,10 @@ const passer = "passer"
 
 const nodeHeartbeat = 1_000
 
+/** Its subscribers drop messages, so only a node that does not answer could make a publisher wait. */
+const ticker = Topic.make("ticker", [Note])
+const screen = Actor.make("screen", { messages: [Note], initial: () => 0 }).on({ Note: (n) => n })
+
 const brokenStream = "actors: a stream fails"
 const deadThread = "actors: a thread dies"
 
@@ -107,6 +112,10 @@ export const actors: Workload = {
           witness.onStart(ref.address)
           yield* Receptionist.register(desks, ref)
           yield* Topic.subscribe(bulletin, ref)
+          yield* Topic.subscribe(
+            ticker,
+            yield* ActorSystem.spawn(screen, { mailbox: Mailbox.bounded(8, "drop-oldest") })
+          )
           yield* Receptionist.register(
             pools,
             yield* pool(node)
@@ -148,7 +157,8 @@ export const actors: Workload = {
               const untilLost = 2 * options.heartbeat + options.lostAfter
               run.strike(draws.pick(run.members()), draws.pick(["pause", "isolation"]), draws.between(1, 4) * untilLost)
             }
-            const visit = office.visit(draws)
+            const isTicking = run.allows("topics") && draws.chance(0.05)
+            const visit = isTicking ? office.tick(draws, options.heartbeat) : office.visit(draws)
             if (options.tracing) run.used("tracing")
             return at(draws.pick(run.members()), options.tracing && draws.chance(0.3) ? inTrace(visit) : visit)
           }),
@@ -222,6 +232,24 @@ class Office {
         ),
         ...optional("threads", () => this.sendOut(draws))
       ])()
+    })
+  }
+
+  /** Cuts another node off, and publishes more than its window. No message may wait until that node is lost. */
+  tick(draws: Draws, heartbeat: number): Effect.Effect<void, never, System> {
+    return Effect.gen(this, function*() {
+      const { pauses, run } = this
+      const { node } = yield* ActorSystem.ActorSystem
+      const other = draws.pick(run.members())
+      if (other !== node && run.allows("long faults")) run.strike(other, "isolation", 4 * heartbeat)
+      const now = yield* makeStopwatch
+      for (let number = 0; number < 150; number++) {
+        const begun = now()
+        const earlierPauses = pauses.length
+        yield* Topic.publish(ticker, new Note({ sender: 0, number, millis: 0 }))
+        if (now() - begun <= 2 * heartbeat || pauses.includes(node, earlierPauses)) continue
+        run.violation("a topic does not wait for a silent node", `${node} has waited ${now() - begun} ms`)
+      }
     })
   }
 
