@@ -113,7 +113,8 @@ export class VertexReader {
       return
     }
     if (isFirst && !this.isDelimiterGiven) this.delimiter = delimiterOf(text)
-    const cells = cellsOf(text, this.delimiter) ?? []
+    const cells = cellsOf(text, this.delimiter)
+    if (cells === undefined) throw new MalformedLine(line, "a quote that ends on its line", text)
     if (cells.every((cell) => cell === "")) return
     const id = this.reader.read(cells[this.column] ?? "")
     if (id !== undefined && cells.every((cell, at) => cell === "" || at < this.width)) return this.numbers.push(id)

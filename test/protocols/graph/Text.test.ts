@@ -64,6 +64,7 @@ describe("vertices", () => {
     for (const delimiter of [",", "\t", ";"]) {
       expect(ids("Id,Name of the city\n1,Frankfurt am Main\n2,Bonn\n".replaceAll(",", delimiter))).toBe(ids("1\n2\n"))
     }
+    expect(() => ids("Id,Label\n1,\"Bad\nEms\"\n2,Bonn\n")).toThrow("line 2: expected a quote that ends on its line")
     expect(() => ids("alice\nbob\n")).toThrow("line 1: expected one vertex")
     expect(() => ids("1\nx\n")).toThrow("line 2: expected one vertex")
   })
