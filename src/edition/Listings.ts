@@ -37,7 +37,7 @@ export const wholeListing = <Entry extends { readonly key: string }, E extends {
       while (page.more) {
         yield* between
         page = yield* pageAt({ limit, after: entries.at(-1)!.key, revision: page.revision })
-        entries.push(...page.entries)
+        for (const entry of page.entries) entries.push(entry)
       }
       return { revision: page.revision, count: page.count, entries, more: false }
     }),
