@@ -35,16 +35,16 @@ const refusal = (run: () => unknown): string => {
 }
 
 describe("rows", () => {
-  it("are sorted and have no loops; of parallel edges only the lightest remains", () => {
-    const graph = read("2 1 5\n0 2 1\n2 1 3\n1 1 9\n2 0 4\n2 1 7\n")
+  it("are sorted; on request they have no loops, and of parallel edges only the lightest", () => {
+    const graph = read("2 1 5\n0 2 1\n2 1 3\n1 1 9\n2 0 4\n2 1 7\n", { keepsLoops: false, keepsParallel: false })
     expect(pairsOf(graph)).toEqual(["0-2 1", "2-0 4", "2-1 3"])
     expect(graph.edges).toBe(3)
   })
 
-  it("keep loops and parallel edges on request; an undirected edge counts once", () => {
+  it("keep loops and parallel edges; an undirected edge counts once", () => {
     const text = "0 1\n1 0\n1 1\n0 1\n"
-    expect(pairsOf(read(text, { keepsLoops: true, keepsParallel: true }))).toEqual(["0-1", "0-1", "1-0", "1-1"])
-    const both = read(text, { isDirected: false, keepsLoops: true })
+    expect(pairsOf(read(text))).toEqual(["0-1", "0-1", "1-0", "1-1"])
+    const both = read(text, { isDirected: false, keepsParallel: false })
     expect([pairsOf(both), both.edges]).toEqual([["0-1", "1-0", "1-1"], 2])
   })
 
@@ -128,7 +128,7 @@ describe("text", () => {
 
   it("completes a symmetric matrix from one half", () => {
     const text = "%%MatrixMarket matrix coordinate real symmetric\n3 3 2\n2 1 0.5\n3 3 1\n"
-    expect(pairsOf(read(text, { format: "matrix-market" }))).toEqual(["0-1 0.5", "1-0 0.5"])
+    expect(pairsOf(read(text, { format: "matrix-market" }))).toEqual(["0-1 0.5", "1-0 0.5", "2-2 1"])
   })
 
   it("sorts vertices, and refuses one that is listed twice", () => {
