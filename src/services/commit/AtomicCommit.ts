@@ -373,8 +373,7 @@ export interface RunOptions {
   /** Maximum time for all votes. After it the transaction aborts. Defaults to that of the layer. */
   readonly prepareTimeout?: Duration.DurationInput | undefined
   /**
-   * By default, `run` returns when reads see the commit. If a participant takes longer than `prepareTimeout` to carry
-   * it out, `run` logs a warning and returns `Committed`. `allAcked` waits for all participants without a limit, and
+   * By default, `run` returns when reads see the commit. With `allAcked` it always waits for every participant, and with
    * `decision` for none. A node that stops or is removed does not wait for the participants.
    */
   readonly await?: "decision" | "allAcked" | undefined

@@ -42,15 +42,15 @@ describe("the outcome", () => {
       expect([...p.committed]).toEqual([tx])
     }))
 
-  it.scoped("is returned as a commit although a participant stays away", () =>
+  it.scoped("is not returned while a participant stays away", () =>
     Effect.gen(function*() {
       const { p, run } = yield* one
       p.failures = Infinity
-      expect((yield* going(run({}, {})))._tag).toBe("Committed")
-      expect([...p.committed]).toEqual([])
-      p.failures = 0
+      const running = yield* Effect.fork(run({}, {}))
       yield* going(Effect.sleep("1 minute"), 1_000)
-      expect(p.committed.size).toBe(1)
+      expect((yield* Fiber.poll(running))._tag).toBe("None")
+      p.failures = 0
+      expect([(yield* going(Fiber.join(running), 1_000))._tag, p.committed.size]).toEqual(["Committed", 1])
     }))
 
   it.scoped("is abort at the first no: no caller waits for a slow vote, and no participant stays prepared", () =>

@@ -192,17 +192,16 @@ export class Runs {
     return !work.every(({ node, work }) => node === settings.node && work.every(isOwnStore))
   }
 
-  /** Waits until all participants have committed, by default at most as long as for their votes. */
+  /** Waits until all participants have committed, and warns if that takes longer than their votes may. */
   private carriedOut(tx: TxId, ended: Awaited<void>, options: RunOptions): Effect.Effect<void> {
-    if (options.await === "allAcked") return ended.wait
     const millis = Duration.toMillis(options.prepareTimeout ?? this.node.settings.config.voteTimeout ?? 5_000)
     const warning = () =>
       Effect.logWarning(
-        `${tx} is committed, but a participant has not confirmed it within ${millis} ms. It commits when it answers again.`
+        `${tx} is committed, but a participant has not confirmed it within ${millis} ms. Its caller waits until it does.`
       )
     return Effect.flatMap(
       Effect.timeoutOption(Effect.interruptible(ended.wait), millis),
-      (inTime) => inTime._tag === "Some" ? Effect.void : warning()
+      (inTime) => inTime._tag === "Some" ? Effect.void : Effect.zipRight(warning(), ended.wait)
     )
   }
 
