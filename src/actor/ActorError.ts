@@ -98,7 +98,7 @@ export class StashFull extends Data.TaggedError("StashFull")<{
  */
 export class SpawnError extends Data.TaggedError("SpawnError")<{
   readonly path: string
-  /** `SystemClosing` is also the reason when the parent is stopping, has terminated, or is restarting. */
+  /** `SystemClosing` is also the reason when the parent takes no further message, or is restarting. */
   readonly reason: "NameTaken" | "StartFailed" | "SystemClosing" | "InvalidName"
   /** The defect of `initial`, if it had one. */
   readonly cause?: Cause.Cause<unknown>
@@ -118,15 +118,16 @@ const spawnProblems: Record<SpawnError["reason"], string> = {
 }
 
 /**
- * The defect of an ask that can never be answered, because the asked actor waits, directly or through other actors, for
- * the asker. `chain` begins and ends with the actor that asked last. A cycle is detected only if each actor asks from
- * the fiber of its own handler. Other cycles end by timeout.
+ * The defect of an ask or a tell that could never end, because its receiver waits, directly or through other actors, for
+ * the sender. Each actor of the cycle waits for an answer, for room in a mailbox, or for a `spawn`. `chain` begins and ends
+ * with the actor that came last. A cycle is detected only if each actor waits in the fiber of its own handler.
  *
  * @since 0.1.0
  * @category errors
  */
 export class AskCycle extends Data.TaggedError("AskCycle")<{ readonly chain: ReadonlyArray<Address> }> {
   override get message(): string {
-    return `actors wait for each other: ${this.chain.map((address) => address.path).join(" -> ")}`
+    return `actors wait for each other: ${this.chain.map((address) => address.path).join(" -> ")}. ` +
+      "Let one of them ask or tell in `self.pipe`, or give a full mailbox more room or a policy that drops messages"
   }
 }

@@ -13,7 +13,6 @@ import * as Stream from "effect/Stream"
 import { fromText } from "../edition/Schemas.js"
 import type { ActorTerminated, AskTimeout, MailboxFull } from "./ActorError.js"
 import { ActorSystem } from "./ActorSystem.js"
-import { askFromFiber } from "./internal/actorFiber.js"
 import type { Cell } from "./internal/Cell.js"
 import { exported, parse } from "./internal/remote/addressCodec.js"
 import { RefFromSelf } from "./internal/remote/refSchema.js"
@@ -31,6 +30,7 @@ import {
   TypeId,
   type Verdict
 } from "./internal/types.js"
+import { askFromFiber } from "./internal/waits.js"
 
 /** @since 0.1.0 */
 export { type ActorRef, TypeId, type Verdict } from "./internal/types.js"
@@ -75,7 +75,10 @@ export const unsafeTell: {
 
 /**
  * Sends a message. It is delivered at most once, and messages from one sender to one receiver keep their order. `tell`
- * never fails. It waits only if the mailbox is full and has the policy `suspend`.
+ * waits only if the mailbox is full and has the policy `suspend`.
+ *
+ * A handler or `initial` does not wait for its own mailbox. Its messages may exceed the capacity by 65,536, and a further
+ * one is a defect. A wait that would close a cycle of waiting actors is the defect `AskCycle`.
  *
  * @example
  * ```ts

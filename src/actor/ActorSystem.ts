@@ -1,6 +1,6 @@
 /**
- * The service that starts, stops and observes the actors of one node. Closing its Scope stops every actor, children
- * first.
+ * The service that starts, stops and observes the actors of one node. Closing its Scope lets the actors handle their
+ * messages, and then stops them, children first.
  *
  * @since 0.1.0
  */
@@ -104,7 +104,7 @@ export const spawnGroup = <const Children extends ReadonlyArray<ChildSpec<string
 > => Effect.flatMap(ActorSystem, (system) => system.spawnGroup(group, options))
 
 /**
- * Stops an actor and waits until it has terminated. The actor completes its current message and disposes of the waiting
+ * Stops an actor and waits until it has terminated. The actor rejects new messages and handles the waiting
  * ones (see `SpawnOptions.drain`). Its children stop in reverse start order; the routees of a pool, and more than
  * 16 children with one behaviour, stop concurrently. Then `stopping` and the finalizers run.
  *
@@ -123,7 +123,7 @@ export const spawnGroup = <const Children extends ReadonlyArray<ChildSpec<string
  *   Import: (files, { file }) => Effect.as(load(file), files + 1)
  * })
  * const program = Effect.gen(function*() {
- *   const importer = yield* ActorSystem.spawn(Importer, { drain: "process" })
+ *   const importer = yield* ActorSystem.spawn(Importer)
  *   yield* ActorRef.tell(importer, new Import({ file: "orders.csv" }))
  *   yield* ActorSystem.stop(importer, { within: "1 minute" }) // the file is imported first
  * })

@@ -9,7 +9,7 @@
  * `overflow`. A lost ask fails with `MailboxFull`.
  *
  * - `suspend`: the sender of `tell` waits until there is room or the actor has terminated. Senders enter in the order
- *   of their arrival. A cycle of full mailboxes can deadlock.
+ *   of their arrival. An actor never waits for its own mailbox, and a cycle of full mailboxes is the defect `AskCycle`.
  * - `drop-newest`: the new message is lost. `unsafeTell` returns `dropped`.
  * - `drop-oldest`: the oldest message in the mailbox is lost. `unsafeTell` returns `enqueued`.
  * - `fail`: the same as `drop-newest`. The name states that the sender handles the rejection.

@@ -52,7 +52,7 @@ export interface PoolOptions<S> {
   readonly period?: Duration.DurationInput | undefined
   /** The delays before restarts. By default there is no delay. */
   readonly backoff?: Supervision.Backoff | undefined
-  /** With `process`, a stop lets each routee handle its mailbox first. Defaults to `dead-letter`. */
+  /** Whether a stop lets each routee handle its mailbox first, as in `SpawnOptions`. By default it does. */
   readonly drain?: ActorSystem.SpawnOptions["drain"]
   /** How long a stop waits for the handlers of the routees. Defaults to 5 seconds. */
   readonly shutdown?: Duration.DurationInput | undefined

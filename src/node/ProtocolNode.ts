@@ -164,6 +164,7 @@ export const make = <P extends Vocabulary>(
           encodeURIComponent(options.node)
         }`,
         mailbox: Mailbox.unbounded, // `maxRequests` limits it, and so does the network, which is paused
+        drain: "dead-letter", // a protocol tolerates lost messages
         supervision: Supervision.restart({ intensity: 10, period: "10 seconds", backoff, ...options.restarts, decide })
       }),
       (ref) => system.stop(ref)

@@ -296,6 +296,7 @@ const makeRuntime = Effect.gen(function*() {
         ActorSystem.spawn(behavior(refs.length), {
           supervision: policies[policy],
           mailbox: Mailbox.bounded(capacity, overflow),
+          drain: "dead-letter",
           shutdown: shutdownMillis
         }),
         (ref) => void refs.push(ref)

@@ -164,7 +164,8 @@ describe("stop", () => {
       yield* Fiber.join(stop)
       expect(lines).toEqual([
         "WARN the handler of /a cannot be interrupted and is abandoned",
-        "WARN finalizers of /a did not end within 1000 ms"
+        "WARN finalizers of /a did not end within 1000 ms",
+        expect.stringContaining("WARN the stop of /a has dropped 1 message")
       ])
       expect(unsafeTell(ref, crash())).toBe("terminated")
     }).pipe(

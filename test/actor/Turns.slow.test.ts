@@ -149,12 +149,12 @@ describe("the turn of an actor includes", () => {
     }).pipe(Effect.provide(system))
   })
 
-  it.effect("law 12: a stop does not wait for its turn: a ready actor terminates immediately, and its messages are reported", () => {
+  it.effect("law 46: a stop without a drain does not wait for its turn: a ready actor terminates immediately, and its messages are reported", () => {
     const { system } = byHand()
     const { behavior, seen } = idle()
     return Effect.gen(function*() {
       const letters = yield* deadLetters
-      const ref = yield* ActorSystem.spawn(behavior)
+      const ref = yield* ActorSystem.spawn(behavior, { drain: "dead-letter" })
       ActorRef.unsafeTell(ref, new Ping({ n: 0 }))
       const stopping = yield* Effect.fork(ActorSystem.stop(ref))
       yield* settle

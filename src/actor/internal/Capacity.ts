@@ -5,8 +5,6 @@
  * reaches it or such asks are the majority. It costs two closures to learn that an asker leaves, so only stashed asks
  * and those to an actor that was once full are observed.
  */
-import * as Effect from "effect/Effect"
-import * as Callers from "../../edition/Callers.js"
 import type { Mailbox } from "../Mailbox.js"
 import { onLeave } from "./actorFiber.js"
 import type { Cell, Extras, Sender } from "./Cell.js"
@@ -34,20 +32,6 @@ export const waitingIn = ({ extras, mailbox }: Cell): number =>
 
 const isVacated = (entry: Tagged): entry is Ask => entry instanceof Ask && entry.place === "vacated"
 
-/** Waits until the mailbox has room, and then adds the message. */
-export const enterLater = (cell: Cell, message: Tagged): Effect.Effect<void> =>
-  Callers.callback<void>((resume) => {
-    const sender = { message, resume: () => resume(Effect.void), waiting: true }
-    enter(cell, sender) // there may be room: Effect may have run other fibers in between
-    return Effect.sync(() => {
-      const { more } = cell
-      sender.waiting = false
-      if (2 * ++more.formerSenders <= more.senders.length) return
-      more.formerSenders = 0
-      more.senders.retain(({ waiting }) => waiting)
-    })
-  })
-
 /** Adds the message of a sender now if there is room, and otherwise after those of the senders that wait. */
 export const enter = (cell: Cell, sender: Sender): void => {
   if (cell.accepting && cell.mailbox.length >= cell.bound) observe(cell)
@@ -57,6 +41,14 @@ export const enter = (cell: Cell, sender: Sender): void => {
   }
   cell.more.senders.push(sender)
   cell.bound = 0
+}
+
+/** Removes a sender that no longer waits. */
+export const withdraw = ({ more }: Cell, sender: Sender): void => {
+  sender.waiting = false
+  if (2 * ++more.formerSenders <= more.senders.length) return
+  more.formerSenders = 0
+  more.senders.retain(({ waiting }) => waiting)
 }
 
 /** Admits waiting senders in order, as far as there is room. */

@@ -129,6 +129,8 @@ export interface System {
   readonly isTraced: boolean
   /** Whether the system has begun to stop all its actors. */
   readonly closing: boolean
+  /** The time for which the closing system has let its actors work on, before it began to stop them. */
+  readonly settlingMillis: number
   /** Returns the list of asks with this timeout, and the current time. */
   deadlinesOf(millis: number): { readonly deadlines: Deadlines<Ask>; readonly now: number }
   spawn<M, E, R>(
@@ -197,6 +199,10 @@ export class Extras {
   readonly senders = new Ring<Sender>()
   /** The number of senders that stopped waiting after the last clean-up of `senders`. */
   formerSenders = 0
+  /** The actors in whose mailboxes the handler waits for room. A broadcast waits for several. */
+  receivers: Set<Cell> | undefined = undefined
+  /** The actor for whose start or stop the handler waits. */
+  attended: Cell | undefined = undefined
   /** Whether the mailbox was ever full. From then on each ask frees its place when its asker leaves. */
   isCrowded = false
   /** The number of asks in the mailbox and the stash that no longer count, because their askers have left. */
@@ -222,6 +228,8 @@ export class Extras {
   deadline: AnyFiber | undefined = undefined
   /** The fiber that handles a crash. */
   supervisor: AnyFiber | undefined = undefined
+  /** Opens when the finalizers of the instance before a restart have ended. */
+  scopeClosed: Effect.Latch | undefined = undefined
   /** Receives the result of the first `initial`. */
   starter: Starter | undefined = undefined
 }
@@ -230,6 +238,7 @@ export class Extras {
 export interface CellOptions {
   readonly mailbox: Mailbox.Mailbox
   readonly supervision: Supervision
-  readonly drain: "dead-letter" | "process"
+  /** Undefined means `process`, except that `self.stop` ends the actor after its current message. */
+  readonly drain: SpawnOptions["drain"]
   readonly shutdownMillis: number
 }

@@ -13,7 +13,7 @@ import { refusePromise } from "../../core/internal/promises.js"
 import { compareByIdentity } from "../../edition/Identity.js"
 import type { Address, Reason, Terminated } from "../DeathWatch.js"
 import { endLater, resumeHere, withActor } from "./actorFiber.js"
-import { admit, capacityOf, enterLater, hold, release } from "./Capacity.js"
+import { admit, capacityOf, hold, release } from "./Capacity.js"
 import { type Cell, type CellOptions, Extras, type GroupLifecycle, type System } from "./Cell.js"
 import type { Children } from "./Children.js"
 import { Declared, declared, isRequest } from "./DeclaredFailures.js"
@@ -28,6 +28,7 @@ import { Ring } from "./Ring.js"
 import { runShort } from "./shortPath.js"
 import { BUSY, CLOSED, IDLE, READY, RUNNING } from "./Status.js"
 import { type Definition, type Tagged, TypeId, type Verdict } from "./types.js"
+import { tellWhenRoom } from "./waits.js"
 
 const wake = Effect.succeed(Symbol.for("synod/wake"))
 const woken = Symbol.for("synod/wake")
@@ -120,7 +121,7 @@ export class CellImpl implements Cell, Runnable {
       this.tell(message)
       return undefined
     }
-    return enterLater(this, message)
+    return tellWhenRoom(this, message)
   }
 
   ask(ask: Ask): void {

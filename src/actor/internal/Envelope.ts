@@ -34,7 +34,16 @@ export interface Target {
   readonly address: Address
   readonly status: number
   readonly asking: Ask | undefined
-  readonly extras: { readonly owed: Map<Tagged, Ring<Ask>>; readonly lapsed: WeakSet<Tagged> } | undefined
+  readonly extras: TargetExtras | undefined
+}
+
+/** The parts of `Extras` that asks and the search for cycles read. */
+interface TargetExtras {
+  readonly owed: Map<Tagged, Ring<Ask>>
+  readonly lapsed: WeakSet<Tagged>
+  readonly receivers: ReadonlySet<Target> | undefined
+  readonly attended: Target | undefined
+  readonly starter: object | undefined
 }
 
 /** A request that waits for its answer. Meanwhile it is in the deadline list of its timeout. */

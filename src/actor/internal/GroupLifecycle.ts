@@ -18,7 +18,7 @@ import { behaviorOf, threaded } from "./behavior.js"
 import type { Cell, GroupLifecycle } from "./Cell.js"
 import { Children } from "./Children.js"
 import { interrupt } from "./fiber.js"
-import { beginInstance, endIfStopped, endInstance, finish, stop } from "./Lifecycle.js"
+import { beginInstance, endBeforeRestart, endIfStopped, finish, stop } from "./Lifecycle.js"
 import { Restarts } from "./Restarts.js"
 import { millisOf } from "./SelfImpl.js"
 import { CLOSED, GATED } from "./Status.js"
@@ -168,7 +168,7 @@ class GroupImpl implements GroupLifecycle {
     return Effect.zipRight(
       left,
       Effect.suspend(() =>
-        endInstance(child, reason._tag === "Failed" ? Exit.failCause(reason.cause) : Exit.void, reason)
+        endBeforeRestart(child, reason._tag === "Failed" ? Exit.failCause(reason.cause) : Exit.void, reason)
       )
     )
   }

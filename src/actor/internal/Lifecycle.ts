@@ -26,6 +26,7 @@ import { type AnyExit, type AnyFiber, closeEmpty, ended, fork, interrupt, type R
 import { disposeAll, forgetOwed, poison } from "./MailboxSlowPath.js"
 import { Restarts } from "./Restarts.js"
 import { BUSY, CLOSED, GATED, IDLE, READY } from "./Status.js"
+import { hasBacklog, timeLeft } from "./stops.js"
 import type { Directive } from "./types.js"
 
 const stopped: Reason = { _tag: "Stopped" }
@@ -42,16 +43,6 @@ type Decision = Directive | { readonly defect: unknown }
 
 /** The decisions that were made in a fiber that still has to end. */
 const decisions = new WeakMap<Cell, Decision>()
-
-/** Whether a stop would still let the actor handle messages. Until it has, its supervision stays in force. */
-const hasBacklog = ({ extras, halt, mailbox, notes, options, verdict }: Cell): boolean =>
-  options.drain === "process" && !halt && verdict === undefined &&
-  (mailbox.length > notes || (extras?.senders.length ?? 0) > 0)
-
-/** Whether the actor or an ancestor restarts in order to drain. Its `initial` may then spawn in spite of the stop. */
-export const restartsToDrain = (cell: Cell | undefined): boolean =>
-  cell !== undefined &&
-  ((beginning.has(cell) && cell.status === BUSY && hasBacklog(cell)) || restartsToDrain(cell.parent))
 
 /** Decides about a crash in a handler while its fiber still runs. Unless the actor resumes, `onExit` follows. */
 export const resumesAfter = (cell: Cell, cause: Cause.Cause<unknown>): boolean => {
@@ -123,7 +114,7 @@ const restartAfter = (cell: Cell, cause: Cause.Cause<unknown>): Effect.Effect<vo
     const failed: Reason = { _tag: "Failed", cause }
     if (!restarts.allows()) return yield* Effect.sync(() => finish(cell, failed))
     restarts.begin()
-    yield* endInstance(cell, Exit.failCause(cause), failed)
+    yield* endBeforeRestart(cell, Exit.failCause(cause), failed)
     const goesOn = yield* restarts.delay(cause)
     const isOver = cell.stopRequested && !hasBacklog(cell)
     if (isOver || !goesOn) return yield* Effect.sync(() => finish(cell, isOver ? stopped : failed))
@@ -156,11 +147,15 @@ export const beginInstance = (cell: Cell, cause: Cause.Cause<unknown> | undefine
   startFiber(cell, begin === undefined ? undefined : Effect.map(begin, begun))
 }
 
+/** Ends an instance, and also waits for finalizers that are late. The next instance must not overlap with them. */
+export const endBeforeRestart = (cell: Cell, exit: Exit.Exit<unknown, unknown>, reason: Reason): Effect.Effect<void> =>
+  Effect.flatMap(endInstance(cell, exit, reason), () => cell.extras?.scopeClosed?.await ?? Effect.void)
+
 /**
  * Ends timers, watches, children (in reverse order) and the Scope of an instance. It cannot be interrupted and is
  * limited only by its own deadlines. Concurrent calls wait for the same end.
  */
-export const endInstance = (cell: Cell, exit: Exit.Exit<unknown, unknown>, reason: Reason): Effect.Effect<void> =>
+const endInstance = (cell: Cell, exit: Exit.Exit<unknown, unknown>, reason: Reason): Effect.Effect<void> =>
   Effect.suspend(() => {
     const under = endings.get(cell)
     if (under !== undefined) return Effect.uninterruptible(ended(under))
@@ -190,11 +185,11 @@ const isBare = (cell: Cell, exit: Exit.Exit<unknown, unknown>): boolean => {
  * interrupted immediately. No child outlives its parent.
  */
 const stopChildren = (cell: Cell): Effect.Effect<void> =>
-  Effect.suspend(() =>
-    cell.children === undefined
-      ? Effect.void
-      : stopAll(cell.children, cell.children.withinMillis ?? cell.options.shutdownMillis, cell.children.independence())
-  )
+  Effect.suspend(() => {
+    const { children, options, system } = cell
+    if (children === undefined) return Effect.void
+    return stopAll(children, timeLeft(system, children.withinMillis ?? options.shutdownMillis), children.independence())
+  })
 
 /**
  * Stops actors, the youngest first. Neighbours that are independent stop concurrently, and the others one after the
@@ -207,7 +202,10 @@ export const stopAll = (
 ): Effect.Effect<void> =>
   Effect.flatMap(Durations.makeStopwatch, (elapsed) => {
     const left = (cell: Cell) =>
-      Math.max(0, Math.min(cells.withinMillis ?? cell.options.shutdownMillis, millis - elapsed()))
+      Math.max(
+        0,
+        Math.min(timeLeft(cell.system, cells.withinMillis ?? cell.options.shutdownMillis), millis - elapsed())
+      )
     const stopYoungest = Effect.suspend(() => {
       const { youngest } = cells
       if (youngest === undefined) return Effect.void
@@ -251,7 +249,15 @@ const closeScope = (cell: Cell, exit: Exit.Exit<unknown, unknown>): Effect.Effec
   Effect.suspend(() => {
     const { scope } = cell
     cell.scope = undefined
-    return scope === undefined ? Effect.void : ofCell(cell, "finalizers", Scope.close(scope, exit))
+    if (scope === undefined) return Effect.void
+
+    let close = Scope.close(scope, exit)
+    if (cell.status !== CLOSED) {
+      cell.more.scopeClosed = Effect.unsafeMakeLatch()
+      close = Effect.ensuring(close, cell.more.scopeClosed.open)
+    }
+    // in Effect 3, the interruption at the deadline would skip the finalizers after a late one
+    return ofCell(cell, "finalizers", Effect.uninterruptible(close))
   })
 
 /**
@@ -368,16 +374,16 @@ export const grant = (cell: Cell, within: number | undefined): number => {
 }
 
 /**
- * Stops an actor after its current message. After `millis` the handler is interrupted. Repeated calls have no further
- * effect.
+ * Stops an actor after its waiting messages or, if it `halts`, after its current one. After `millis` the handler is
+ * interrupted. A repeated call can only end a drain.
  */
-export const stop = (cell: Cell, millis: number): void => {
-  if (cell.stopRequested || cell.status === CLOSED) return
-  if (cell.options.drain === "process") cell.extras?.backlogs?.forEach((backlog) => backlog.flush())
+export const stop = (cell: Cell, millis: number, halts = cell.options.drain === "dead-letter"): void => {
+  if (cell.status === CLOSED) return
+  if (halts) cell.halt = true
+  if (cell.stopRequested) return
+  if (!halts) cell.extras?.backlogs?.forEach((backlog) => backlog.flush())
   cell.stopRequested = true
   cell.accepting = false
-  const halts = cell.options.drain === "dead-letter"
-  if (halts) cell.halt = true
   // a remaining entry in the dispatcher's queue finds nothing to run
   if (cell.status === IDLE || (halts && cell.status === READY)) return cell.endParked()
   if (cell.status === GATED) {
@@ -407,6 +413,7 @@ export const armDeadline = (cell: Cell, millis: number): void => {
       yield* Standstill.deadline(millis)
       cell.halt = true
       if (cell.status === GATED) return cancelRestart(cell)
+      if (cell.status === READY) return cell.endParked()
       const { fiber } = cell
       if (fiber === undefined || cell.status !== BUSY) return
       interrupt(fiber)

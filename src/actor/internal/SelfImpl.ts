@@ -51,7 +51,7 @@ export class SelfImpl implements Self<Tagged> {
     const { cell } = this
     // the group restarts a permanent child
     if (cell.group?.restartsAfter(cell, { _tag: "Stopped" }) === true) cell.leave()
-    else stop(cell, cell.options.shutdownMillis)
+    else stop(cell, cell.options.shutdownMillis, cell.options.drain !== "process")
   }
 
   unsafeStash(message: Tagged): boolean {

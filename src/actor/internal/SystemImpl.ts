@@ -28,7 +28,7 @@ import { DispatchLoop, type ReplaceableTurns } from "./DispatchLoop.js"
 import type { Ask } from "./Envelope.js"
 import { type AnyFiber, canWait, type FiberClass, fork, Inheritance, interruptAll, type References } from "./fiber.js"
 import { shared, Table } from "./Handlers.js"
-import { abandon, grant, inTime, restartsToDrain, stopAll, stopAndWait } from "./Lifecycle.js"
+import { abandon, grant, inTime, stopAll, stopAndWait } from "./Lifecycle.js"
 import { Listings } from "./Listings.js"
 import { lapse, unstashAll } from "./MailboxSlowPath.js"
 import { Pace } from "./Pace.js"
@@ -37,6 +37,7 @@ import { KnownRefs } from "./remote/KnownRefs.js"
 import { type RemoteNodes, RemoteRef, type RemoteSystem } from "./remote/RemoteRef.js"
 import { SelfImpl } from "./SelfImpl.js"
 import { GATED, IDLE } from "./Status.js"
+import { Drops, settle, stopOf, timeLeft } from "./stops.js"
 import { TracedCell, tracedTable } from "./Tracing.js"
 import type {
   ActorRef,
@@ -47,6 +48,7 @@ import type {
   SpawnOptions,
   Tagged
 } from "./types.js"
+import { attending } from "./waits.js"
 
 printAsAddress(CellImpl)
 printAsAddress(RemoteRef)
@@ -83,10 +85,13 @@ const orderedMillis = 100
 /** The messages of streams and threads. Their senders handle a loss, and no user has sent them. */
 const internalTags = new Set<unknown>(["synod/Changed", "synod/Confirm", "synod/Leave", "synod/Pull"])
 
+/** The reasons of the dead letters that a stop causes. An interrupted handler makes its message `poison`. */
+const reasonsOfStops = new Set<DeadLetterReason>(["terminated", "stash-lost", "poison"])
+
 const standard: CellOptions = {
   mailbox: Mailbox.standard,
   supervision: Supervision.stop,
-  drain: "dead-letter",
+  drain: undefined,
   shutdownMillis: 5_000
 }
 
@@ -94,7 +99,7 @@ const cellOptions = (options: SpawnOptions | undefined): CellOptions =>
   options === undefined ? standard : {
     mailbox: options.mailbox ?? standard.mailbox,
     supervision: options.supervision ?? standard.supervision,
-    drain: options.drain ?? standard.drain,
+    drain: options.drain,
     shutdownMillis: options.shutdown === undefined ? standard.shutdownMillis : Duration.toMillis(options.shutdown)
   }
 
@@ -130,6 +135,11 @@ export class SystemImpl implements RemoteSystem {
    */
   incarnations = 0
   closing = false
+  settlingMillis = 0
+  /** Whether `close` has begun. It sets `closing` only after the actors have handled their messages. */
+  private hasCloseBegun = false
+  /** The messages that the stops in progress have dropped, by the stopped actor. The system stands for its own close. */
+  private readonly drops = new Map<Cell | SystemImpl, Drops>()
 
   constructor(
     readonly node: NodeId,
@@ -259,7 +269,7 @@ export class SystemImpl implements RemoteSystem {
       const begin = this.begin(cell)
       const started = begin === undefined
         ? this.startPlain(cell, isObserved)
-        : this.startAndWait(cell, begin, restore)
+        : attending(cell, () => this.startAndWait(cell, begin, restore))
       // the cell is the ref, and it can only fail to start with the declared error of its behaviour
       return started as unknown as Effect.Effect<ActorRef<M>, E | SpawnError, R>
     })
@@ -268,7 +278,8 @@ export class SystemImpl implements RemoteSystem {
   private refusal(parent: Cell | undefined, name: string): SpawnError["reason"] | undefined {
     // during a restart nothing can be spawned: the child would belong to the old instance and outlive it
     if ((parent?.status ?? IDLE) >= GATED) return "SystemClosing"
-    if ((this.closing || parent?.stopRequested === true) && !restartsToDrain(parent)) return "SystemClosing"
+    // a parent that drains may spawn, because its children stop afterwards
+    if (parent === undefined ? this.closing : parent.stopRequested && parent.halt) return "SystemClosing"
     return name === "" || name.includes("/") ? "InvalidName" : undefined
   }
 
@@ -327,6 +338,28 @@ export class SystemImpl implements RemoteSystem {
     this.counters.deadLetters++
     if (reason === "undecodable") this.counters.undecodable++
     if (this.deadLetters.isHeard) this.deadLetters.publish({ to: to.address, message, reason })
+    if (to instanceof CellImpl && to.options.drain !== "dead-letter" && reasonsOfStops.has(reason)) this.countDrop(to)
+  }
+
+  private countDrop(cell: Cell): void {
+    const stopped = this.hasCloseBegun ? this : stopOf(cell)
+    if (stopped === undefined) return
+    const drops = this.drops.get(stopped) ?? new Drops(cell.path)
+    this.drops.set(stopped, drops)
+    drops.add()
+  }
+
+  /** Abandoned actors end after `close`, so the last actor may have to report. */
+  private reportClose(): void {
+    if (this.closing && this.roots.size === 0) this.reportDrops(this, `closing the actors of ${this.node}`)
+  }
+
+  /** Logs the messages that a stop has dropped, when it has ended. */
+  private reportDrops(stopped: Cell | SystemImpl, name: string): void {
+    const drops = this.drops.get(stopped)
+    if (drops === undefined) return
+    this.drops.delete(stopped)
+    fork(this.inherited, drops.warning(name))
   }
 
   /** Returns a number that this node has never used before, also in an earlier process. */
@@ -371,6 +404,10 @@ export class SystemImpl implements RemoteSystem {
   ended(cell: Cell, { address, reason }: Terminated, report: boolean): void {
     this.counters.ended++
     this.receptionist.forget(cell)
+    if (this.drops.size > 0) {
+      this.reportDrops(cell, `the stop of ${address.path}`)
+      this.reportClose()
+    }
     if (!report) {
       const cause = reason._tag === "Failed" ? reason.cause : undefined
       if (this.events.isHeard) this.events.publish({ _tag: "Failed", address, life: cell.instance, cause })
@@ -383,7 +420,7 @@ export class SystemImpl implements RemoteSystem {
     return Effect.flatMap(this.pace.inLoop, () => {
       const cell = ref as unknown as Cell | RemoteRef // the cell is the ref (see ActorRef.ts)
       if (cell instanceof RemoteRef) return cell.stop(millis)
-      return stopAndWait(cell, grant(cell, millis))
+      return attending(cell, () => stopAndWait(cell, grant(cell, millis)))
     })
   }
 
@@ -402,26 +439,41 @@ export class SystemImpl implements RemoteSystem {
   }
 
   /**
-   * Stops all actors, and then the system's background fibers. `millis` limits the handlers and
-   * `within` everything.
+   * Lets the actors handle their messages, stops them, and then the system's background fibers. `millis` limits the
+   * handlers and `within` everything.
    */
   readonly close = (millis: number | undefined, within: number | undefined): Effect.Effect<void> => {
     const stopped = Effect.suspend(() => {
-      this.closing = true
-      const [began, limit] = [this.now(), millis ?? this.roots.shutdownMillis]
-      return Effect.zipRight(
-        Effect.raceFirst(
-          stopAll(this.roots, limit, () => false),
-          Standstill.deadline(orderedMillis)
-        ),
-        Effect.suspend(() => stopAll(this.roots, began + limit - this.now(), () => true))
-      )
+      this.hasCloseBegun = true
+      const began = this.now()
+      const limit = millis ?? this.roots.shutdownMillis
+      const settled = settle(this, this.roots, Math.min(limit, within ?? Infinity))
+      if (settled === undefined) return this.stopRoots(limit)
+      return Effect.flatMap(settled, () => {
+        this.settlingMillis = this.now() - began
+        return this.stopRoots(timeLeft(this, limit))
+      })
     })
     return (within === undefined
       ? shielded(stopped)
       : inTime(this.inherited, `closing the actors of ${this.node}`, within, stopped)).pipe(
-        Effect.zipRight(Effect.suspend(() => abandon(this.roots))),
-        Effect.zipRight(Effect.suspend(() => interruptAll(this.fibers)))
+        Effect.zipRight(Effect.suspend(() => {
+          this.closing = true // `within` may have ended the wait for the messages
+          return abandon(this.roots)
+        })),
+        Effect.zipRight(Effect.suspend(() => {
+          this.reportClose()
+          return interruptAll(this.fibers)
+        }))
       )
+  }
+
+  private stopRoots(limit: number): Effect.Effect<void> {
+    this.closing = true
+    const began = this.now()
+    return Effect.zipRight(
+      Effect.raceFirst(stopAll(this.roots, limit, () => false), Standstill.deadline(orderedMillis)),
+      Effect.suspend(() => stopAll(this.roots, began + limit - this.now(), () => true))
+    )
   }
 }

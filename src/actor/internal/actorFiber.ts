@@ -1,19 +1,16 @@
-/** The fiber of an actor: its start and resumption, the actor and the Scope in its context, and asks. */
+/** The fiber of an actor: its start and resumption, the actor and the Scope in its context, and askers that leave. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
 import * as AsyncContext from "../../edition/AsyncContext.js"
-import { AskCycle } from "../ActorError.js"
 import type { Cell } from "./Cell.js"
 import { mayResume } from "./directives.js"
-import { Ask, isAsked, type Target } from "./Envelope.js"
+import { type Ask, isAsked } from "./Envelope.js"
 import {
   addServices,
   type AnyFiber,
   type Asker,
-  askerOf,
-  awaitAnswer,
   fork,
   interruptAll,
   makeFiber,
@@ -21,11 +18,8 @@ import {
   runSoon,
   serviceOf,
   soon,
-  withFiber,
-  withStatus
+  withFiber
 } from "./fiber.js"
-import { BUSY } from "./Status.js"
-import type { Tagged } from "./types.js"
 
 /** The actor of a fiber. Child fibers inherit it; `actorOf` tells them apart by comparing the fibers. */
 class CurrentActor extends Context.Tag("synod/actor/CurrentActor")<CurrentActor, Cell>() {}
@@ -133,26 +127,6 @@ export const withActor = (
     return effect
   })
 
-/**
- * Sends a request from a fiber and waits for the answer. The actor checks whether the asker was interrupted before it
- * handles the request.
- */
-export const askFromFiber = (cell: Cell, message: Tagged, millis: number): Effect.Effect<unknown, unknown> =>
-  withStatus((fiber: AnyFiber, status?: Parameters<typeof askerOf>[1]) => {
-    const asker = actorOf(fiber)
-    if (asker !== undefined) {
-      const chain = cycle(asker, cell)
-      if (chain !== undefined) return Effect.die(new AskCycle({ chain }))
-    }
-    const gone = askerOf(fiber, status)
-    return awaitAnswer(fiber, gone, (resume) => {
-      const { deadlines, now } = cell.system.deadlinesOf(millis)
-      const ask = new Ask(cell, message, resume, gone, deadlines, now + millis)
-      if (asker !== undefined) asker.asking = ask
-      cell.ask(ask)
-    })
-  })
-
 /** Returns the ask whose handler runs in this fiber. */
 export const askOf = (fiber: AnyFiber): Ask | undefined => {
   const entry = actorOf(fiber)?.current
@@ -190,18 +164,3 @@ export const actorOf = (fiber: AnyFiber): Cell | undefined => {
 
 /** Returns the actor whose handler runs in this fiber, or has forked it. */
 export const ownerOf = (fiber: AnyFiber): Cell | undefined => serviceOf(fiber, CurrentActor)
-
-/**
- * Follows the chain of waiting actors from the asked one. Returns the chain if it leads back to the asker, which means
- * a deadlock.
- */
-const cycle = (asker: Cell, target: Cell) => {
-  const chain = [asker.address]
-  let at: Target | undefined = target
-  while (at !== undefined && at.status === BUSY) {
-    chain.push(at.address)
-    if (at === asker) return chain
-    at = at.asking?.pending === true ? at.asking.target : undefined
-  }
-  return undefined
-}

@@ -24,7 +24,6 @@ import { ActorTerminated, AskTimeout } from "../ActorError.js"
 import type { Reason, Terminated } from "../DeathWatch.js"
 import { makeClass } from "../declare/internal/messageClass.js"
 import * as Mailbox from "../Mailbox.js"
-import { askFromFiber } from "./actorFiber.js"
 import { behaviorOf } from "./behavior.js"
 import type { Cell, OpenStream } from "./Cell.js"
 import { later, streamMark } from "./Envelope.js"
@@ -35,6 +34,7 @@ import { RefFromSelf } from "./remote/refSchema.js"
 import { RemoteRef } from "./remote/RemoteRef.js"
 import { Ring } from "./Ring.js"
 import type { ActorRef, Self, Tagged } from "./types.js"
+import { askFromFiber } from "./waits.js"
 
 /** The number of unsent elements at which a stream pauses. */
 const maxAhead = 64
@@ -86,7 +86,10 @@ export const makeStreamClass = (
   }
   const protocol: Protocol = { Pull: Pull as Protocol["Pull"], sizeOf } // `makeClass` gave it these fields
   const open: OpenStream = (cell, ask, stream) => {
-    const source = cell.system.spawn(cell, sourceOf(protocol, stream), { mailbox: Mailbox.unbounded })
+    const source = cell.system.spawn(cell, sourceOf(protocol, stream), {
+      mailbox: Mailbox.unbounded,
+      drain: "dead-letter"
+    })
     fork(
       cell.inherited,
       Effect.match(source, {

@@ -116,7 +116,10 @@ export interface Timers<in M> {
  */
 export interface Self<M> {
   readonly ref: ActorRef<M>
-  /** Stops the actor after the current message. A group restarts a permanent child that stops itself. */
+  /**
+   * Stops the actor after the current message or, with `drain: "process"`, after the waiting ones. A group restarts a
+   * permanent child that stops itself.
+   */
   readonly stop: () => void
   /**
    * Stores the current message until `unstashAll`. Fails with `StashFull` if the mailbox and the stash are full. After
@@ -148,7 +151,7 @@ export interface Self<M> {
   readonly forward: <N extends M & Tagged>(to: ActorRef<N>, message: N) => void
   /**
    * Starts a child actor. It is stopped before this actor restarts or terminates. Fails with `SpawnError` while this
-   * actor restarts or stops.
+   * actor restarts, and once it takes no further message.
    */
   readonly spawn: <N, E, R>(
     behavior: Behavior<N, E, R>,
@@ -210,7 +213,7 @@ export interface ChildSpec<Id extends string, M, E, R> {
   readonly shutdown?: Duration.DurationInput | undefined
   /** Defaults to 1,024 messages. Then the sender waits. */
   readonly mailbox?: Mailbox | undefined
-  /** Whether a stop lets the child handle its mailbox first, as in `SpawnOptions`. Defaults to `dead-letter`. */
+  /** Whether a stop lets the child handle its mailbox first, as in `SpawnOptions`. By default it does. */
   readonly drain?: SpawnOptions["drain"]
 }
 
@@ -300,13 +303,13 @@ export interface SpawnOptions {
   /** Defaults to `Supervision.stop`: the first crash terminates the actor. */
   readonly supervision?: Supervision | undefined
   /**
-   * What happens to the messages that are in the mailbox when the actor is stopped. `dead-letter` reports each as a
-   * dead letter. `process` handles them first, until a handler crashes or the deadline passes. Defaults to
-   * `dead-letter`.
+   * What happens to the messages that are in the mailbox when the actor is stopped. `process` handles them first, until
+   * `shutdown` has passed, and a warning counts the rest. `dead-letter` reports each as a dead letter, without a warning.
+   * Defaults to `process`, except that `self.stop()` then takes effect after the current message.
    */
   readonly drain?: "dead-letter" | "process" | undefined
   /**
-   * How long a stop waits for the current handler before it interrupts it. The finalizers then have the same time
+   * How long a stop waits for the handlers before it interrupts them. The finalizers then have the same time
    * before the stop continues without them. Defaults to 5 seconds.
    */
   readonly shutdown?: Duration.DurationInput | undefined

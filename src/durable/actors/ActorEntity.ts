@@ -187,7 +187,7 @@ export const layer = <Type extends string, Rpcs extends AnyRpc, M extends Tagged
       })
       const system = yield* ActorSystem
       const context = yield* Effect.context<R>()
-      const spawn = Effect.provide(system.spawn(behavior, { mailbox, supervision }), context)
+      const spawn = Effect.provide(system.spawn(behavior, { mailbox, supervision, drain: "dead-letter" }), context)
       const actor = yield* EntityActor.make(spawn)
       stops.set(entityId, stopped)
       const handlers = { ...handlersOf(messages, persisted, actor), [Occupy._tag]: actor.stayActive }

@@ -92,7 +92,12 @@ const serve = (parent: MessagePort, assignment: Assignment, behavior: Served) =>
       report({ _tag: "DeadLetter", to, tag, reason })
     })
 
-    const options = { mailbox: Mailbox.unbounded, supervision: actor.supervision, shutdown: shutdownMillis }
+    const options = {
+      mailbox: Mailbox.unbounded,
+      supervision: actor.supervision,
+      drain: "dead-letter", // the proxy drains
+      shutdown: shutdownMillis
+    } as const
     const { arrivals, directory } = remote.peer(proxy.node)!
     // without the listings, the actor would find nobody and publish to nobody
     yield* Effect.async<void>((resume) => directory.whenKnown(1, () => resume(Effect.void)))

@@ -70,7 +70,7 @@ export class Lifetime {
     const directives = draws.pick([["restart"], ["restart", "resume"], ["restart", "resume", "stop"]])
     const spawn = ActorSystem.spawn(this.behavior(), {
       mailbox: Mailbox.bounded(capacity, draws.pick(["suspend", "drop-newest", "drop-oldest"])),
-      drain: draws.pick(["dead-letter", "process"]),
+      drain: draws.pick(["dead-letter", "process", undefined]),
       shutdown: draws.size(5, 100),
       supervision: Supervision.restart({
         decide: () => (this.mayCrash(0.03), draws.pick(directives)),

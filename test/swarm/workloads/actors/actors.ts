@@ -46,6 +46,7 @@ import {
   visitors,
   worker
 } from "./cast.js"
+import * as Crowding from "./crowding.js"
 import { Lifetime } from "./Lifetime.js"
 import { endsAtAnySize, inTrace, keepsFailures, keepsTrace } from "./transparency.js"
 import { Wiretap } from "./Wiretap.js"
@@ -73,7 +74,7 @@ const deadThread = "actors: a thread dies"
 
 export const actors: Workload = {
   name: "actors",
-  rareEvents: [...rareEvents, ...Object.values(events), brokenStream, deadThread],
+  rareEvents: [...rareEvents, ...Crowding.rareEvents, ...Object.values(events), brokenStream, deadThread],
   fits: () => true,
   draw: (run, use) =>
     Effect.sync(() => {
@@ -214,6 +215,9 @@ class Office {
           () => this.register(draws.size(2, 60), draws.pick([0, 200]), draws.size(1, this.run.configuration.tempo))
         ),
         ...optional("lifetimes", () => Effect.repeatN(this.live(draws), 1)),
+        ...optional("own messages", () => Crowding.tellItself(this.run, draws)),
+        ...optional("cycles of mailboxes", () => Crowding.waitInRing(this.run, draws)),
+        ...optional("clean stops", () => Crowding.closeWithMessages(this.run, draws)),
         ...optional("small messages", () => endsAtAnySize(target, this.patience(draws))),
         ...optional("supervised groups", () => workshop(this.run, ++this.numbers, draws)),
         ...optional(

@@ -1,0 +1,148 @@
+/**
+ * The waits of one actor for another: for an answer, for room in a mailbox, or for a start or a stop. They form a graph,
+ * and a cycle in it is a deadlock. Only the fiber that runs an actor's handlers and `initial` counts as that actor,
+ * because nothing shows whether it awaits a fiber that it has forked.
+ */
+import * as Effect from "effect/Effect"
+import * as Callers from "../../edition/Callers.js"
+import { AskCycle } from "../ActorError.js"
+import type { Address } from "../DeathWatch.js"
+import { actorOf } from "./actorFiber.js"
+import { admit, enter, roomOf, withdraw } from "./Capacity.js"
+import type { Cell } from "./Cell.js"
+import { Ask, type Target } from "./Envelope.js"
+import { type AnyFiber, askerOf, awaitAnswer, fiberHere, withStatus } from "./fiber.js"
+import { BUSY } from "./Status.js"
+import type { Tagged } from "./types.js"
+
+/** The number of messages by which an actor may exceed the capacity of its own mailbox. */
+const maxExcess = 65_536
+
+/**
+ * Sends a request from a fiber and waits for the answer. The actor checks whether the asker was interrupted before it
+ * handles the request.
+ */
+export const askFromFiber = (cell: Cell, message: Tagged, millis: number): Effect.Effect<unknown, unknown> =>
+  withStatus((fiber: AnyFiber, status?: Parameters<typeof askerOf>[1]) => {
+    const asker = actorOf(fiber)
+    if (asker !== undefined) {
+      admitSenders(asker)
+      const chain = cycle(asker, cell)
+      if (chain !== undefined) return Effect.die(new AskCycle({ chain }))
+    }
+    const gone = askerOf(fiber, status)
+    return awaitAnswer(fiber, gone, (resume) => {
+      const { deadlines, now } = cell.system.deadlinesOf(millis)
+      const ask = new Ask(cell, message, resume, gone, deadlines, now + millis)
+      if (asker !== undefined) asker.asking = ask
+      cell.ask(ask)
+    })
+  })
+
+/**
+ * Adds a message to a full mailbox when it has room. No actor waits for room that only it can make: such a message enters
+ * beyond the capacity. The sender is the actor that calls this function, because a broadcast runs the result in a fork.
+ */
+export const tellWhenRoom = (cell: Cell, message: Tagged): Effect.Effect<void> => {
+  const from = actorHere()
+  return Callers.callback<void>((resume) => {
+    if (from !== undefined) admitSenders(from)
+    // there may be room by now: Effect may have run other fibers in between
+    if (from !== undefined && cell.accepting && cell.mailbox.length >= cell.bound) {
+      if (isAwaitedBy(cell, from)) return resume(exceed(cell, message))
+      const chain = cycle(from, cell)
+      if (chain !== undefined) return resume(Effect.die(new AskCycle({ chain })))
+    }
+
+    const receivers = from === undefined ? undefined : (from.more.receivers ??= new Set())
+    const onEntered = (): void => {
+      receivers?.delete(cell)
+      resume(Effect.void)
+    }
+    const sender = { message, resume: onEntered, waiting: true }
+    receivers?.add(cell)
+    enter(cell, sender)
+    return Effect.sync(() => {
+      receivers?.delete(cell)
+      withdraw(cell, sender)
+    })
+  })
+}
+
+/** Returns the wait for the start or the stop of `cell`, which `begin` creates. Records it if the caller is an actor. */
+export const attending = <A, E>(cell: Cell, begin: () => Effect.Effect<A, E>): Effect.Effect<A, E> => {
+  const actor = actorHere()
+  if (actor === undefined) return begin()
+
+  const { more } = actor
+  admitSenders(actor)
+  more.attended = cell
+  return Effect.ensuring(
+    begin(),
+    Effect.sync(() => {
+      more.attended = undefined
+    })
+  )
+}
+
+const actorHere = (): Cell | undefined => {
+  const fiber = fiberHere()
+  return fiber && actorOf(fiber)
+}
+
+/**
+ * Hands out the room that an actor has made in its present batch, before it waits for another actor. A sender that waits
+ * for such room is not deadlocked.
+ */
+const admitSenders = (cell: Cell): void => {
+  if (cell.extras !== undefined && cell.extras.senders.length > 0) admit(cell, cell.extras)
+}
+
+/** Whether `sender` is the receiver, or belongs to an actor for whose start or stop the receiver waits. */
+const isAwaitedBy = (receiver: Cell, sender: Cell): boolean => {
+  for (let at: Cell | undefined = sender; at !== undefined; at = at.parent) {
+    if (at === receiver.extras?.attended) return true
+  }
+  return sender === receiver
+}
+
+/** Adds a message beyond the capacity. It overtakes the senders that wait, and none of them is its own. */
+const exceed = (cell: Cell, message: Tagged): Effect.Effect<void> => {
+  if (roomOf(cell) > -maxExcess) {
+    cell.enqueue(message)
+    return Effect.void
+  }
+  cell.system.deadLetter(cell, message, "overflow")
+  return Effect.die(
+    new Error(
+      `${cell.path} cannot tell itself ${message._tag}: its mailbox is ${maxExcess} messages over its capacity of ` +
+        `${cell.options.mailbox.capacity}, and only this actor can make room. Keep the pending work in its state, ` +
+        "or spawn it with a larger `mailbox`"
+    )
+  )
+}
+
+/** Returns the chain of waiting actors that leads from `target` back to `waiter`, with `waiter` at both ends. */
+const cycle = (waiter: Cell, target: Target): ReadonlyArray<Address> | undefined => {
+  if (target.status !== BUSY) return undefined
+
+  // a breadth-first search: the loop also visits the entries that it adds
+  const reachedFrom = new Map<Target, Target | undefined>().set(target, undefined)
+  for (const at of reachedFrom.keys()) {
+    if (at === waiter) break
+    for (const next of awaitedBy(at)) if (!reachedFrom.has(next)) reachedFrom.set(next, at)
+  }
+  if (!reachedFrom.has(waiter)) return undefined
+
+  const chain: Array<Address> = []
+  for (let at: Target | undefined = waiter; at !== undefined; at = reachedFrom.get(at)) chain.push(at.address)
+  return [waiter.address, ...chain.toReversed()]
+}
+
+/** Returns the actors that must go on before this one can. A stop is not such a wait, because it has a deadline. */
+const awaitedBy = ({ asking, extras, status }: Target): ReadonlyArray<Target> => {
+  if (status !== BUSY) return []
+  if (asking?.pending === true) return asking.isForwarded ? [] : [asking.target]
+  if (extras?.attended?.extras?.starter !== undefined) return [extras.attended]
+  return [...extras?.receivers ?? []]
+}
