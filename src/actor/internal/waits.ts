@@ -25,13 +25,15 @@ const maxExcess = 65_536
 export const askFromFiber = (cell: Cell, message: Tagged, millis: number): Effect.Effect<unknown, unknown> =>
   withStatus((fiber: AnyFiber, status?: Parameters<typeof askerOf>[1]) => {
     const asker = actorOf(fiber)
-    if (asker !== undefined) {
-      admitSenders(asker)
-      const chain = cycle(asker, cell)
-      if (chain !== undefined) return Effect.die(new AskCycle({ chain }))
-    }
     const gone = askerOf(fiber, status)
     return awaitAnswer(fiber, gone, (resume) => {
+      // the search and the wait are one step, or two actors could close a cycle at the same time and both miss it
+      if (asker !== undefined) {
+        admitSenders(asker)
+        const chain = cycle(asker, cell)
+        if (chain !== undefined) return resume(Effect.die(new AskCycle({ chain })))
+      }
+
       const { deadlines, now } = cell.system.deadlinesOf(millis)
       const ask = new Ask(cell, message, resume, gone, deadlines, now + millis)
       if (asker !== undefined) asker.asking = ask
