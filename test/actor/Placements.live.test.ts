@@ -180,8 +180,8 @@ const laws: Record<string, (stage: Stage) => Generator<never, void>> = {
     yield* Fiber.join(sender)
     yield* stage.unblock
   },
-  *"laws 12, 38, 46: a stop overtakes the mailbox, whose asks fail and whose messages are dead letters"(stage) {
-    const ref = yield* stage.blocked()
+  *"laws 38, 46: without a drain, the waiting asks fail at a stop, and the messages are dead letters"(stage) {
+    const ref = yield* stage.blocked({ drain: "dead-letter" })
     yield* add(ref, [1])
     const asker = yield* Effect.fork(outcome(list(ref)))
     yield* stage.arrived
@@ -192,7 +192,7 @@ const laws: Record<string, (stage: Stage) => Generator<never, void>> = {
     yield* stage.letters(ref, "terminated Add", "terminated List")
   },
   *"laws 31, 46: a stop that drains handles all that was sent before it"({ heard, letters, spawn }) {
-    const ref = yield* spawn({ drain: "process", capacity: 2 })
+    const ref = yield* spawn({ capacity: 2 })
     yield* add(ref, range(200))
     yield* stop(ref)
     yield* heard("released")
