@@ -206,3 +206,14 @@ describe("law 39: actors that wait for each other", () => {
       expect(heard(journal)).toEqual(["old", "new"])
     }).pipe(Effect.scoped, local))
 })
+
+describe("a fiber that a handler has forked", () => {
+  it.scoped("exceeds the capacity if the handler awaits it", () =>
+    local(Effect.gen(function*() {
+      const journal: Array<string> = []
+      const ref = yield* small(journal, "a")
+      yield* fullAndThen(ref, Effect.forEach(["x", "y", "z"], (word) => tell(ref, say(word)), { concurrency: 2 }))
+      yield* pass("5 seconds")
+      expect(heard(journal).toSorted()).toEqual(["old", "x", "y", "z"])
+    })))
+})

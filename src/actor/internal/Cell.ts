@@ -201,6 +201,8 @@ export class Extras {
   formerSenders = 0
   /** The actors in whose mailboxes the handler waits for room. A broadcast waits for several. */
   receivers: Set<Cell> | undefined = undefined
+  /** Whether a handler has been stuck while a fiber that it had forked waited for room in this mailbox. */
+  awaitsForks = false
   /** The actor for whose start or stop the handler waits. */
   attended: Cell | undefined = undefined
   /** Whether the mailbox was ever full. From then on each ask frees its place when its asker leaves. */

@@ -1,17 +1,17 @@
 /**
  * The waits of one actor for another: for an answer, for room in a mailbox, or for a start or a stop. They form a graph,
  * and a cycle in it is a deadlock. Only the fiber that runs an actor's handlers and `initial` counts as that actor,
- * because nothing shows whether it awaits a fiber that it has forked.
+ * because nothing shows at once whether it awaits a fiber that it has forked.
  */
 import * as Effect from "effect/Effect"
 import * as Callers from "../../edition/Callers.js"
 import { AskCycle } from "../ActorError.js"
 import type { Address } from "../DeathWatch.js"
-import { actorOf } from "./actorFiber.js"
+import { actorOf, ownerOf } from "./actorFiber.js"
 import { admit, enter, roomOf, withdraw } from "./Capacity.js"
 import type { Cell } from "./Cell.js"
 import { Ask, type Target } from "./Envelope.js"
-import { type AnyFiber, askerOf, awaitAnswer, fiberHere, withStatus } from "./fiber.js"
+import { type AnyFiber, askerOf, awaitAnswer, fiberHere, fork, interrupt, withStatus } from "./fiber.js"
 import { BUSY } from "./Status.js"
 import type { Tagged } from "./types.js"
 
@@ -46,7 +46,11 @@ export const askFromFiber = (cell: Cell, message: Tagged, millis: number): Effec
  * beyond the capacity. The sender is the actor that calls this function, because a broadcast runs the result in a fork.
  */
 export const tellWhenRoom = (cell: Cell, message: Tagged): Effect.Effect<void> => {
-  const from = actorHere()
+  const fiber = fiberHere()
+  const from = fiber && actorOf(fiber)
+  if (fiber !== undefined && from === undefined && ownerOf(fiber) === cell && !unawaited.has(fiber)) {
+    return tellFromFork(cell, message, fiber)
+  }
   return Callers.callback<void>((resume) => {
     if (from !== undefined) admitSenders(from)
     // there may be room by now: Effect may have run other fibers in between
@@ -70,6 +74,39 @@ export const tellWhenRoom = (cell: Cell, message: Tagged): Effect.Effect<void> =
     })
   })
 }
+
+/** The forked fibers that their actor has made room for, and so does not await. */
+const unawaited = new WeakSet<AnyFiber>()
+
+/** How long a fiber waits for the mailbox of the actor that has forked it, before that actor is taken to await it. */
+const forkPatienceMillis = 3_000
+
+/** A handler may await the fibers that it forks, as in a concurrent `Effect.forEach`. Only a stuck actor shows that. */
+const tellFromFork = (cell: Cell, message: Tagged, fiber: AnyFiber): Effect.Effect<void> =>
+  Callers.callback<void>((resume) => {
+    const { current, more } = cell
+    const mayExceed = () => cell.accepting && cell.status === BUSY && roomOf(cell) > -maxExcess
+    if (more.awaitsForks && mayExceed()) return resume(exceed(cell, message))
+
+    const onEntered = (): void => {
+      unawaited.add(fiber)
+      interrupt(timer)
+      resume(Effect.void)
+    }
+    const sender = { message, resume: onEntered, waiting: true }
+    const onStuck = Effect.sync(() => {
+      if (!mayExceed() || cell.current !== current) return
+      more.awaitsForks = true
+      withdraw(cell, sender)
+      resume(exceed(cell, message))
+    })
+    const timer = fork(cell.inherited, Effect.delay(onStuck, forkPatienceMillis))
+    enter(cell, sender)
+    return Effect.sync(() => {
+      interrupt(timer)
+      withdraw(cell, sender)
+    })
+  })
 
 /** Returns the wait for the start or the stop of `cell`, which `begin` creates. Records it if the caller is an actor. */
 export const attending = <A, E>(cell: Cell, begin: () => Effect.Effect<A, E>): Effect.Effect<A, E> => {
