@@ -38,6 +38,8 @@ const algorithms: {
 export interface Code {
   /** The result that this version computes for 13. */
   readonly thirteen?: number
+  /** Like the machines of Synod, it has no digests of batches, so only the comparison of states finds a difference. */
+  readonly isInitialFixed?: boolean
   readonly version?: number
   readonly state?: Schema.Schema<Sum>
 }
@@ -47,12 +49,13 @@ interface Sum {
 }
 
 /** Adds each command as often as the present version determines, and returns the version and the sum. */
-const sums = ({ state = Schema.Struct({ total: Schema.Int }), thirteen = 13, version }: Code) =>
+const sums = ({ isInitialFixed, state = Schema.Struct({ total: Schema.Int }), thirteen = 13, version }: Code) =>
   ReplicatedStateMachine.machine("sums", {
     command: Schema.Int,
     result: Schema.Struct({ total: Schema.Int, version: Schema.Int }),
     state,
     initial: { total: 0 },
+    isInitialFixed,
     version,
     apply: (before, by, version) => {
       const total = before.total + version * (by === 13 ? thirteen : by)

@@ -10,6 +10,7 @@ import { commit, commitAmongMembers } from "./workloads/commit.js"
 import { durable } from "./workloads/durable/durable.js"
 import { upkeep } from "./workloads/durable/upkeep.js"
 import { divergence } from "./workloads/groups/divergence.js"
+import { editedApply } from "./workloads/groups/editedApply.js"
 import { exclusion } from "./workloads/groups/exclusion.js"
 import { graph } from "./workloads/groups/graph.js"
 import { reentry } from "./workloads/groups/reentry.js"
@@ -60,6 +61,7 @@ export const groups: ReadonlyArray<Workload> = [
   releases,
   releases,
   divergence,
+  editedApply,
   reentry,
   crashes
 ]

@@ -9,8 +9,8 @@ import type { Code } from "../../sums.js"
 import { cluster, names, until } from "../../sums.js"
 import { going, quiet } from "../../support.js"
 
-const right: Code = {}
-const wrong: Code = { thirteen: 14 }
+const right: Code = { isInitialFixed: true }
+const wrong: Code = { ...right, thirteen: 14 }
 
 /** Runs a test on virtual time, and returns the logged errors. */
 const telling = <A, E, R>(story: Effect.Effect<A, E, R>): Effect.Effect<ReadonlyArray<string>, E, R> =>

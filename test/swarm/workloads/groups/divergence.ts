@@ -80,6 +80,7 @@ export const divergence: Workload = {
           result: Schema.Void,
           state: codec,
           initial: from([]),
+          isInitialFixed: bug === "wrong", // its batches have no digests, so only its states are compared
           apply: (state, value) => [from([...entries(state), [`k${value}`, bugs[own](value)]]), undefined]
         }) as AnyMachine
       const first = draws.shuffled<Bug>(draws.chance(0.25) ? [bug, "none"] : [bug, "none", "none"])

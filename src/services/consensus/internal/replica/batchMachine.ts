@@ -154,7 +154,7 @@ const control = <S, C, R>(machine: Machine<S, C, R>, before: Versioned<S>, entry
     : entry._tag === "Skip"
     ? skipped(machine, before, entry)
     : {
-      state: entry._tag === "Outcomes"
+      state: entry._tag !== "Version"
         ? before
         : migrated(machine, before, { ...entry, version: known(machine, entry.version) }, index),
       result: new Results<never>(0, 0, [])

@@ -8,6 +8,7 @@
  */
 import { CodecError, Reader, Writer } from "../../../../network/Codec.js"
 import { Batch } from "./batch.js"
+import { type BatchDigest, readDigests, writeDigests } from "./outcomes/batchDigests.js"
 
 export type Control =
   /** The states at this position are compared. */
@@ -19,6 +20,8 @@ export type Control =
   | { readonly _tag: "Version"; readonly version: number; readonly migrations?: ReadonlyArray<number> }
   /** If the revision is `from`, or `from` is `anyLower`, it becomes `to` (`revisionSkip.ts`). */
   | { readonly _tag: "Skip"; readonly from: number; readonly to: number }
+  /** What some batches have done at a member (`outcomes/Confirmations.ts`). */
+  | { readonly _tag: "Digests"; readonly member: string; readonly digests: ReadonlyArray<BatchDigest> }
   /** The votes of a member. An outcome is decided if `quorum` members have now voted for it. */
   | {
     readonly _tag: "Outcomes"
@@ -36,6 +39,8 @@ export interface Outcome {
   readonly digest: number
   /** For a migration, a hash of the Schema of the new state. The digests of another Schema do not compare the values. */
   readonly schema?: number | undefined
+  /** The same for a digest that covers all results and the whole change of the state (`schemasOf`). */
+  readonly schemas?: number | undefined
   /** Hashes of the keys that they have refused, if the voter lists them. */
   readonly refused?: ReadonlyArray<number> | undefined
 }
@@ -48,8 +53,10 @@ export interface BatchOutcome extends Outcome {
 const VERSION = 1
 const MIGRATIONS = 2
 const SKIP = 3
+const DIGESTS = 4
+const VOTES = 5
 
-/** An entry of outcomes begins like a skip from this revision, which never occurs. */
+/** An entry of outcomes without `schemas` begins like a skip from this revision, which never occurs. */
 const noRevision = Number.MAX_SAFE_INTEGER
 
 /** The `from` of a skip that takes effect at each revision below its `to`, whatever other nodes append meanwhile. */
@@ -68,25 +75,33 @@ export const controlBatch = (control: Control): Batch<never> => {
   } else if (control._tag === "Skip") {
     writer.u8(SKIP)
     for (const number of [control.from, control.to]) writer.varint(number)
+  } else if (control._tag === "Digests") {
+    writer.u8(DIGESTS)
+    writer.string(control.member)
+    writeDigests(control.digests, writer)
   } else if (control._tag === "Outcomes") {
-    writer.u8(SKIP)
-    for (const number of [noRevision, control.quorum, control.applied, control.choices]) writer.varint(number)
+    const hasSchemas = control.outcomes.some(({ schemas }) => schemas !== undefined)
+    writer.u8(hasSchemas ? VOTES : SKIP)
+    if (!hasSchemas) writer.varint(noRevision)
+    for (const number of [control.quorum, control.applied, control.choices]) writer.varint(number)
     writer.string(control.voter)
-    for (const { digest, index, refused, schema = 0 } of control.outcomes) {
+    for (const { digest, index, refused, schema = 0, schemas = 0 } of control.outcomes) {
+      if (hasSchemas) writer.varint(schemas)
       for (const number of [index, digest, schema, (refused?.length ?? -1) + 1, ...refused ?? []]) writer.varint(number)
     }
   }
   return new Batch<never>([], writer.finish(), () => [])
 }
 
-const votesIn = (reader: Reader, quorum: number): Control => {
+const votesIn = (reader: Reader, quorum: number, hasSchemas = false): Control => {
   const [applied, choices, voter] = [reader.varint(), reader.varint(), reader.string()]
   const outcomes: Array<BatchOutcome> = []
   while (reader.remaining > 0) {
+    const schemas = hasSchemas ? reader.varint() : 0
     const [index, digest, schema, length] = [reader.varint(), reader.varint(), reader.varint(), reader.varint() - 1]
     if (length > reader.remaining) reader.fail("a vote lists more keys than it has")
     const refused = length < 0 ? undefined : Array.from({ length }, () => reader.varint())
-    outcomes.push({ index, digest, refused, ...schema > 0 && { schema } })
+    outcomes.push({ index, digest, refused, ...schema > 0 && { schema }, ...schemas > 0 && { schemas } })
   }
   return { _tag: "Outcomes", voter, quorum, applied, choices, outcomes }
 }
@@ -96,6 +111,8 @@ export const controlOf = (bytes: Uint8Array): Control => {
   if (bytes.length === 0) return { _tag: "Mark" }
   const reader = new Reader(bytes)
   const kind = reader.u8()
+  if (kind === DIGESTS) return { _tag: "Digests", member: reader.string(), digests: readDigests(reader) }
+  if (kind === VOTES) return votesIn(reader, reader.varint(), true)
   if (kind === SKIP) {
     const [from, to] = [reader.varint(), reader.varint()]
     return from === noRevision ? votesIn(reader, to) : { _tag: "Skip", from, to }

@@ -120,6 +120,12 @@ export interface Machine<S, C, R> {
   readonly initial: S
   /** @internal */
   readonly isInitialFixed?: boolean | undefined
+  /**
+   * The text of the application's `apply`.
+   *
+   * @internal
+   */
+  readonly source?: string | undefined
   /** @internal */
   readonly backup?: BackupRule<S> | undefined
   /** Defaults to 1. */

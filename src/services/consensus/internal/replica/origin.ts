@@ -17,12 +17,14 @@ import type { Configuration } from "../../../../protocols/raft/Configuration.js"
 import { members } from "../../../../protocols/raft/Configuration.js"
 import type { Origin, Remembering } from "../../../../protocols/replication/Origin.js"
 import { isOrigin, remembering } from "../../../../protocols/replication/Origin.js"
+import { withCode } from "./divergence/messages.js"
+import { withNotes } from "./outcomes/journalNotes.js"
 import { isSameSchemas } from "./upgrade/descriptions.js"
 import type { Layout } from "./upgrade/layout.js"
 
 /**
  * The kinds of record that contain an origin: without a layout, with one, and with several. No protocol uses these
- * numbers. 252 is a verdict (`divergence/verdict.ts`).
+ * numbers. 252 is a verdict (`divergence/verdict.ts`), and 251 a note of digests (`outcomes/journalNotes.ts`).
  */
 const kind = 255
 const kindWithLayout = 254
@@ -51,6 +53,8 @@ interface Algorithm<P extends Vocabulary> extends Hosted<P> {
   readonly configurations?: ((durable: P["durable"]) => Configurations) | undefined
   /** The layout of the values in the records. */
   readonly layout?: Layout | undefined
+  /** The last index of the snapshot in the data. Set if the journal has the log. */
+  readonly covered?: ((durable: P["durable"]) => number) | undefined
   /** Returns the state from which a node starts. Throws `CodecError` if it cannot. */
   readonly recovered?: ((durable: P["durable"]) => P["durable"]) | undefined
 }
@@ -58,8 +62,28 @@ interface Algorithm<P extends Vocabulary> extends Hosted<P> {
 /** The members in the options of the node. */
 type Started = Pick<NodeOptions<never>, "node" | "nodes">
 
-/** Adds the memory of the origin to a hosted protocol, and refuses to start if the options contradict the data. */
+/**
+ * Adds the memory of the origin to a hosted protocol, and refuses to start if the options contradict the data. The protocol of an
+ * application's machine also gets the records of its digests.
+ */
 export const withOrigin = <P extends Vocabulary>(
+  algorithm: Algorithm<P>,
+  started: Started
+): Pick<NodeOptions<Remembering<P>>, "codecs" | "inspect" | "protocol"> => {
+  const { covered, layout } = algorithm
+  const hosted = rememberingOrigin(algorithm, started)
+  const release = layout?.outcomes.port.release
+  if (layout === undefined || release === undefined) return hosted
+  const codecs = { ...hosted.codecs, message: withCode(hosted.codecs.message, release.code) }
+  if (covered === undefined) return { ...hosted, codecs }
+  const { protocol } = hosted
+  return {
+    ...hosted,
+    ...withNotes<Remembering<P>>({ codecs, protocol }, layout.outcomes, ({ inner }) => covered(inner))
+  }
+}
+
+const rememberingOrigin = <P extends Vocabulary>(
   { codecs, configurations, layout, name, protocol, recovered }: Algorithm<P>,
   started: Started
 ): Pick<NodeOptions<Remembering<P>>, "codecs" | "inspect" | "protocol"> => ({

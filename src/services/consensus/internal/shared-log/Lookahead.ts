@@ -1,5 +1,5 @@
 /**
- * Reads the log ahead of a node that catches up, so that the node knows the recorded outcome of a batch before it executes it
+ * Reads the log ahead of a node that catches up, so that the node knows the recorded outcome and the digests of a batch before it executes it
  * (`../replica/outcomes/Outcomes.ts`). The pages wait here until the node asks for them, so none is read twice.
  *
  * @internal
@@ -8,7 +8,6 @@ import * as Effect from "effect/Effect"
 import { NodeHalted } from "../../../../node/NodeError.js"
 import type { LogCompacted, LogError } from "../../SharedLogError.js"
 import type { Outcomes } from "../replica/outcomes/Outcomes.js"
-import { mayRecordOutcomes } from "../replica/outcomes/voting.js"
 import type { SchemaReader } from "../replica/upgrade/schemaReader.js"
 import type { Entries } from "./entries.js"
 import { isImport } from "./import.js"
@@ -55,7 +54,7 @@ export class Lookahead<S, C, R> {
   /** The node continues from the snapshot at this position, or from the beginning. */
   onLoad(from: number): void {
     const { outcomes, written } = this
-    if (!written.mayDrop || !(written.texts.some(mayRecordOutcomes) || written.knowsOtherConstructors)) return
+    if (!written.mayDrop) return
     const empty = {
       seen: new Set<string>(),
       pages: [],

@@ -12,6 +12,7 @@ import type { SharedLog as ProtocolTypes, State } from "../../../../protocols/sh
 import type { Algorithm } from "../replica/algorithm.js"
 import type { Batch, Results, Versioned } from "../replica/batch.js"
 import type { Capacity } from "../replica/client/Capacity.js"
+import type { Outcomes } from "../replica/outcomes/Outcomes.js"
 import { declaresKeyFilter } from "../replica/outcomes/voting.js"
 import { executorOf } from "../replica/upgrade/executor.js"
 import type { SchemaReader } from "../replica/upgrade/schemaReader.js"
@@ -57,7 +58,7 @@ export const sharedLog = <S, C, R>(
     (written.mayDrop && written.texts.some(declaresKeyFilter))
   return {
     name: "shared log",
-    protocol: halting(outcomes.canRewind ? rewinding(config, plain, outcomes) : plain),
+    protocol: halting(outcomes.canRewind ? rewinding(config, plain, outcomes) : restarting(plain, outcomes)),
     codecs: {
       message: written.messages<Received<C>>(() => unsent as Codec<Received<C>>),
       record: life,
@@ -78,6 +79,15 @@ export const sharedLog = <S, C, R>(
       isConnected ? undefined : { _tag: "Log", problem: contact.problem ?? "the log has not answered yet" }
   }
 }
+
+/** The protocol of a node that restarts when it is overruled. It then reads the decision before it executes the batch again. */
+const restarting = <S, C, R>(protocol: Protocol<Plain<S, C, R>>, outcomes: Outcomes): Protocol<Plain<S, C, R>> => ({
+  ...protocol,
+  start: (self, durable, out) => {
+    if (outcomes.needsRestart) outcomes.clear()
+    return protocol.start(self, durable, out)
+  }
+})
 
 /** The protocol, which ends when the log requests it. */
 const halting = <S, C, R>(protocol: Protocol<Plain<S, C, R>>): Protocol<Linked<S, C, R>> => ({

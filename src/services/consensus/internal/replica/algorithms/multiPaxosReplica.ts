@@ -97,6 +97,7 @@ export const multiPaxos = <S, C, R>(
       const log = Log.fromSnapshot<Entry<Batch<C>>>(1, ballot)
       return { promised: ballot, log, snapshot: { index: 1, term: ballot, epoch, data } }
     },
+    covered: ({ snapshot }) => snapshot?.index ?? 0,
     isBehind,
     logOf: ({ durable }) => durable.log,
     keep: config.machine.keep,

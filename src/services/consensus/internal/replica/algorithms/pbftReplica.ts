@@ -161,6 +161,7 @@ export const pbft = <S, C, R>(
       prepareReplay(written, durable.slots.flatMap(({ batches }) => batches).flatMap(({ batch }) => batch))
       return durable
     },
+    covered: ({ checkpoint, image }) => image === undefined ? 0 : lastIndexOf(config, checkpoint.sequence),
     checkpointed: ({ durable }) => lastIndexOf(config, durable.checkpoint.sequence),
     replacedAt: (event) => event._tag === "StateInstalled" ? lastIndexOf(config, event.sequence) : undefined,
     hasExecutedAll: ({ durable: { checkpoint, slots }, executed }) =>

@@ -96,6 +96,7 @@ export const raft = <S, C, R>(
       log: Log.fromSnapshot(1, term),
       snapshot: { index: 1, term, placed: { index: 0, configuration: Configuration.make(nodes), changes: [] }, data }
     }),
+    covered: ({ snapshot }) => snapshot?.index ?? 0,
     isBehind,
     logOf: ({ durable }) => durable.log,
     keep: config.machine.keep,

@@ -139,8 +139,8 @@ export class Client<S, C, R> {
   /** True while it needs calls of `tick`. */
   get isBusy(): boolean {
     const { recording } = this
-    return this.size > 0 || (!this.isStopped && recording?.hasWork === true) ||
-      recording?.outcomes.isAwaited === true
+    const hasWork = recording?.hasWork === true || this.votes?.reporter.hasWork === true
+    return this.size > 0 || (!this.isStopped && hasWork) || recording?.outcomes.isAwaited === true
   }
 
   /** The node has started. If it records outcomes, this shows the recorded part of its replay, and returns that state. */
@@ -209,6 +209,7 @@ export class Client<S, C, R> {
   /** Sends as many batches as may be unanswered. */
   private pump(): void {
     const { long, short } = this
+    this.votes?.reporter.advance()
     if (this.isStopped || short.length + long.length === 0) return
     if (this.session === undefined) return this.openSession()
     if (this.port.isRestarting?.() === true) return // a later tick continues
@@ -218,7 +219,8 @@ export class Client<S, C, R> {
 
   private get hasRoom(): boolean {
     const voter = this.recording?.voter
-    const uncounted = Number(this.smallFlight?.isDone === false) + Number(voter?.isVoting === true)
+    const uncounted = Number(this.smallFlight?.isDone === false) + Number(voter?.isVoting === true) +
+      Number(this.votes?.reporter.isSending === true)
     return this.flights.length < this.options.maxInflight + uncounted && voter?.isFull !== true
   }
 
@@ -420,6 +422,7 @@ export class Client<S, C, R> {
 
   private applied(flight: Flight<C, R>, index: number, results: Results<R>): void {
     this.end(flight)
+    if (flight.batch.size > 0) this.votes?.reporter.answered(index)
     this.appliedAt = this.port.now()
     this.patience.answered(this.appliedAt - flight.begun)
     const recording = this.recording ?? (this.votes?.mayBeVoted(results) === true ? this.votes : undefined)

@@ -8,6 +8,7 @@ import { type Results, Thrown } from "../batch.js"
 import type { Electorate } from "../outcomes/Electorate.js"
 import type { Outcomes } from "../outcomes/Outcomes.js"
 import { Recorder } from "../outcomes/Recorder.js"
+import { Reporter } from "../outcomes/Reporter.js"
 import { type Port as VoterPort, Voter } from "../outcomes/Voter.js"
 import type { Vote } from "../sequences.js"
 import { CheckpointDrive, type Port as DrivePort } from "./CheckpointDrive.js"
@@ -21,7 +22,7 @@ export interface Voting {
   readonly isNeeded: () => boolean
   /** True if this node has a migration that it has not run. The leader may have run its own, with another result. */
   readonly isBeforeMigration: () => boolean
-  /** Crashes the node, so that its supervisor starts it again from its journal. */
+  /** Crashes the node, so that its supervisor starts it again from its journal, unless the cause is `NodeHalted`. */
   readonly restart: (cause: Error) => void
 }
 
@@ -30,6 +31,9 @@ export interface Voting {
  * within the default limit of restarts.
  */
 const restartMillis = 1_500
+
+const suspicion = "a batch has given this node other results or another state than another member, and it waits for " +
+  "the members to decide which is right"
 
 class OutvotedRestart extends Error {
   readonly _tag = "OutvotedRestart"
@@ -47,6 +51,7 @@ export class Recording<S, C, R> {
   readonly outcomes: Outcomes
   readonly recorder: Recorder<S>
   readonly voter: Voter
+  readonly reporter: Reporter
   private readonly drive: CheckpointDrive
   private held: Array<Held<C, R>> = []
   private restartAt = Infinity
@@ -60,6 +65,7 @@ export class Recording<S, C, R> {
     this.recorder = new Recorder(this.outcomes, state)
     const whole = { ...port, hasOtherRelease: voting.isNeeded, applied: () => state()?.applied }
     this.voter = new Voter(this.outcomes, voting.electorate, whole)
+    this.reporter = new Reporter(this.outcomes, voting.electorate, whole)
     this.drive = new CheckpointDrive(this.outcomes.guesses, whole)
     this.outcomes.onOverruled = (index) => {
       this.restartAt = port.now() + restartMillis
@@ -72,7 +78,7 @@ export class Recording<S, C, R> {
   get isActive(): boolean {
     const { outcomes } = this
     return outcomes.isInUse || outcomes.firstHidden !== undefined || outcomes.needsRestart || this.held.length > 0 ||
-      this.recorder.isHolding
+      this.recorder.isHolding || outcomes.confirmations.hasDispute
   }
 
   /** True if the replicas may vote on a batch with this reply of the leader, which can come before this node has executed it. */
@@ -81,11 +87,12 @@ export class Recording<S, C, R> {
   }
 
   get hasWork(): boolean {
-    return this.voter.hasWork || this.drive.hasWork
+    return this.voter.hasWork || this.drive.hasWork || this.outcomes.confirmations.hasDispute
   }
 
   /** Why the node takes no commands. */
   get problem(): string | undefined {
+    if (this.outcomes.confirmations.isSuspect) return suspicion
     return this.voter.problem ?? this.drive.problem
   }
 
@@ -94,6 +101,7 @@ export class Recording<S, C, R> {
     this.recorder.advance()
     this.voter.advance()
     this.drive.advance()
+    this.reporter.advance()
   }
 
   /** Returns what the next batch asks of the replicas. They always vote on a migration, whose code may differ. */
@@ -105,6 +113,13 @@ export class Recording<S, C, R> {
 
   /** Call it from time to time, and not within a step of the node. */
   restartIfDue(): void {
+    const { confirmations } = this.outcomes
+    if (confirmations.hasDispute && confirmations.objections.length === 0) {
+      const { self, voters } = this.voting.electorate
+      const halt = confirmations.settle(self, voters, this.port.now())
+      if (halt !== undefined) return this.voting.restart(halt)
+      this.outcomes.release()
+    }
     if (!this.outcomes.needsRestart || this.port.now() < this.restartAt) return
     this.restartAt = Infinity
     const reason =

@@ -10,6 +10,7 @@ import type { Machine } from "../../../ReplicatedStateMachine.js"
 import type { Algorithm, Replicating, Settings } from "../algorithm.js"
 import { isAdministered } from "../algorithms/membershipCodec.js"
 import { type Foreign, maxBatchCommands, type Results, type Versioned } from "../batch.js"
+import { hasOtherCode } from "../divergence/messages.js"
 import type { Host } from "../host.js"
 import { Electorate } from "../outcomes/Electorate.js"
 import { needsVoteWith } from "../outcomes/voting.js"
@@ -109,7 +110,8 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
   }
   const hasOtherKeyFilter = needsVoteWith(layout.text)
   const needsVote = (declaration: string) =>
-    hasOtherKeyFilter(declaration) || layout.hasOtherConstructors(declaration, host.state()?.machine.version ?? 1)
+    hasOtherCode(declaration, outcomes.port.release?.code) || hasOtherKeyFilter(declaration) ||
+    layout.hasOtherConstructors(declaration, host.state()?.machine.version ?? 1)
   for (const one of machines) capacity.warnings.follow(one)
   return new Client<S, C, R>(
     {

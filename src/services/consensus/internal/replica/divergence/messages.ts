@@ -1,6 +1,6 @@
 /**
  * The messages of replicas apart from their protocol: the digest of a state, as a separate kind of message on the
- * machine's channel, and the known version of the machine, in the declaration of the channel.
+ * machine's channel, and the known version of the machine and a hash of its `apply`, in the declaration of the channel.
  *
  * @internal
  */
@@ -40,8 +40,26 @@ const declare = (schemas: string, version: number): string =>
 
 const versionAtEnd = /,"version":(\d+)\}$/
 
+const codeAtEnd = /,"code":(\d+)(?:,"version":\d+)?\}$/
+
+/** A longer declaration may be sent as its hash. Nodes can then work together only if their declarations are equal. */
+const maxLengthWithCode = 16_384
+
+/** The declaration of a release with these Schemas, and with this hash of its `apply`. */
+export const declarationOf = (schemas: string, code: number | undefined): string =>
+  code === undefined || schemas.length > maxLengthWithCode ? schemas : `${schemas.slice(0, -1)},"code":${code}}`
+
+export const withCode = <M>(messages: Codec<M>, code: number): Codec<M> =>
+  messages.declaration === undefined
+    ? messages
+    : { ...messages, declaration: declarationOf(messages.declaration, code) }
+
+/** True if a declaration has another hash of `apply`. */
+export const hasOtherCode = (declaration: string, code: number | undefined): boolean =>
+  Number(codeAtEnd.exec(declaration.slice(-64))?.[1] ?? code) !== code && code !== undefined
+
 /** The version in a declaration. */
 export const versionIn = (declaration: string): number => Number(versionAtEnd.exec(declaration)?.[1] ?? 1)
 
-/** The Schemas in a declaration, without the version. */
-export const schemasIn = (declaration: string): string => declaration.replace(versionAtEnd, "}")
+/** The Schemas in a declaration, without the code and the version. */
+export const schemasIn = (declaration: string): string => declaration.replace(versionAtEnd, "}").replace(codeAtEnd, "}")

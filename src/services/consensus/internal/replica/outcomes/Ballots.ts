@@ -48,7 +48,7 @@ const firstConflict = (one: Ballot, other: Ballot): number => {
 export class Ballots {
   private recent: Array<Ballot> = []
 
-  /** `choices` is the hash of `choicesOf` for this release, and `schemas` are those of its migrations (`Outcome.schema`). */
+  /** `choices` is the hash of `choicesOf` for this release, and `schemas` are the values of `Outcome.schema` and `Outcome.schemas` that it has. */
   constructor(
     private readonly signers: Signers | undefined,
     private readonly choices: number,
@@ -67,7 +67,7 @@ export class Ballots {
     const quorum = signers === undefined || voter === signers.node ? entry.quorum : signers.faults + 1
     const usable = entry.outcomes.map((one) => entry.choices === this.choices ? one : { ...one, refused: undefined })
       .map((one) =>
-        one.schema === undefined || this.schemas.includes(one.schema)
+        [one.schema, one.schemas].every((hash) => hash === undefined || this.schemas.includes(hash))
           ? one
           : { ...one, digest: withoutValues(one.digest) }
       )

@@ -33,6 +33,14 @@ export class Electorate {
     return faults === undefined ? Math.floor(active.length / 2) + 1 : active.length > faults ? faults + 1 : 1
   }
 
+  get voters(): ReadonlyArray<NodeId> {
+    return this.port.members().filter(({ role }) => role !== "learner").map(({ node }) => node)
+  }
+
+  get isAlone(): boolean {
+    return this.port.members().length === 1
+  }
+
   /** Stops waiting for the members that have not voted. */
   noteSilence(hasVoted: (node: NodeId) => boolean): void {
     const now = this.port.now()
@@ -51,9 +59,8 @@ export class Electorate {
   }
 
   private get active(): ReadonlyArray<NodeId> {
-    const { members, now } = this.port
+    const { now } = this.port
     const isSilent = (node: NodeId) => this.silent.has(node) && now() - this.silent.get(node)! < silenceMillis
-    return members().filter(({ role }) => role !== "learner").map(({ node }) => node)
-      .filter((node) => node === this.self || !isSilent(node))
+    return this.voters.filter((node) => node === this.self || !isSilent(node))
   }
 }

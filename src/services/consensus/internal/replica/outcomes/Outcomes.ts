@@ -9,7 +9,8 @@
  * a replica:  execute the batch -> vote for its outcome -> wait for a quorum of votes -> show it to callers, readers and watchers
  * a start:    read the outcomes after the snapshot -> apply each batch again -> follow each outcome that differs, or halt
  * ```
- * Any other filter is part of `apply`, and starts no vote. A log may still have votes for such a machine, and a replay follows them.
+ * Other machines vote only while their members have different releases. Apart from that they compare the digests of their batches
+ * afterwards (`Confirmations.ts`).
  *
  * A snapshot would make another outcome permanent. So it waits for the outcomes too, and a start reads them first.
  *
@@ -29,19 +30,17 @@ import * as Effect from "effect/Effect"
 import { noChoices } from "../../../../../network/codec/conformance/keyReferee.js"
 import { acceptance, acceptedTokens } from "../../../../../node/internal/identity/policy.js"
 import { NodeHalted } from "../../../../../node/NodeError.js"
-import { type Batch, type Results, Thrown, Unreadable, type Versioned } from "../batch.js"
-import type { BatchOutcome } from "../controlEntries.js"
+import { type Batch, type Results, type Versioned } from "../batch.js"
+import { type BatchOutcome, controlOf } from "../controlEntries.js"
 import type { Vote } from "../sequences.js"
 import { Ballots, type Signers } from "./Ballots.js"
+import { type BatchDigest, failuresIn, type Release } from "./batchDigests.js"
+import { Confirmations } from "./Confirmations.js"
 import type { Voters } from "./constructors.js"
-import { agree, digestOf } from "./digests.js"
+import { agree, digestOf, withoutValues } from "./digests.js"
 import { Guesses } from "./Guesses.js"
 import { type Decision, Tally } from "./Tally.js"
 import { failureList, Verdicts } from "./verdicts.js"
-
-/** The positions of the failed commands. A command whose result has no encoding was executed. */
-const failuresIn = ({ results }: Results<unknown>): ReadonlyArray<number> =>
-  [...results.keys()].filter((i) => results[i] instanceof Thrown && !(results[i] instanceof Unreadable))
 
 interface Executed {
   readonly result: Results<unknown>
@@ -52,6 +51,7 @@ interface Executed {
   /** The measure of `digests.ts`. */
   readonly values?: number | undefined
   readonly schema?: number | undefined
+  readonly schemas?: number | undefined
   readonly isCopied?: boolean
 }
 
@@ -78,6 +78,8 @@ interface Port {
   readonly hasKeyFilter: boolean
   /** True if it has one, or if a class has any filter of the application. A vote then covers its instances (`digests.ts`). */
   readonly hasOwnFilter: boolean
+  /** Set if the batches of the machine have digests. */
+  readonly release?: Release | undefined
   readonly isOnSharedLog: boolean
   /** Set for a state on disk. Starts its repair, and returns the error that ends the present step. */
   readonly reject?: ((reason: string) => Error) | undefined
@@ -117,6 +119,7 @@ export class Outcomes {
   /** In the order of the log. */
   unrecorded: Array<Unrecorded> = []
   readonly guesses: Guesses
+  readonly confirmations: Confirmations
   /** True from an overruling until the node executes again. Its unrecorded outcomes are then wrong, and only hide its state. */
   isOverruled = false
   /** True if a batch was executed apart from the replica although its outcome is undecided. */
@@ -139,9 +142,20 @@ export class Outcomes {
   private readonly waiters = new Map<() => void, number>()
 
   constructor(readonly port: Port) {
-    this.ballots = new Ballots(port.signers, port.choices, port.schemas)
+    this.ballots = this.newBallots()
+    this.confirmations = new Confirmations(port)
     this.guesses = new Guesses(port.signers?.checkpointAfter ?? ((index) => index))
     this.isInUse = port.hasKeyFilter
+  }
+
+  private newBallots(): Ballots {
+    const { choices, release, schemas = [], signers } = this.port
+    return new Ballots(signers, choices, [...schemas, ...release?.schemas ?? []])
+  }
+
+  /** True if the state of the node may still turn out to be wrong, so that no snapshot may have it. */
+  get isUndecided(): boolean {
+    return this.unrecorded.length > 0 || this.confirmations.isSuspect
   }
 
   /** The first batch whose effects no caller may see yet. */
@@ -183,9 +197,8 @@ export class Outcomes {
 
   /** Calls `done` when the log has the outcomes of all batches that the node has executed so far. Returns a cancellation. */
   onceRecorded(done: () => void): () => void {
-    const last = this.unrecorded.at(-1)
-    if (last === undefined) done()
-    else this.waiters.set(done, last.index)
+    if (this.isUndecided) this.waiters.set(done, this.unrecorded.at(-1)?.index ?? 0)
+    else done()
     return () => void this.waiters.delete(done)
   }
 
@@ -198,14 +211,19 @@ export class Outcomes {
    * is not committed, because its batch is. The function returns the last index that the entry has decided, or 0.
    */
   readAhead(snapshotIndex: number): (batch: Batch<unknown> | undefined, position: number, signer?: string) => number {
-    const { choices, schemas, signers } = this.port
-    const [ballots, tallies] = [new Ballots(signers, choices, schemas), new Map<number, Tally>()]
+    const { signers } = this.port
+    const [ballots, tallies] = [this.newBallots(), new Map<number, Tally>()]
     this.first = Infinity
     for (const index of this.recorded.keys()) {
       if (index <= snapshotIndex) this.recorded.delete(index)
       else this.first = Math.min(this.first, index)
     }
     return (batch, position, signer) => {
+      const report = this.digestsIn(batch)
+      if (report !== undefined) {
+        this.confirmations.readAhead(report.member, report.digests, snapshotIndex)
+        return 0
+      }
       const ballot = ballots.read(batch, position, signer)
       let last = 0
       for (const index of ballot?.outcomes.keys() ?? []) {
@@ -222,6 +240,17 @@ export class Outcomes {
       }
       return last
     }
+  }
+
+  /** PBFT ignores such an entry, because a liar could stop any member with it. */
+  private digestsIn(batch: Batch<unknown> | undefined) {
+    const entry = batch?.size === 0 && this.port.signers === undefined ? controlOf(batch.bytes) : undefined
+    return entry?._tag === "Digests" ? entry : undefined
+  }
+
+  /** Takes the digest of an executed batch. Throws `NodeHalted` if another one was confirmed. */
+  executed(digest: BatchDigest): void {
+    if (!this.isOverruled && this.guesses.first === undefined) this.confirmations.executed(digest)
   }
 
   private record(index: number, outcomes: ReadonlyArray<Decision>): void {
@@ -259,18 +288,21 @@ export class Outcomes {
     const isHeld = (isVoting || own.applied.voters !== undefined) && before !== undefined
     this.hasGuessed ||= !isHeld && recorded === undefined
     // the cause may be an earlier batch on which the node is about to be overruled, and `confirm` comes to that one first
-    if (followed === undefined && !(isHeld && (this.canRewind || this.needsRestart))) this.refuse(index, recorded![0]!)
+    if (followed === undefined && !(isHeld && (this.canRewind || this.needsRestart))) {
+      this.refuse(index, recorded![0]!, own.digest)
+    }
     const { applied, digest, refused } = followed ?? own
     if (isHeld) {
       // a node that has restarted or was overruled executes its batches again
       while ((this.unrecorded.at(-1)?.index ?? -1) >= index) this.unrecorded.pop()
       const missed = followed === undefined ? recorded![0]!.digest : undefined
       const isAlone = !isVoting && own.applied.voters === "alone"
-      const { isCopied = false, schema } = applied
+      const { isCopied = false, schema, schemas } = applied
       this.unrecorded.push({
         index,
         digest,
         schema,
+        schemas,
         refused,
         before,
         missed,
@@ -321,6 +353,11 @@ export class Outcomes {
 
   /** Takes the control entry at `position`. If it decides another outcome than this node has, the node is overruled, or halts. */
   confirm(entry: Batch<unknown>, position: number): void {
+    const report = this.digestsIn(entry)
+    if (report !== undefined) {
+      if (!this.isOverruled) this.confirmations.compare(report.member, report.digests)
+      return
+    }
     const nodes = this.port.signers?.nodes
     const ballot = this.ballots.read(entry, position, nodes?.[position % nodes.length]) // an index of PBFT contains the rank of its origin
     if (ballot === undefined || this.isOverruled) return
@@ -334,9 +371,10 @@ export class Outcomes {
     })
   }
 
-  private giveWay({ index, mayFollow, missed }: Unrecorded, decided: Decision): void {
+  private giveWay({ digest, index, mayFollow, missed }: Unrecorded, decided: Decision): void {
+    this.confirmations.forgetFrom(index)
     if (missed === decided.digest || decided.refused === undefined || !mayFollow) {
-      return this.refuse(index, decided)
+      return this.refuse(index, decided, digest)
     }
     this.record(index, [decided])
     this.isOverruled = true
@@ -347,22 +385,27 @@ export class Outcomes {
 
   keepUnrecorded(isKept: (batch: Unrecorded) => boolean): void {
     this.unrecorded = this.unrecorded.filter(isKept)
-    for (const [done, index] of this.waiters) {
+    this.release()
+  }
+
+  /** Ends the waits for which all is decided. */
+  release(): void {
+    for (const [done, index] of this.confirmations.isSuspect ? [] : this.waiters) {
       if (index < (this.unrecorded[0]?.index ?? Infinity) && this.waiters.delete(done)) done()
     }
   }
 
-  private refuse(index: number, { schema, voter }: Decision): void {
+  private refuse(index: number, { digest, schema, voter }: Decision, own: number): void {
     if (schema !== undefined && !this.port.hasOwnFilter) {
       this.onOverruled(index) // a node that repairs its state continues, and must not show what it has held back
       throw otherMigration(this.port, index, voter)
     }
     const advice = `${cause} Start this node with the release of the nodes that still serve, or else with the one ` +
-      "that they had before. Then stop all nodes cleanly before you deploy again" +
+      "that they had before. Then stop all nodes cleanly before you deploy again, or raise `version` for a change of `apply`" +
       (this.port.isOnSharedLog ? "" : orWithoutJournal)
     const problem = differenceAt(index, voter)
-    // other Schemas can be given to this node, whereas the earlier code of a filter may be gone
-    if (!this.port.hasOwnFilter) {
+    // other Schemas can be given to this node, whereas the earlier code of a filter or of `apply` may be gone
+    if (!this.port.hasOwnFilter && withoutValues(digest) !== withoutValues(own)) {
       throw new NodeHalted({ blames: "release", detail: `machine ${this.port.machine}: ${problem}${advice}.` })
     }
     // the next start has other outcomes in its log, and so may need another token

@@ -21,6 +21,7 @@ export class Recorder<S> {
 
   /** The latest state that callers may see. */
   get shown(): Executed<S> | undefined {
+    if (this.outcomes.confirmations.isSuspect) return undefined
     const [state, first] = [this.state(), this.outcomes.firstHidden]
     const recorded = state === undefined || first === undefined || first.index > state.applied
       ? state

@@ -51,8 +51,8 @@ const headBytes = 48
 
 /** The oldest of these outcomes, as many as fit into an entry. If the first does not, it goes without its refused keys. */
 const fitting = (outcomes: ReadonlyArray<Unrecorded>, bytes: number): ReadonlyArray<BatchOutcome> => {
-  const some = outcomes.filter(({ refused }) => (bytes -= 24 + 5 * (refused?.length ?? 0)) >= 0)
-  return some.length > 0 ? some : outcomes.slice(0, 1).map(({ digest, index, schema }) => ({ index, digest, schema }))
+  const some = outcomes.filter(({ refused }) => (bytes -= 30 + 5 * (refused?.length ?? 0)) >= 0)
+  return some.length > 0 ? some : outcomes.slice(0, 1).map((one) => ({ ...one, refused: undefined }))
 }
 
 export class Voter {

@@ -2,7 +2,8 @@
  * The digest of an outcome (`Outcomes.ts`). Its low 32 bits cover the failed commands and the verdicts on keys. The higher ones cover
  * the instances of the classes that contain a filter of the application (`network/codec/conformance/classValues.ts`), or the whole state
  * after a migration. A release whose classes differ from those of the batch would count other values, so it leaves these bits
- * empty, and they are then not compared.
+ * empty, and they are then not compared. In a machine without such classes they cover the results and the change of the state
+ * (`batchDigests.ts`).
  *
  * @internal
  */

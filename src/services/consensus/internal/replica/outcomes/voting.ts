@@ -4,11 +4,7 @@
  * @internal
  */
 import * as Either from "effect/Either"
-import {
-  hasDescribedKeyFilter,
-  mayHaveKeyFilter,
-  mayHaveOwnFilterInClass
-} from "../../../../../network/codec/description/ownFilters.js"
+import { hasDescribedKeyFilter } from "../../../../../network/codec/description/ownFilters.js"
 import type { Batch } from "../batch.js"
 import { controlOf } from "../controlEntries.js"
 import { isCheckedAt } from "../sequences.js"
@@ -35,12 +31,6 @@ const statesIn = (text: string): ReadonlyArray<string> => {
 /** True if the release of this text has certainly a filter on keys. */
 export const declaresKeyFilter = (text: string): boolean =>
   statesIn(text).some((one) => hasDescribedKeyFilter(nodeOf(one)))
-
-/** False if the release of this text has certainly no filter and no migration for which it votes. */
-export const mayRecordOutcomes = (text: string): boolean =>
-  parse(text).migrations.length > 0 ||
-  statesIn(text).some((one) => mayHaveKeyFilter(nodeOf(one))) ||
-  [...statesIn(text), parse(text).result].some((one) => one !== null && mayHaveOwnFilterInClass(nodeOf(one)))
 
 /** Returns a function that tells whether a member with a declaration has a filter on keys that this release lacks. */
 export const needsVoteWith = (own: string): (declaration: string) => boolean => {

@@ -9,9 +9,11 @@ import type { Image, StateMachine } from "../../../../../protocols/replication/T
 import type { Machine } from "../../../ReplicatedStateMachine.js"
 import { type Batch, executable, type Results, type Versioned } from "../batch.js"
 import { batched, imageCodec } from "../batchMachine.js"
+import { type BatchDigest, digesterOf, schemasOf } from "../outcomes/batchDigests.js"
 import { type Voters, votersFor } from "../outcomes/constructors.js"
 import { measureOf, measureOfMigrated } from "../outcomes/digests.js"
 import type { Outcomes } from "../outcomes/Outcomes.js"
+import { mixed } from "../outcomes/verdicts.js"
 import { hasOutcome } from "../outcomes/voting.js"
 import { voteAt } from "../sequences.js"
 import type { PagedImages, ReadUnder } from "../snapshot/pagedImages.js"
@@ -48,6 +50,7 @@ interface Options {
 interface Asked {
   readonly voters: Voters | undefined
   readonly isGuess: boolean
+  readonly digest: BatchDigest
 }
 
 /** The state before the first entry of the log. */
@@ -116,41 +119,60 @@ export const executorOf = <S, C, R>(
       ? { ...applied, isGuess, voters: needsVote ? "quorum" as const : undefined }
       : applied
   }
+  const digestOf = outcomes.port.release && digesterOf(machine)
+  const decide = (
+    given: Versioned<S>,
+    batch: Batch<C>,
+    index?: number,
+    series?: object,
+    sequence?: number
+  ): ReturnType<typeof apply> & Partial<Asked> => {
+    const before = beginning(machine, given, batch)
+    // a shared log may have no snapshot
+    if (before.version < minVersion) executable(machine.name, "the log", () => known.assertMigrations(before.version))
+    const execute = (): ReturnType<typeof apply> & Partial<Asked> => {
+      const applied = schemaTags === undefined
+        ? apply(before, batch, index, series, sequence)
+        : applyTagged(schemaTags, before, batch, index ?? 0, series, sequence ?? 0)
+      if (digestOf === undefined || batch.size === 0) return applied
+      return { ...applied, digest: digestOf(before, applied, index ?? 0, sequence ?? 0) }
+    }
+    if (batch.size === 0 && apart === undefined) outcomes.confirm(batch, index ?? 0)
+    const [at, foreign] = [index ?? 0, schemaTags?.foreignAt(sequence ?? 0) ?? batch.foreign]
+    const constructors = foreign?.typesAt?.(before.version)?.constructors
+    if (batch.size > 0) written.classGuard.assertExecutable(at, sequence ?? 0, constructors)
+    if (!hasOutcome(batch, sequence ?? 0)) return execute()
+    const vote = voteAt(sequence ?? 0)
+    if (vote === "skipped") {
+      return outcomes.execute(at, vote, apart === undefined ? before : undefined, () => {
+        const applied = outcomes.executeUnvoted(at, foreign?.lacksClassFilter === true, execute)
+        // an execution apart from the replica casts no vote, and only follows a record
+        if (!mayAskForVotes || (apart !== undefined && !outcomes.isRecorded(at))) return applied
+        const voters = votersFor(machine.name, applied.result, constructors, outcomes.isRecorded(at))
+        return voters === undefined ? applied : { ...applied, voters: applied.voters ?? voters }
+      })
+    }
+    if (outcomes.votesOn(vote)) own.keep?.() // readers get `before` until this batch is recorded
+    return outcomes.execute(at, vote, apart === undefined ? before : undefined, () => {
+      const applied = execute()
+      if (applied.state.version > before.version) {
+        return { ...applied, ...measureOfMigrated(machine, applied.state, at) }
+      }
+      const hasOtherClasses = applied.isGuess === true || (constructors?.classEdits.length ?? 0) > 0
+      if (hasOtherClasses) return applied
+      if (measure !== undefined) return { ...applied, values: measure(before, applied.state, applied.result) }
+      const { digest } = applied
+      return digest === undefined
+        ? applied
+        : { ...applied, values: mixed(digest.results, digest.state), schemas: schemasOf(digest) }
+    })
+  }
   return {
     ...own,
-    apply: (given, batch, index, series, sequence) => {
-      const before = beginning(machine, given, batch)
-      // a shared log may have no snapshot
-      if (before.version < minVersion) executable(machine.name, "the log", () => known.assertMigrations(before.version))
-      const execute = (): ReturnType<typeof apply> & Partial<Asked> =>
-        schemaTags === undefined
-          ? apply(before, batch, index, series, sequence)
-          : applyTagged(schemaTags, before, batch, index ?? 0, series, sequence ?? 0)
-      if (batch.size === 0 && apart === undefined) outcomes.confirm(batch, index ?? 0)
-      const [at, foreign] = [index ?? 0, schemaTags?.foreignAt(sequence ?? 0) ?? batch.foreign]
-      const constructors = foreign?.typesAt?.(before.version)?.constructors
-      if (batch.size > 0) written.classGuard.assertExecutable(at, sequence ?? 0, constructors)
-      if (!hasOutcome(batch, sequence ?? 0)) return execute()
-      const vote = voteAt(sequence ?? 0)
-      if (vote === "skipped") {
-        return outcomes.execute(at, vote, apart === undefined ? before : undefined, () => {
-          const applied = outcomes.executeUnvoted(at, foreign?.lacksClassFilter === true, execute)
-          // an execution apart from the replica casts no vote, and only follows a record
-          if (!mayAskForVotes || (apart !== undefined && !outcomes.isRecorded(at))) return applied
-          const voters = votersFor(machine.name, applied.result, constructors, outcomes.isRecorded(at))
-          return voters === undefined ? applied : { ...applied, voters: applied.voters ?? voters }
-        })
-      }
-      if (outcomes.votesOn(vote)) own.keep?.() // readers get `before` until this batch is recorded
-      return outcomes.execute(at, vote, apart === undefined ? before : undefined, () => {
-        const applied = execute()
-        if (applied.state.version > before.version) {
-          return { ...applied, ...measureOfMigrated(machine, applied.state, at) }
-        }
-        const hasOtherClasses = applied.isGuess === true || (constructors?.classEdits.length ?? 0) > 0
-        if (measure === undefined || hasOtherClasses) return applied
-        return { ...applied, values: measure(before, applied.state, applied.result) }
-      })
+    apply: (before, batch, index, series, sequence) => {
+      const applied = decide(before, batch, index, series, sequence)
+      if (applied.digest !== undefined && index !== undefined) outcomes.executed(applied.digest)
+      return applied
     },
     decode: (bytes) => {
       const image = isSigned && known.hasOthers ? ofCheckpoint(() => own.decode(bytes)) : own.decode(bytes)

@@ -15,6 +15,8 @@ import type { SchemaHistory } from "./schemaHistory.js"
 export interface Layout extends SchemaHistory {
   /** The descriptions of the machine's Schemas, as text. */
   readonly text: string
+  /** The same with the hash of `apply`. */
+  readonly declaration: string
   /** The descriptions before the last start, if they were different. */
   readonly previous: string | undefined
   /**

@@ -37,22 +37,24 @@ export const allDeclarationsOf = (
   return found
 }
 
-/** Those of them whose declarations differ from the Schemas of this node. */
+/** Those of them whose declarations differ from that of this node. */
 export const declarationsOf = (
-  layout: Pick<Layout, "previous" | "text">,
+  layout: Pick<Layout, "declaration" | "previous" | "text">,
   self: NodeId,
   members: ReadonlyArray<MemberStatus>,
   links: Pick<Endpoint<never>, "peer" | "reachable"> | undefined,
   uptime: number
 ): ReadonlyArray<readonly [NodeId, string]> =>
-  allDeclarationsOf(layout, self, members, links, uptime).filter(([, declaration]) => declaration !== layout.text)
+  allDeclarationsOf(layout, self, members, links, uptime).filter(([, declaration]) =>
+    declaration !== layout.text && declaration !== layout.declaration
+  )
 
 /**
  * Returns the check that refuses a command by its bytes, at a node that has run for `uptime` milliseconds. `undefined`
  * if every member can read all commands of this node.
  */
 export const refusalsOf = (
-  layout: Pick<Layout, "lossAt" | "previous" | "text">,
+  layout: Pick<Layout, "declaration" | "lossAt" | "previous" | "text">,
   self: NodeId,
   members: ReadonlyArray<MemberStatus>,
   links: Pick<Endpoint<never>, "peer" | "reachable"> | undefined,

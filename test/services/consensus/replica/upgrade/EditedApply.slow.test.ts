@@ -1,0 +1,174 @@
+/** A confirmed command never changes its result, whatever a later release or one member makes of it. */
+import { Effect, Schema } from "effect"
+import { Codec, PersistentMap, ReplicatedStateMachine } from "synod"
+import { afterEach, expect, vi } from "vitest"
+import { foundations, storyOn } from "./mixedClusters.js"
+
+const account = (apply, more = {}) =>
+  ReplicatedStateMachine.machine("account", {
+    command: Schema.Int,
+    result: Schema.Int,
+    state: Schema.Int,
+    initial: 0,
+    apply,
+    ...more
+  })
+
+const first = account((total, amount) => [total + amount, total + amount])
+const withFee = account((total, amount) => [total + amount - 5, total + amount - 5])
+const refactored = account((before, deposit) => {
+  const after = deposit + before
+  return [after, after]
+})
+const versioned = account((total, amount, version) => {
+  const next = total + amount - (version < 2 ? 0 : 5)
+  return [next, next]
+}, { version: 2 })
+
+/** All of these have one text of `apply`, as after an edit of a function that it calls. */
+const charging = (fee: () => number) => account((total, amount) => [total + amount - fee(), total + amount - fee()])
+
+const silent = (fee) =>
+  account((all, amount) => [all.set("x", { total: (all.get("x")?.total ?? 0) + amount - fee }), undefined], {
+    result: Schema.Void,
+    state: Codec.persistentMap(Codec.fromSchema(Schema.Struct({ total: Schema.Int }))),
+    initial: PersistentMap.empty()
+  })
+
+const filtered = (limit) => {
+  const Small = Schema.Int.pipe(Schema.filter((n) => n <= limit, { identifier: "Small" }))
+  return account((total, amount) => [Small.make(total + amount), total + amount], { state: Small })
+}
+
+const withFields = (fields, more = {}) =>
+  account((state, amount) => [{ ...state, total: state.total + amount }, state.total + amount], {
+    state: Schema.Struct({ total: Schema.Int, ...fields }),
+    initial: { total: 0, ...more }
+  })
+
+afterEach(() => void vi.unstubAllEnvs())
+
+for (const [foundation, { members }] of Object.entries(foundations)) {
+  const story = storyOn(foundation)
+  const each = (f) => Effect.forEach(members, f)
+  const reading = (nodes, node, f = (state) => state) =>
+    Effect.suspend(() => nodes.at(node).read(f, { timeout: 3_000 }))
+
+  const deposited = (nodes, releaseOf, node = "a") =>
+    Effect.gen(function*() {
+      yield* each((one) => nodes.start(one, releaseOf(one)))
+      for (const _ of [1, 2]) yield* nodes.at(node).propose(100)
+    })
+
+  /** Kills all nodes, and starts them with a release. Returns the problems of those that refuse it. */
+  const restarted = (nodes, release) =>
+    Effect.gen(function*() {
+      yield* Effect.forEach(members, nodes.kill, { concurrency: "unbounded" })
+      const failures = {}
+      yield* each((node) =>
+        Effect.catchAll(nodes.start(node, release), (error) => Effect.sync(() => failures[node] = String(error)))
+      )
+      return { ...yield* nodes.stopped, ...failures }
+    })
+
+  const refusing = (name, before, after, difference, total = (state) => state) =>
+    story(`${name} is refused after a kill, and the earlier release has lost nothing`, function*(nodes) {
+      yield* deposited(nodes, () => before)
+      yield* Effect.sleep(200)
+      // a member that has not learnt what is committed only lacks its majority
+      expect(Object.values(yield* restarted(nodes, after)).join()).toContain(
+        `give ${difference} than when they were confirmed`
+      )
+      expect(yield* each((node) => Effect.isSuccess(reading(nodes, node)))).not.toContain(true)
+      expect(yield* restarted(nodes, before)).toEqual({})
+      expect(yield* each((node) => reading(nodes, node, total))).toEqual(members.map(() => 200))
+    })
+
+  refusing("an edited `apply`", first, withFee, "other results")
+  refusing("an edit of a machine without results", silent(0), silent(5), "another state", (all) => all.get("x").total)
+  refusing("an edited filter", filtered(1_000), filtered(150), "other failures")
+
+  story("a refactoring and a new field start after a kill", function*(nodes) {
+    yield* deposited(nodes, () => withFields({}))
+    yield* Effect.sleep(200)
+    const later = foundation === "PBFT"
+      ? withFields({})
+      : withFields({ notes: Schema.optionalWith(Schema.Int, { default: () => 7 }) }, { notes: 7 })
+    expect(yield* restarted(nodes, later)).toEqual({})
+    expect(yield* nodes.at("b").propose(1)).toBe(201)
+  })
+
+  story("another text of `apply` is deployed node by node, and starts after a kill", function*(nodes) {
+    yield* deposited(nodes, () => first)
+    let total = 200
+    for (const node of members) {
+      yield* nodes.restart(node, refactored)
+      for (const one of members) expect(yield* nodes.at(one).propose(1)).toBe(++total)
+    }
+    expect(yield* restarted(nodes, first)).toEqual({})
+    expect(yield* reading(nodes, "c")).toBe(total)
+  })
+
+  story("an operator can accept the new results", function*(nodes) {
+    yield* deposited(nodes, () => first)
+    yield* Effect.sleep(200)
+    const problem = Object.values(yield* restarted(nodes, withFee)).join()
+    vi.stubEnv("SYNOD_ACCEPT_DISK", /SYNOD_ACCEPT_DISK=([\w@-]+)/.exec(problem)[1])
+    expect(yield* restarted(nodes, withFee)).toEqual({})
+    expect(yield* reading(nodes, "b")).toBe(190)
+  })
+
+  story("a member with an edited `apply` stops before it answers, and the others go on", function*(nodes) {
+    yield* deposited(nodes, () => first)
+    yield* Effect.delay(nodes.restart("c", withFee), 2_000)
+    yield* Effect.sleep(1_000)
+    expect(yield* Effect.option(nodes.at("c").propose(100))).not.toMatchObject({ value: 295 })
+    expect(Object.keys(yield* nodes.stopped)).toEqual(["c"])
+    expect(yield* nodes.at("a").propose(100)).toBe(400)
+    yield* nodes.restart("c", first)
+    expect(yield* reading(nodes, "c")).toBe(400)
+  })
+
+  if (foundation === "PBFT") continue
+
+  story("a higher version keeps the confirmed results", function*(nodes) {
+    yield* deposited(nodes, () => first)
+    expect(yield* restarted(nodes, versioned)).toEqual({})
+    expect(yield* nodes.at("a").propose(100)).toBe(295)
+    expect(yield* restarted(nodes, versioned)).toEqual({})
+    expect(yield* reading(nodes, "b")).toBe(295)
+  })
+
+  story("a member that was down while the others confirmed shows no other state", function*(nodes) {
+    yield* each((node) => nodes.start(node, charging(() => 0)))
+    yield* Effect.delay(nodes.stop("c"), 1_000)
+    for (const _ of [1, 2]) yield* nodes.at("a").propose(100)
+    yield* Effect.sleep(2_000)
+    const read = Effect.zipRight(nodes.start("c", charging(() => 5)), reading(nodes, "c"))
+    expect(yield* Effect.isSuccess(read)).toBe(false)
+    expect(Object.keys(yield* nodes.stopped)).toEqual(["c"])
+    yield* nodes.restart("c", charging(() => 0))
+    expect(yield* reading(nodes, "c")).toBe(200)
+  })
+
+  for (const proposer of ["a", "c"]) {
+    story(`only the member whose results differ stops, if ${proposer} proposes`, function*(nodes) {
+      yield* deposited(nodes, (node) => charging(() => node === "c" ? 5 : 0), proposer)
+      expect(yield* nodes.stopped).toEqual({ c: expect.stringContaining("give other results than at") })
+      expect(yield* nodes.at("b").propose(100)).toBe(300)
+      yield* nodes.restart("c", charging(() => 0))
+      expect(yield* reading(nodes, "c")).toBe(300)
+    })
+  }
+
+  if (foundation === "a shared log") continue
+
+  story("the digest is durable when the caller gets its answer", function*(nodes) {
+    yield* each((node) => nodes.start(node, first))
+    yield* nodes.at("a").propose(0)
+    const { leader } = yield* nodes.at("a").status
+    const edited = account((total, amount) => [total + Math.min(amount, 50), total + Math.min(amount, 50)])
+    expect(yield* nodes.at(members.find((node) => node !== leader)).propose(100)).toBe(100)
+    expect(Object.keys(yield* restarted(nodes, edited))).toContain(leader)
+  })
+}
