@@ -8,7 +8,7 @@ import { isChecked } from "../../../../../network/codec/conformance/conformance.
 import type { Image, StateMachine } from "../../../../../protocols/replication/Types.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
 import { type Batch, executable, type Results, type Versioned } from "../batch.js"
-import { batched, imageCodec } from "../batchMachine.js"
+import { batched, fenced, imageCodec } from "../batchMachine.js"
 import { type BatchDigest, digesterOf, schemasOf } from "../outcomes/batchDigests.js"
 import { type Voters, votersFor } from "../outcomes/constructors.js"
 import { measureOf, measureOfMigrated } from "../outcomes/digests.js"
@@ -169,11 +169,11 @@ export const executorOf = <S, C, R>(
   }
   return {
     ...own,
-    apply: (before, batch, index, series, sequence) => {
+    apply: fenced((before, batch, index, series, sequence) => {
       const applied = decide(before, batch, index, series, sequence)
       if (applied.digest !== undefined && index !== undefined) outcomes.executed(applied.digest)
       return applied
-    },
+    }),
     decode: (bytes) => {
       const image = isSigned && known.hasOthers ? ofCheckpoint(() => own.decode(bytes)) : own.decode(bytes)
       known.assertMigrations(image.state.version)
