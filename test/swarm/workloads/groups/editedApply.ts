@@ -37,6 +37,7 @@ export const editedApply: Workload = {
   name: "edited apply",
   rareEvents: [],
   isPassive: true,
+  fits: () => true,
   draw: (run, use) =>
     Effect.sync(() => {
       const { draws } = run

@@ -61,7 +61,8 @@ for (const foundation of ["Raft", "Multi-Paxos", "a shared log"]) {
     expect(yield* entriesOf("a")).toBeGreaterThan(20)
     expect((yield* Clock.currentTimeMillis) - began).toBeLessThan(1_500) // of virtual time: no node waits for a silent one
     yield* Effect.zipRight(restart("c", unfiltered), Effect.sleep(12_000))
-    expect(yield* entriesOf("long")).toBeLessThan(13)
+    // on a shared log, each batch is followed by its digest
+    expect(yield* entriesOf("long")).toBeLessThan(foundation === "a shared log" ? 21 : 13)
   })
 
   for (const [place, shape] of shapes) {

@@ -50,7 +50,7 @@ class Noting<P extends Vocabulary> implements Outbox<P> {
   /** Call it before a step. */
   over(out: Outbox<P>): Outbox<P> {
     this.out = out
-    if (this.answers.length > 0) this.answers = [] // a step has thrown
+    if (this.answers.length > 0) this.answers = []
     return this
   }
 
