@@ -10,7 +10,7 @@ import { machine } from "../../../../src/services/consensus/ReplicatedStateMachi
 import type { Workload } from "../../Workload.js"
 import { callers } from "../callers.js"
 import { Fleet } from "./Fleet.js"
-import { type AnyMachine, drawReplicas, running } from "./ownReplica.js"
+import { type AnyMachine, drawReplicas, type OwnReplica, running } from "./ownReplica.js"
 
 type Deposits = ReadonlyArray<number>
 
@@ -43,9 +43,9 @@ export const editedApply: Workload = {
       const { draws } = run
       const next = draws.pick(["edited", "edited", "refactored"] as const)
       const layerOf = drawReplicas(run, next === "edited" ? /`apply`|decided a batch in another way/ : /^$/)
-      const fleet = new Fleet(
+      const fleet = new Fleet<keyof typeof releases, OwnReplica>(
         run,
-        new Array<keyof typeof releases>(3).fill("first"),
+        ["first", "first", "first"],
         (release, node, nodes) => layerOf(releases[release], node, nodes)
       )
       const confirmed = new Map<number, number>()

@@ -183,7 +183,7 @@ export const fenced = <S, C, R>(
   const { fences, refused } = passing(before.fences, holders ?? [])
   if (holders !== undefined && size === 0) return { state: { ...before, fences }, result: new Results(0, 0, []) }
   if (refused !== undefined) {
-    const results = new Array<Thrown>(size).fill(new Thrown(refusalOf(refused)))
+    const results = Array.from({ length: size }, () => new Thrown(refusalOf(refused)))
     return { state: { ...before, fences }, result: new Results<R>(before.revision + 1, 0, results) }
   }
   const applied = apply(before, batch, ...others)

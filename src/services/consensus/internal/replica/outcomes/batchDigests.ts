@@ -68,8 +68,14 @@ export interface Release {
 }
 
 /** Identifies both Schemas of a digest. */
-export const schemasOf = (digest: Pick<BatchDigest, "resultSchema" | "stateSchema">): number =>
+const schemasOf = (digest: Pick<BatchDigest, "resultSchema" | "stateSchema">): number =>
   1 + mixed(digest.resultSchema, digest.stateSchema)
+
+/** The part of a digest that a vote has besides the failures (`digests.ts`). */
+export const voteOf = (digest: BatchDigest) => ({
+  values: mixed(digest.results, digest.state),
+  schemas: schemasOf(digest)
+})
 
 const hashOf = <A>(codec: Codec<A>): number => weightOf(describe(codec))
 

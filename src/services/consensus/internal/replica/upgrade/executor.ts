@@ -9,11 +9,10 @@ import type { Image, StateMachine } from "../../../../../protocols/replication/T
 import type { Machine } from "../../../ReplicatedStateMachine.js"
 import { type Batch, executable, type Results, type Versioned } from "../batch.js"
 import { batched, fenced, imageCodec } from "../batchMachine.js"
-import { type BatchDigest, digesterOf, schemasOf } from "../outcomes/batchDigests.js"
+import { type BatchDigest, digesterOf, voteOf } from "../outcomes/batchDigests.js"
 import { type Voters, votersFor } from "../outcomes/constructors.js"
 import { measureOf, measureOfMigrated } from "../outcomes/digests.js"
 import type { Outcomes } from "../outcomes/Outcomes.js"
-import { mixed } from "../outcomes/verdicts.js"
 import { hasOutcome } from "../outcomes/voting.js"
 import { voteAt } from "../sequences.js"
 import type { PagedImages, ReadUnder } from "../snapshot/pagedImages.js"
@@ -161,10 +160,7 @@ export const executorOf = <S, C, R>(
       const hasOtherClasses = applied.isGuess === true || (constructors?.classEdits.length ?? 0) > 0
       if (hasOtherClasses) return applied
       if (measure !== undefined) return { ...applied, values: measure(before, applied.state, applied.result) }
-      const { digest } = applied
-      return digest === undefined
-        ? applied
-        : { ...applied, values: mixed(digest.results, digest.state), schemas: schemasOf(digest) }
+      return { ...applied, ...applied.digest && voteOf(applied.digest) }
     })
   }
   return {
