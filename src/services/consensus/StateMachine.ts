@@ -57,15 +57,12 @@ export interface Migration<S, C, R, S0, C0, R0> {
  * result of the command (`ApplyFailed`), and the state does not change. Snapshots contain the state, and equal states
  * must have equal encodings. TypeScript infers S, C and R from `state`, `command` and `result`.
  *
- * Replicas compare their states at intervals. A replica whose state differs from that of a majority stops, and keeps
- * its data.
+ * A replica stops, and keeps its data, if its results or its state differ from the confirmed ones, or from those of a
+ * majority.
  *
  * To change the behaviour of `apply`, increase `version`, and keep the earlier behaviour for lower versions. All
  * replicas change to the new version at the same position of the log, once every voter knows it. So the nodes can be
  * upgraded one by one.
- *
- * Never edit your own filter in the Schemas in place, because a version does not keep its old behaviour. Test the new
- * rule in `apply` under a new version, or give the filter a new identifier and declare a migration.
  *
  * @example
  * ```ts
@@ -203,6 +200,7 @@ export const machine = <const S, C, const R, SI, CI, RI, S0 = never, C0 = never,
     name,
     initial,
     isInitialFixed: definition.isInitialFixed,
+    source: `${apply} ${applyAll}`,
     backup: definition.backup,
     version: known,
     minVersion,

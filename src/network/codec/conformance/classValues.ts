@@ -158,6 +158,12 @@ const hashOf = (value: unknown): number | undefined => {
   return typeof value === "object" && value !== null ? undefined : weightOf(value)
 }
 
+/** The walk of a `ValueCensus` for a codec that was written by hand. Its objects may have caches, so only simple values count. */
+export const countingSimple: Conform = (value, _, walk) => {
+  if (walk.census instanceof ValueCensus) walk.census.addHash(hashOf(value) ?? 0)
+  return value
+}
+
 const untyped: ReadonlyArray<AST.AST["_tag"]> = ["UnknownKeyword", "AnyKeyword", "ObjectKeyword"]
 
 /** Returns the walk of a `ValueCensus` through a part of a Schema. `makeWalk` returns the one through its own parts. */

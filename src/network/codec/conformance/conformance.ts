@@ -22,7 +22,7 @@ import type { Values } from "../pages/mapEntries.js"
 import { stored } from "../schema/schemaCodec.js"
 import type { Codec } from "../types.js"
 import { filterRanksOf, hasClassFilter } from "./classKeys.js"
-import { countingValues, ValueCensus } from "./classValues.js"
+import { countingSimple, countingValues, ValueCensus } from "./classValues.js"
 import { persistentMap } from "./collections.js"
 import { hasKeyFilterIn } from "./keyLosses.js"
 import { hasReferee, refereed } from "./keyReferee.js"
@@ -101,7 +101,7 @@ const surveyBy = (conformer: Conform, value: unknown, warn: Warn, root: string):
 type ConformerOf = <A>(codec: Codec<A>) => Conform
 
 /** Returns the conformers of codecs, which `ofSchema` makes for each of their Schemas. */
-const conformersBy = (ofSchema: (ast: AST.AST, ofCodec: OfCodec) => Conform): ConformerOf => {
+const conformersBy = (ofSchema: (ast: AST.AST, ofCodec: OfCodec) => Conform, byHand = shortRoundTrip): ConformerOf => {
   const conformers = new WeakMap<object, Conform>()
   const derive = (codec: Codec<unknown> & { readonly values?: Values<unknown> }): Conform => {
     if (isTrusted(codec)) return unchecked
@@ -114,7 +114,7 @@ const conformersBy = (ofSchema: (ast: AST.AST, ofCodec: OfCodec) => Conform): Co
     const combination = combinations.get(codec.encode)
     if (combination !== undefined) return combined(combination, combination.codecs.map(of))
     const isLarge = codec.steps !== undefined || codec.paged !== undefined || codec.digest !== undefined
-    return isLarge ? unchecked : shortRoundTrip(codec)
+    return isLarge ? unchecked : byHand(codec)
   }
   const of: ConformerOf = (codec) => {
     const known = conformers.get(codec)
@@ -130,6 +130,7 @@ const conformerOf = conformersBy(conformerOfSchema)
 const refereedOf = conformersBy((ast, ofCodec) => conformerOfSchema(refereed(ast), ofCodec))
 const censusOf = conformersBy(censusOfSchema((ast, makeWalk) => hasKeyFilterIn(ast) ? makeWalk() : unchecked))
 const valueCensusOf = conformersBy(censusOfSchema(countingValues))
+const wholeCensusOf = conformersBy(censusOfSchema(countingValues), () => countingSimple)
 
 /** What a command has done to the keys of the filtered records (`classKeys.ts`). */
 export interface KeyChange {
@@ -161,12 +162,15 @@ export const keyChangeOf = <A>(codec: Codec<A>, after: A, before: A | typeof not
 export const valueChangeOf = <A>(
   codec: Codec<A>,
   after: A,
-  before: A | typeof nothing
+  before: A | typeof nothing,
+  isWhole = false
 ): number => {
   const sum = (value: unknown, other: unknown): number => {
     const walk = new Walk("state").keepingKeys()
     const census = walk.census = new ValueCensus()
-    if (value !== nothing && !Object.is(value, other)) valueCensusOf(codec)(value, other, walk)
+    census.isInside = isWhole
+    const count = (isWhole ? wholeCensusOf : valueCensusOf)(codec)
+    if (value !== nothing && !Object.is(value, other)) count(value, other, walk)
     return census.values
   }
   try {
@@ -176,6 +180,10 @@ export const valueChangeOf = <A>(
     throw error
   }
 }
+
+/** The same for all parts of a value. */
+export const wholeChangeOf = <A>(codec: Codec<A>, after: A, before: A | typeof nothing): number =>
+  valueChangeOf(codec, after, before, true)
 
 /** Whether a plain object has some fields of a value, and has changed none of them. */
 const isSelection = (part: unknown, value: unknown): boolean =>

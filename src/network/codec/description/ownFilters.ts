@@ -20,19 +20,8 @@ const ownFiltersIn = (root: Described): ReadonlyArray<string> =>
 export const hasDescribedKeyFilter = (root: Described): boolean =>
   ownFiltersIn(root).some((path) => path.endsWith("[key]"))
 
-/** The same, or if a record may have one in a part whose encoded side alone is described. */
-export const mayHaveKeyFilter = (root: Described): boolean =>
-  hasDescribedKeyFilter(root) || placesIn(root).some(({ node }) => bare(node).base.shape.kind === "encoded")
-
 export const isFilteredRecord = ({ entries }: Struct<Described>): boolean =>
   entries !== undefined && bare(follow(entries.key)).rules.some(isOwnFilter)
-
-/** False if no constructor of a class runs such a filter. A class that has one as a whole is described as a struct. */
-export const mayHaveOwnFilterInClass = (root: Described): boolean =>
-  placesIn(root).some(({ node }) => {
-    const { base: { shape }, rules } = bare(node)
-    return shape.kind === "struct" && (shape.class !== undefined || rules.length > 0) && ownFiltersIn(node).length > 0
-  })
 
 export interface Sums {
   readonly inClasses: number

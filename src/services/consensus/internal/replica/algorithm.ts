@@ -83,6 +83,8 @@ export interface Algorithm<P extends Vocabulary> {
   readonly shelf?: Shelf<ShelfError>
   /** Returns the state from which a node starts. Throws `CodecError` if it cannot start from these data. */
   readonly recovered?: (durable: P["durable"]) => P["durable"]
+  /** The last index of the snapshot in the data. Set if the journal has the log. */
+  readonly covered?: (durable: P["durable"]) => number
   /** Whether there are commands that the node has not applied. Absent if it takes no snapshot on request. */
   readonly isBehind?: (state: P["state"]) => boolean
   /** Without `isBehind`: the last index that the latest checkpoint covers. */

@@ -86,7 +86,7 @@ function* preparing<S, C, R>(
   isSigned: boolean
 ): ImageWriter.Making<void> {
   // a quorum signs a checkpoint, so that needs no record
-  if (outcomes.unrecorded.length > 0 && !isSigned) yield outcomes.allRecorded
+  if (outcomes.isUndecided && !isSigned) yield outcomes.allRecorded
   if (!kept.isSaved) yield save // the image replaces what they came from
   if (disk !== undefined) yield disk.flush // the image refers to the state
 }

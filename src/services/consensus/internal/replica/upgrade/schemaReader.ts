@@ -19,8 +19,9 @@ import { NodeHalted } from "../../../../../node/NodeError.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
 import { type Batch, executable, type Foreign, type Results, resultsCodec, type Versioned } from "../batch.js"
 import { batched, imageCodec } from "../batchMachine.js"
-import { schemasIn } from "../divergence/messages.js"
+import { declarationOf, schemasIn } from "../divergence/messages.js"
 import type { Signers } from "../outcomes/Ballots.js"
+import { releaseOf } from "../outcomes/batchDigests.js"
 import { hasClassValues, schemaHashOf } from "../outcomes/digests.js"
 import { Outcomes } from "../outcomes/Outcomes.js"
 import { advising, isBehind, lastForeign, type Logged, withReadableLog } from "../recovery.js"
@@ -44,6 +45,7 @@ import { machineAt, machinesOf, stagesOf } from "./stages.js"
 
 export class SchemaReader<S, C, R> implements Layout {
   readonly text: string
+  readonly declaration: string
   readonly initial: InitialState<Versioned<S>>
   readonly kept = new KeptStates()
   readonly cleanStop: CleanStop
@@ -107,6 +109,7 @@ export class SchemaReader<S, C, R> implements Layout {
       machine: machine.name,
       hasKeyFilter: isFiltered,
       hasOwnFilter: isFiltered || (machine.isInitialFixed !== true && hasClassValues(machine)),
+      release: releaseOf(machine),
       isOnSharedLog,
       choices: choicesOf(isFiltered ? states : []),
       schemas: stagesOf(machine).map(({ until }) => schemaHashOf(machine, until)),
@@ -116,6 +119,7 @@ export class SchemaReader<S, C, R> implements Layout {
       warn: (warning) => this.kept.warn(warning),
       onAccepted: (index) => this.converted(index) // without a snapshot, the next start would need the token again
     })
+    this.declaration = declarationOf(this.text, this.outcomes.port.release?.code)
     const version = this.known.own.minVersion
     const first = { state: machineAt(machine, version).initial, revision: 0, version }
     this.initial = new InitialState({
