@@ -148,7 +148,7 @@ class Client {
   private fail(session: Session): Effect.Effect<void, never, Bank> {
     const { ledger, run } = this
     const isOnDisk = run.configuration.state === "disk"
-    const by = run.draws.pick(["error", "result", "filter", ...isOnDisk ? [] : ["state", "in place"]])
+    const by = run.draws.pick(["error", "result", "filter", ...isOnDisk ? [] : ["state", "in place"] as const] as const)
     const command: Command = { _tag: "Fail", ...this.named(), by }
     const call = by === "result" && !isOnDisk ? ledger.call(command, session) : undefined
     return Effect.flatMap(Bank, ({ replica }) => replica.propose(command)).pipe(

@@ -155,7 +155,7 @@ const control = <S, C, R>(machine: Machine<S, C, R>, before: Versioned<S>, entry
     : entry._tag === "Skip"
     ? skipped(machine, before, entry)
     : {
-      state: entry._tag === "Outcomes"
+      state: entry._tag !== "Version"
         ? before
         : migrated(machine, before, { ...entry, version: known(machine, entry.version) }, index),
       result: new Results<never>(0, 0, [])
@@ -183,7 +183,7 @@ export const fenced = <S, C, R>(
   const { fences, refused } = passing(before.fences, holders ?? [])
   if (holders !== undefined && size === 0) return { state: { ...before, fences }, result: new Results(0, 0, []) }
   if (refused !== undefined) {
-    const results = new Array<Thrown>(size).fill(new Thrown(refusalOf(refused)))
+    const results = Array.from({ length: size }, () => new Thrown(refusalOf(refused)))
     return { state: { ...before, fences }, result: new Results<R>(before.revision + 1, 0, results) }
   }
   const applied = apply(before, batch, ...others)

@@ -83,7 +83,7 @@ function* preparing<S, C, R>(
   isSigned: boolean
 ): ImageWriter.Making<void> {
   // a quorum signs a checkpoint, so that needs no record
-  if (outcomes.unrecorded.length > 0 && !isSigned) yield outcomes.allRecorded
+  if (outcomes.isUndecided && !isSigned) yield outcomes.allRecorded
   if (disk !== undefined) yield disk.flush // the image refers to the state
 }
 

@@ -19,8 +19,9 @@ import { NodeHalted } from "../../../../../node/NodeError.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
 import { type Batch, executable, type Foreign, type Results, resultsCodec, type Versioned } from "../batch.js"
 import { batched, imageCodec } from "../batchMachine.js"
-import { schemasIn } from "../divergence/messages.js"
+import { declarationOf, schemasIn } from "../divergence/messages.js"
 import type { Signers } from "../outcomes/Ballots.js"
+import { releaseOf } from "../outcomes/batchDigests.js"
 import { hasClassValues, schemaHashOf } from "../outcomes/digests.js"
 import { Outcomes } from "../outcomes/Outcomes.js"
 import { advising, isBehind, lastForeign, type Logged, withReadableLog } from "../recovery.js"
@@ -43,6 +44,7 @@ import { machineAt, machinesOf, stagesOf } from "./stages.js"
 
 export class SchemaReader<S, C, R> implements Layout {
   readonly text: string
+  readonly declaration: string
   readonly initial: InitialState<Versioned<S>>
   readonly cleanStop: CleanStop
   readonly schemaTags: SchemaTags<S, C, R> | undefined
@@ -104,6 +106,7 @@ export class SchemaReader<S, C, R> implements Layout {
       machine: machine.name,
       hasKeyFilter: isFiltered,
       hasOwnFilter: isFiltered || (machine.isInitialFixed !== true && hasClassValues(machine)),
+      release: releaseOf(machine),
       isOnSharedLog,
       choices: choicesOf(isFiltered ? states : []),
       schemas: stagesOf(machine).map(({ until }) => schemaHashOf(machine, until)),
@@ -113,6 +116,7 @@ export class SchemaReader<S, C, R> implements Layout {
       warn: (warning) => void this.warnings.add(warning),
       onAccepted: (index) => this.converted(index) // without a snapshot, the next start would need the token again
     })
+    this.declaration = declarationOf(this.text, this.outcomes.port.release?.code)
     const version = this.known.own.minVersion
     const first = { state: machineAt(machine, version).initial, revision: 0, version }
     this.initial = new InitialState({
