@@ -59,7 +59,7 @@ for (const name of ["currentTimeMillis", "currentTimeNanos", "monotonicTimeNanos
 
 const skip = (millis) => {
   behind -= millis
-  for (const sleeper of [...sleepers]) {
+  for (const sleeper of Array.from(sleepers)) { // one that wakes may sleep again at once
     sleeper.left -= millis
     if (sleeper.left <= 0 && sleepers.delete(sleeper)) sleeper.wake()
   }

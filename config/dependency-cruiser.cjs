@@ -160,6 +160,7 @@ const shared = {
     "lab/(testing|applications)/",
     "lab/story/values",
     "services/(effect-cluster|detector|lock)/internal/",
+    "services/(internal/heldLocks|consensus/internal/replica/interface)",
     "cluster/internal/node",
     "durable/"
   ],

@@ -24,8 +24,8 @@ import { make } from "./Graph.js"
 import { Growing } from "./Growing.js"
 import type { Ids } from "./Ids.js"
 import { IdReader, idsOf, numbered, placesIn } from "./Ids.js"
-import { listedOnce } from "./internal/listedOnce.js"
 import { Lines, MalformedLine, textOf } from "./Lines.js"
+import { listedOnce } from "./listedOnce.js"
 
 export {
   /**

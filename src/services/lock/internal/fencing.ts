@@ -5,11 +5,11 @@
  */
 import * as Effect from "effect/Effect"
 import * as Standstill from "../../../edition/time/Standstill.js"
-import { admits, type Command, fenceOf, type Result, type State } from "../../../protocols/lock/index.js"
+import { admits, type Command, fenceOf, type Grant, type Result, type State } from "../../../protocols/lock/index.js"
 import type { LocalReplica } from "../../consensus/internal/replica/soleReplica.js"
 import type { Applied } from "../../consensus/ReplicatedStateMachine.js"
 import type { Fences, HeldLock, Holder, Introduction } from "../../internal/heldLocks.js"
-import type { Held } from "./owner.js"
+import type { LockSession } from "./session.js"
 
 /** What this node knows of the ends of sessions. @internal */
 export class Endings {
@@ -53,7 +53,10 @@ export class FencedHold implements HeldLock {
   private known: ReturnType<Endings["holderIn"]> | undefined
 
   /** A lock within one process has no `endings`. */
-  constructor(private readonly held: Held, private readonly endings: Endings | undefined) {}
+  constructor(
+    private readonly held: { readonly lockSession: LockSession; readonly grants: ReadonlyArray<Grant> },
+    private readonly endings: Endings | undefined
+  ) {}
 
   get name(): string {
     return this.held.grants.map(({ name }) => name).join(", ")

@@ -89,10 +89,11 @@ describe("a new store", () => {
   })
 
   it("is made on the day that SYNOD_CREATE names, so a forgotten setting replaces no lost volume", async () => {
+    const now = await Effect.runPromise(Effect.clockWith((clock) => clock.currentTimeMillis))
     const on = (days: number, time = "") => ({
       NODE_ENV: "production",
       SYNOD_DATA: "volume",
-      SYNOD_CREATE: new Date(Date.now() + days * 86_400_000).toISOString().slice(0, 10) + time
+      SYNOD_CREATE: new Date(now + days * 86_400_000).toISOString().slice(0, 10) + time
     })
     expect(await countWith(on(0, "T00:00:00Z"))).toEqual({ result: 1, warnings: [] })
     expect(await countWith(on(-2))).toEqual({ result: 2, warnings: [] })

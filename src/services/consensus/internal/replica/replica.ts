@@ -165,11 +165,12 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const underLocks = isProtected(machine) ? new UnderLocks(client, now) : undefined
     const parts = { ...listeners, changes, node, rest, status, stored, tail, underLocks }
     const replica = replicaOf(settings, algorithm, parts)
-    const kept = algorithm.keptInLog ?? keptInJournal(yield* Storage, journalOf(settings, machine))
-    keptByReplica.set(replica.status, kept)
+    keptByReplica.set(
+      replica.status,
+      algorithm.keptInLog ?? keptInJournal(yield* Storage, journalOf(settings, machine))
+    )
     const gated = yield* guarded(replica, machine, settings, { ...listeners, algorithm, host, rivalry, status, now })
-    const capture = capturing(gated, { algorithm, client, host, machine, tail })
-    return { ...gated, [captureState]: capture }
+    return { ...gated, [captureState]: capturing(gated, { algorithm, client, host, machine, tail }) }
   })
 
 const flowControlOf = <S, C, R, P extends Replicating<S, C, R>>(

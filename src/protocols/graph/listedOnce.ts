@@ -1,6 +1,6 @@
 /** Many files list each undirected edge in both directions, and METIS requires it. Such a pair is one edge. */
-import type { Edges } from "../Rows.js"
-import { edgesOf, fromEdges } from "../Rows.js"
+import type { Edges } from "./Rows.js"
+import { edgesOf, fromEdges } from "./Rows.js"
 
 /** Returns one edge of each pair if every edge has a reverse of the same weight, and otherwise all edges. */
 export const listedOnce = (vertices: number, edges: Edges): Edges => {
