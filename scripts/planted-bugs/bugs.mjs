@@ -712,7 +712,7 @@ export const bugs = [
   {
     name: "signal-takes-no-turn",
     file: "src/durable/workflows/internal/run/operations.ts",
-    at: "const [key, turn] = [keys.deferred(use?.name ?? given.name), «run.turnOf(scene, instance)»]",
+    at: "given.name)\n  const turn = «run.turnOf(scene, instance)»",
     bug: "null",
     feature: "workflows"
   },

@@ -137,7 +137,12 @@ const shipSurely = (node: string, parcel: number) => Effect.orDie(Effect.retry(s
 
 const withDepot = (node: string, nodes: ReadonlyArray<string>, behavior: ReturnType<typeof depot>) =>
   Layer.provideMerge(
-    Layer.scopedDiscard(Effect.flatMap(ActorSystem.spawn(behavior), (ref) => Receptionist.register(keyAt(node), ref))),
+    Layer.scopedDiscard(
+      Effect.flatMap(
+        ActorSystem.spawn(behavior, { drain: "dead-letter" }),
+        (ref) => Receptionist.register(keyAt(node), ref)
+      )
+    ),
     ActorSystem.layer({ node, nodes })
   )
 

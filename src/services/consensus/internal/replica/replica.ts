@@ -37,7 +37,7 @@ import type { Capacity } from "./client/Capacity.js"
 import { comparingLimits, make as makeCapacity } from "./client/Capacity.js"
 import { Feed } from "./client/Feed.js"
 import { Alarm, clientOf, ticking } from "./client/proposals.js"
-import { isProtected, UnderLocks } from "./client/underLocks.js"
+import { underLocksOf } from "./client/underLocks.js"
 import { oversee } from "./divergence/divergenceCheck.js"
 import type { Separation } from "./history/Separation.js"
 import { explained, make as separate } from "./history/Separation.js"
@@ -162,13 +162,10 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const stored = yield* storedReader(settings, machine, algorithmOf)
     const rest = () =>
       statusSource.isStopped || rivalry?.check() !== undefined ? undefined : restOf<S, C, R, P>(algorithm, host.state())
-    const underLocks = isProtected(machine) ? new UnderLocks(client, now) : undefined
-    const parts = { ...listeners, changes, node, rest, status, stored, tail, underLocks }
-    const replica = replicaOf(settings, algorithm, parts)
-    keptByReplica.set(
-      replica.status,
-      algorithm.keptInLog ?? keptInJournal(yield* Storage, journalOf(settings, machine))
-    )
+    const parts = { ...listeners, changes, node, rest, status, stored, tail }
+    const replica = replicaOf(settings, algorithm, { ...parts, underLocks: underLocksOf(machine, client, now) })
+    const kept = algorithm.keptInLog ?? keptInJournal(yield* Storage, journalOf(settings, machine))
+    keptByReplica.set(replica.status, kept)
     const gated = yield* guarded(replica, machine, settings, { ...listeners, algorithm, host, rivalry, status, now })
     return { ...gated, [captureState]: capturing(gated, { algorithm, client, host, machine, tail }) }
   })

@@ -13,9 +13,13 @@ import { type Outcome, type OutcomeUnknown, Unavailable } from "../../../Replica
 import type { Machine } from "../machine.js"
 import type { Client } from "./Client.js"
 
-/** Synod's other machines serve the whole node, whichever fiber happens to call them. */
-export const isProtected = <S, C, R>({ backup, disk, isInitialFixed }: Machine<S, C, R>): boolean =>
-  isInitialFixed !== true || disk !== undefined || backup?._tag === "KeyValue"
+/** Locks protect the application's machines and `KeyValue`. The others serve the whole node, whichever fiber calls them. */
+export const underLocksOf = <S, C, R>(
+  { backup, disk, isInitialFixed }: Machine<S, C, R>,
+  client: Client<S, C, R>,
+  now: () => number
+): UnderLocks<S, C, R> | undefined =>
+  isInitialFixed !== true || disk !== undefined || backup?._tag === "KeyValue" ? new UnderLocks(client, now) : undefined
 
 const lost = ({ name }: HeldLock) =>
   new Unavailable({ reason: "LockLost", detail: `this node has lost the lock ${JSON.stringify(name)}` })
