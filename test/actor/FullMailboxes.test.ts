@@ -122,7 +122,7 @@ describe("law 9: an actor does not wait for its own mailbox", () => {
       yield* tell(ref, doing(Effect.forever(Effect.map(tell(ref, word), () => told++))))
       const { reason } = yield* ActorSystem.await(ref)
       expect(told).toBe(10 + 65_536)
-      expect(reason._tag === "Failed" && Cause.pretty(reason.cause)).toMatch(/\/a cannot tell itself Say.*`mailbox`/)
+      expect(reason._tag === "Failed" && Cause.pretty(reason.cause)).toMatch(/\/a cannot tell itself.* Say.*`mailbox`/)
     }).pipe(local))
 })
 

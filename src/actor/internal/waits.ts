@@ -94,13 +94,17 @@ const tellFromFork = (cell: Cell, message: Tagged, fiber: AnyFiber): Effect.Effe
       resume(Effect.void)
     }
     const sender = { message, resume: onEntered, waiting: true }
-    const onStuck = Effect.sync(() => {
-      if (!mayExceed() || cell.current !== current) return
-      more.awaitsForks = true
-      withdraw(cell, sender)
-      resume(exceed(cell, message))
-    })
-    const timer = fork(cell.inherited, Effect.delay(onStuck, forkPatienceMillis))
+    const watch = (before: unknown): Effect.Effect<void> =>
+      Effect.flatMap(Effect.sleep(forkPatienceMillis), () => {
+        if (cell.status !== BUSY || cell.current !== before) return watch(cell.current)
+        if (!cell.accepting) return Effect.void
+        if (!mayExceed()) return warnOfOverflow(cell, message)
+        more.awaitsForks = true
+        withdraw(cell, sender)
+        resume(exceed(cell, message))
+        return Effect.void
+      })
+    const timer = fork(cell.inherited, watch(current))
     enter(cell, sender)
     return Effect.sync(() => {
       interrupt(timer)
@@ -152,14 +156,21 @@ const exceed = (cell: Cell, message: Tagged): Effect.Effect<void> => {
     return Effect.void
   }
   cell.system.deadLetter(cell, message, "overflow")
-  return Effect.die(
-    new Error(
-      `${cell.path} cannot tell itself ${message._tag}: its mailbox is ${maxExcess} messages over its capacity of ` +
-        `${cell.options.mailbox.capacity}, and only this actor can make room. Keep the pending work in its state, ` +
-        "or spawn it with a larger `mailbox`"
-    )
-  )
+  return Effect.die(new Error(`${cell.path} cannot tell itself: ${overflowOf(cell, message)}`))
 }
+
+const warned = new WeakSet<Cell>()
+
+/** The fork may only be a producer beside a slow handler, so it goes on waiting. */
+const warnOfOverflow = (cell: Cell, message: Tagged): Effect.Effect<void> => {
+  if (warned.has(cell)) return Effect.void
+  warned.add(cell)
+  return Effect.logWarning(`${cell.path} may be waiting for itself: ${overflowOf(cell, message)}`)
+}
+
+const overflowOf = ({ options }: Cell, { _tag }: Tagged): string =>
+  `its mailbox has no room for ${_tag}. It is ${maxExcess} messages over its capacity of ${options.mailbox.capacity}, and ` +
+  "only this actor can make room. Keep the pending work in its state, or spawn it with a larger `mailbox`"
 
 /** Returns the chain of waiting actors that leads from `target` back to `waiter`, with `waiter` at both ends. */
 const cycle = (waiter: Cell, target: Target): ReadonlyArray<Address> | undefined => {

@@ -31,6 +31,7 @@ export interface HeldLock {
   readonly name: string
   /** True from the end of its body or its Scope. */
   readonly isOver: boolean
+  /** True if its session has ended before it was over. */
   readonly isLost: boolean
   /** Returns its holder for a machine that has these fences. A lock within one process has none. Fails if the lock service cannot be read. */
   introduce(fences: Fences | undefined, timeoutMillis: number): Effect.Effect<Introduction | undefined, "Unreachable">
@@ -48,38 +49,67 @@ export interface Chain {
 
 export const bodies = Requests.makeRef<Chain | undefined>(undefined)
 const acquired = Requests.makeRef<Chain | undefined>(undefined)
-const ignored = Requests.makeRef<ReadonlyArray<HeldLock>>([])
+/** Set inside `unfenced`. */
+const ignored = Requests.makeRef<ReadonlyArray<HeldLock> | undefined>(undefined)
 
-/** A FiberRef does not leave a span or the fiber of a timeout. So the fiber and the Scope of an `acquire` know its lock too. */
-const byOwner = new WeakMap<object, Set<HeldLock>>()
+/** A lock that is held until a Scope closes. */
+interface Acquisition {
+  readonly lock: HeldLock
+  readonly fiber: AnyFiber
+}
+
+/** By the fiber of the `acquire`, by its Scope, and by the consensus service of its node. */
+const byOwner = new WeakMap<object, Set<Acquisition>>()
+
+const locksIn = (chain: Chain | undefined): Array<HeldLock> => {
+  const locks: Array<HeldLock> = []
+  for (let at = chain; at !== undefined; at = at.around) locks.push(at.lock)
+  return locks
+}
+
+const scopeOf = (fiber: AnyFiber) => Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), Scope.Scope))
 
 /** Notes a lock that is held until the Scope of this fiber closes. Returns a function that forgets it. */
-export const noteAcquired = (fiber: AnyFiber, lock: HeldLock): () => void => {
-  let around = Fibers.refOf(fiber, acquired)
-  while (around?.lock.isOver === true) around = around.around
-  setFiberRef(fiber, acquired, { lock, around })
-
-  const owners = ownersOf(fiber)
-  for (const owner of owners) byOwner.set(owner, (byOwner.get(owner) ?? new Set()).add(lock))
-  return () => owners.forEach((owner) => byOwner.get(owner)?.delete(lock))
-}
-
-const ownersOf = (fiber: AnyFiber): ReadonlyArray<object> => {
-  const scope = Context.getOption(Fibers.contextOf(fiber), Scope.Scope)
-  return Option.isSome(scope) ? [fiber, scope.value] : [fiber]
-}
-
-export const heldBy = (fiber: AnyFiber): ReadonlyArray<HeldLock> => {
-  const found: Array<HeldLock> = []
-  for (const ref of [bodies, acquired]) {
-    for (let at = Fibers.refOf(fiber, ref); at !== undefined; at = at.around) found.push(at.lock)
+export const noteAcquired = (fiber: AnyFiber, lock: HeldLock, node: object | undefined): () => void => {
+  setFiberRef(fiber, acquired, { lock, around: Fibers.refOf(fiber, acquired) })
+  const acquisition = { lock, fiber }
+  const owners = [fiber, scopeOf(fiber), node].filter((owner) => owner !== undefined)
+  for (const owner of owners) byOwner.set(owner, (byOwner.get(owner) ?? new Set()).add(acquisition))
+  return () => {
+    for (const owner of owners) byOwner.get(owner)?.delete(acquisition)
+    if (Fibers.poll(fiber) === null) setFiberRef(fiber, acquired, without(Fibers.refOf(fiber, acquired), lock))
   }
-  for (const owner of ownersOf(fiber)) for (const lock of byOwner.get(owner) ?? []) found.push(lock)
-  if (found.length === 0) return found
+}
+
+/** Scopes release their latest lock first, so this seldom copies anything. */
+const without = (chain: Chain | undefined, lock: HeldLock): Chain | undefined => {
+  if (chain?.lock === lock) return chain.around
+  const others = locksIn(chain).filter((one) => one !== lock)
+  return others.reduceRight<Chain | undefined>((around, one) => ({ lock: one, around }), undefined)
+}
+
+/** True if forks do not inherit the lock. A FiberRef does not leave a layer, a span or the fiber of a timeout. */
+const isUntraceable = ({ fiber, lock }: Acquisition): boolean =>
+  Fibers.poll(fiber) !== null || !locksIn(Fibers.refOf(fiber, acquired)).includes(lock)
+
+/**
+ * Returns the locks of a fiber. It keeps a lock that it has inherited and that was lost, until it has a new one of that name. An
+ * untraceable lock counts for all fibers in its Scope, and with `node` for all fibers of that node.
+ */
+export const heldBy = (fiber: AnyFiber, node?: object): ReadonlyArray<HeldLock> => {
+  const found = [...locksIn(Fibers.refOf(fiber, bodies)), ...locksIn(Fibers.refOf(fiber, acquired))]
   const left = Fibers.refOf(fiber, ignored)
-  return [...new Set(found)].filter((lock) => !lock.isOver && !left.includes(lock))
+  for (const owner of [fiber, scopeOf(fiber), left === undefined ? node : undefined]) {
+    for (const one of (owner && byOwner.get(owner)) ?? []) if (isUntraceable(one)) found.push(one.lock)
+  }
+  if (found.length === 0) return found
+
+  const isRegained = ({ name }: HeldLock) => found.some((one) => one.name === name && !one.isOver && !one.isLost)
+  return [...new Set(found)].filter((lock) =>
+    left?.includes(lock) !== true && (lock.isLost ? !isRegained(lock) : !lock.isOver)
+  )
 }
 
 /** Runs an effect as if the present locks were not held. */
 export const unfenced = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
-  withFiber((fiber) => Effect.locally(effect, ignored, [...Fibers.refOf(fiber, ignored), ...heldBy(fiber)]))
+  withFiber((fiber) => Effect.locally(effect, ignored, [...Fibers.refOf(fiber, ignored) ?? [], ...heldBy(fiber)]))

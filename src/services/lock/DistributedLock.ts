@@ -108,14 +108,14 @@ export class DistributedLock extends Context.Tag("synod/DistributedLock")<Distri
         const consensus = yield* Consensus
         const replica: Replica<State, Command, Result> = yield* consensus.replicate(machine(name, definition))
         const lease = Duration.toMillis(options.lease ?? scaled(2_000, yield* currentLostAfter))
-        return yield* make(yield* replicated(replica, yield* Network, name, lease))
+        return yield* make(yield* replicated(replica, yield* Network, name, lease), consensus)
       })
     )
 
   /** The same locks within this process: nothing is replicated, and no session is ever lost. */
   static readonly layerMemory: Layer.Layer<DistributedLock> = Layer.scoped(
     DistributedLock,
-    Effect.flatMap(Effect.suspend(() => local(sole(machine("locks", definition)))), make)
+    Effect.flatMap(Effect.suspend(() => local(sole(machine("locks", definition)))), (client) => make(client))
   )
 }
 

@@ -22,7 +22,9 @@ const once = { seeds: 1, reduceFor: 0 }
 const rest = Effect.sleep("5 seconds")
 const payload = Codec.fromSchema(Schema.Struct({}))
 const run = (...hosts: ReadonlyArray<string>) =>
-  TwoPhaseCommit.run(hosts.map((node) => TwoPhaseCommit.enlist({ node, id: "store", payload, isOnePhase: true }, {})))
+  TwoPhaseCommit.run(hosts.map((node) => TwoPhaseCommit.enlist({ node, id: "store", payload, isOnePhase: true }, {})), {
+    await: "decision"
+  })
 
 class Store extends Recording {
   commitOnePhase(tx: TwoPhaseCommit.TxId) {

@@ -30,6 +30,14 @@ describe("a write that is delayed beyond the lease is refused", () => {
     "an outer lock": [(body) => exclusive(DistributedLock.withLock("y")(() => body)), exclusive],
     "acquireAll": [scoped(locks((all) => all.acquireAll(["w", "x"]))), scoped(DistributedLock.acquire("x"))],
     "an acquire with a timeout": [scoped(Effect.timeout(DistributedLock.acquire("x"), "1 minute")), exclusive],
+    "an acquire with a timeout, around another Scope": [
+      (body) => scoped(Effect.timeout(DistributedLock.acquire("x"), "1 minute"))(Effect.scoped(body)),
+      exclusive
+    ],
+    "a lock whose body has a detached fiber": [
+      (body) => exclusive(Effect.flatMap(Effect.forkDaemon(body), Fiber.join)),
+      exclusive
+    ],
     "an acquire around another Scope": [(body) => scoped(DistributedLock.acquire("x"))(Effect.scoped(body)), exclusive]
   }
   for (const [form, [first, second]] of Object.entries(forms)) {
@@ -77,4 +85,21 @@ story("the other commands of a refused batch are executed, and replays and snaps
   expect(stored.filter(Boolean)).toEqual(["beside"])
   yield* Effect.forEach(stage.nodes, (node) => node.restart())
   for (const node of stage.nodes) expect((yield* soon(node.run(notes))).filter(Boolean)).toEqual(["beside"])
+})
+
+story("a lost lock refuses the fibers that have inherited it, and no others", function*() {
+  const { cluster, nodes: [a, b, c] } = yield* start()
+  const late = Effect.forkDaemon(Effect.delay(Effect.flip(note("late")), "15 seconds"))
+  const program = Effect.gen(function*() {
+    yield* Effect.forkScoped(Effect.zipRight(DistributedLock.acquire("leader"), Effect.never))
+    const fork = yield* Effect.scoped(Effect.gen(function*() {
+      const { lost } = yield* DistributedLock.acquire("x")
+      return yield* Effect.zipLeft(late, lost)
+    }))
+    const { reason } = yield* Fiber.join(fork)
+    return [reason, yield* Effect.timeout(note("beside"), "1 minute")]
+  })
+  const running = yield* Effect.fork(a.run(Effect.scoped(program)))
+  yield* Effect.all([Effect.delay(cluster.cut(a, [b, c]), "3 seconds"), Effect.delay(cluster.heal, "5 seconds")])
+  expect(yield* Fiber.join(running)).toEqual(["LockLost", 0])
 })

@@ -47,6 +47,7 @@ export class Endings {
 /** One body of `withLock`, or one `acquire`. @internal */
 export class FencedHold implements HeldLock {
   isOver = false
+  private wasLost = false
   private writes = 0
   private onSettled: (() => void) | undefined
   /** Set once this node has seen a state that has the grant, and so the end of each former holder. */
@@ -63,12 +64,12 @@ export class FencedHold implements HeldLock {
   }
 
   get isLost(): boolean {
-    return this.held.lockSession.isOver()
+    return this.isOver ? this.wasLost : this.held.lockSession.isOver()
   }
 
   introduce(fences: Fences | undefined, timeout: number): Effect.Effect<Introduction | undefined, "Unreachable"> {
     const { endings, held: { grants, lockSession } } = this
-    if (endings === undefined || this.isLost) return Effect.succeed(undefined)
+    if (endings === undefined || lockSession.isOver()) return Effect.succeed(undefined)
     const theirs = fences?.get(endings.service)
     const isForeign = (state: State) => !admits(theirs, lockSession.id) || (theirs?.revision ?? 0) > state.revision
     const introduction = (state: State, replaces: number): Introduction => {
@@ -114,6 +115,7 @@ export class FencedHold implements HeldLock {
 
   /** Ends the hold, and waits until no write that was sent under it can pass those of the next holder. */
   end(): Effect.Effect<void> {
+    this.wasLost = this.isLost
     this.isOver = true
     return this.writes === 0 ? Effect.void : Standstill.untilDone((done) => {
       if (this.writes === 0) return done()

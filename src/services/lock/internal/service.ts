@@ -96,8 +96,8 @@ const eventsOf = (
 /** How long a stopping node waits for the release of its locks. After that its lease ends them. */
 const closeMillis = 1_000
 
-/** @internal */
-export const make = (client: LockClient): Effect.Effect<DistributedLockService, never, Scope.Scope> => {
+/** `node` is the consensus service that it shares with the machines of its node. @internal */
+export const make = (client: LockClient, node?: object): Effect.Effect<DistributedLockService, never, Scope.Scope> => {
   const cohorts = new Cohorts(client)
   const leaving: Section["leaving"] = new Map()
   const hold = entering(client, leaving, (restore, ask, holder) => {
@@ -107,7 +107,7 @@ export const make = (client: LockClient): Effect.Effect<DistributedLockService, 
       ? acquireInCluster(client, restore, ask, holder)
       : cohorts.acquire(restore, ask, holder, fairness.cohort)
   })
-  const scoped = untilScopeCloses(client, hold)
+  const scoped = untilScopeCloses(client, hold, node)
   const within = aroundBody(client, hold, leaving)
   return Effect.as(
     Effect.addFinalizer(() => closing(client)),
@@ -159,12 +159,12 @@ const asking = <A, E, R>(
   Effect.uninterruptibleMask((restore) => withFiber((fiber) => then(restore, askerOf(fiber, options.owner), fiber)))
 
 /** Holds the locks until the Scope closes. */
-const untilScopeCloses = ({ endings }: LockClient, hold: Hold) => (ask: Ask) =>
+const untilScopeCloses = ({ endings }: LockClient, hold: Hold, node: object | undefined) => (ask: Ask) =>
   asking(ask, (restore, who, fiber) =>
     Effect.flatMap(hold(restore, ask, who), (held) => {
       const grants = grantsTo(held)
       const lock = new FencedHold(held, endings)
-      const forget = noteAcquired(fiber, lock)
+      const forget = noteAcquired(fiber, lock, node)
       const release = Effect.suspend(() => {
         forget()
         return Effect.zipRight(lock.end(), released(held))

@@ -40,6 +40,8 @@ export interface OtherTypes {
   readonly result?: OtherState | undefined
   /** Set if the constructors of Schemas, which `apply` may call, accept other values there. */
   readonly constructors?: OtherConstructors | undefined
+  /** True if that state has fields which this one lacks. A command that has stored one there must not fail here. */
+  readonly hasMoreFields?: boolean
 }
 
 export interface OtherConstructors {

@@ -128,7 +128,7 @@ export const replicaOf = <S, C, R, P extends Replicating<S, C, R>>(
   return {
     propose: (command, options) =>
       withFiber((fiber) => {
-        const locks = underLocks === undefined ? [] : heldBy(fiber)
+        const locks = underLocks === undefined ? [] : heldBy(fiber, underLocks.node)
         const timeout = millisOf(options?.timeout) ?? patience
         return underLocks === undefined || locks.length === 0
           ? Callers.callback((resume) => client.propose(command, resume, timeout))
@@ -143,7 +143,7 @@ export const replicaOf = <S, C, R, P extends Replicating<S, C, R>>(
         return within(timeout)
       }
       return withFiber((fiber) => {
-        const locks = heldBy(fiber)
+        const locks = heldBy(fiber, underLocks.node)
         return locks.length === 0 ? within(timeout) : Effect.flatMap(underLocks.beforeRead(locks, timeout), within)
       })
     },

@@ -163,7 +163,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const rest = () =>
       statusSource.isStopped || rivalry?.check() !== undefined ? undefined : restOf<S, C, R, P>(algorithm, host.state())
     const parts = { ...listeners, changes, node, rest, status, stored, tail }
-    const replica = replicaOf(settings, algorithm, { ...parts, underLocks: underLocksOf(machine, client, now) })
+    const replica = replicaOf(settings, algorithm, { ...parts, underLocks: yield* underLocksOf(machine, client, now) })
     const kept = algorithm.keptInLog ?? keptInJournal(yield* Storage, journalOf(settings, machine))
     keptByReplica.set(replica.status, kept)
     const gated = yield* guarded(replica, machine, settings, { ...listeners, algorithm, host, rivalry, status, now })

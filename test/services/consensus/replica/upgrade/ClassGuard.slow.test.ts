@@ -354,7 +354,8 @@ const storing50 = (nodes, machine) =>
   ])
 
 storyOn("Raft")("a struct does not become a class whose constructor would refuse a stored value", function*(nodes) {
-  yield* storing50(nodes, book(Schema.Struct, Schema.Struct, upTo(9)))
+  // Synod 0.8.0 stored a value that broke its filter, as it still does for its own machines
+  yield* storing50(nodes, { ...book(Schema.Struct, Schema.Struct, upTo(9)), isInitialFixed: true })
   for (const inner of [Schema.Struct, classOf]) {
     expect(yield* refusalOf(nodes, "a", book(classOf, inner, upTo(9)))).toMatch(/become a class, but state\.entries/)
   }

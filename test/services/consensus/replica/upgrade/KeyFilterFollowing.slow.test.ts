@@ -312,8 +312,9 @@ story(
     reads = 0
     yield* Effect.zipRight(log.cut("a"), start("b", wide))
     yield* at("b").read(Object.keys)
-    expect(reads).toBeGreaterThan(290)
-    expect(reads).toBeLessThan(330)
+    // each command has its vote and its digest
+    expect(reads).toBeGreaterThan(440)
+    expect(reads).toBeLessThan(480)
   },
   {},
   {},

@@ -288,15 +288,15 @@ describe("migrations", () => {
       Effect.gen(function*() {
         const common = { command: Int, result: Schema.Void, state: Schema.mutable(Schema.Array(Schema.NonNegative)) }
         const apply = (all: Array<number>, one: number): [Array<number>, undefined] => [[...all, one], undefined]
-        const from = machine("prices", { ...common, initial: [], apply })
+        const from = machine("prices", { ...common, initial: [-7], apply })
         const state = (all: Array<number>) => all.fill(100 * all[0]!)
         const { start } = yield* foundation("Raft", abc)
         const [a] = yield* Effect.forEach(abc, (node) => start(node, from))
-        yield* a!.propose(-7)
+        yield* a!.propose(2)
         const next = machine("prices", { ...common, initial: [], apply, version: 2, migration: { from, state } })
         const replicas = yield* Effect.forEach(abc, (node) => Effect.tap(start(node, next), (one) => one.read(() => 0)))
         yield* replicas[0]!.propose(1)
-        for (const one of replicas) assert.deepStrictEqual(yield* one.read((all) => all), [-700, 1])
+        for (const one of replicas) assert.deepStrictEqual(yield* one.read((all) => all), [-700, -700, 1])
       }),
       50
     )))

@@ -6,10 +6,11 @@
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Option from "effect/Option"
 import * as Callers from "../../../../../edition/Callers.js"
 import * as Causes from "../../../../../edition/Causes.js"
 import type { HeldLock, Introduction } from "../../../../internal/heldLocks.js"
-import { type Outcome, type OutcomeUnknown, Unavailable } from "../../../ReplicatedStateMachine.js"
+import { Consensus, type Outcome, type OutcomeUnknown, Unavailable } from "../../../ReplicatedStateMachine.js"
 import type { Machine } from "../machine.js"
 import type { Client } from "./Client.js"
 
@@ -18,16 +19,27 @@ export const underLocksOf = <S, C, R>(
   { backup, disk, isInitialFixed }: Machine<S, C, R>,
   client: Client<S, C, R>,
   now: () => number
-): UnderLocks<S, C, R> | undefined =>
-  isInitialFixed !== true || disk !== undefined || backup?._tag === "KeyValue" ? new UnderLocks(client, now) : undefined
+): Effect.Effect<UnderLocks<S, C, R> | undefined> =>
+  isInitialFixed !== true || disk !== undefined || backup?._tag === "KeyValue"
+    ? Effect.map(Effect.serviceOption(Consensus), (node) => new UnderLocks(client, now, Option.getOrUndefined(node)))
+    : Effect.succeed(undefined)
 
 const lost = ({ name }: HeldLock) =>
-  new Unavailable({ reason: "LockLost", detail: `this node has lost the lock ${JSON.stringify(name)}` })
+  new Unavailable({
+    reason: "LockLost",
+    detail: `this node has lost the lock ${
+      JSON.stringify(name)
+    }. Close its Scope, or wrap a write that does not need it in DistributedLock.unfenced`
+  })
 
 const errorOf = (outcome: Outcome<unknown>) => Exit.isFailure(outcome) ? Causes.onlyError(outcome.cause) : undefined
 
 export class UnderLocks<S, C, R> {
-  constructor(private readonly client: Client<S, C, R>, private readonly now: () => number) {}
+  constructor(
+    private readonly client: Client<S, C, R>,
+    private readonly now: () => number,
+    readonly node: object | undefined
+  ) {}
 
   propose(locks: ReadonlyArray<HeldLock>, command: C, timeout: number): Effect.Effect<R, Unavailable | OutcomeUnknown> {
     return Effect.uninterruptibleMask((restore) => this.write(locks, command, timeout, restore))

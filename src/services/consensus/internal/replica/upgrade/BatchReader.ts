@@ -15,10 +15,10 @@ import type { Machine } from "../../../ReplicatedStateMachine.js"
 import { type Batch, batchCodec, commandsOf, type Foreign, type OtherConstructors, type Versioned } from "../batch.js"
 import { cached, maxKnown } from "./cached.js"
 import { parse, partOf, textOf } from "./descriptions.js"
-import { removesKeyFilter } from "./edits.js"
+import { hasSkippedFields, removesKeyFilter } from "./edits.js"
 import type { KnownSchemas } from "./KnownSchemas.js"
 import type { Loss } from "./layout.js"
-import { fillerOf, isConverted, isSameMeaning, lossOf, readerOf, resultReaderOf } from "./otherSchema.js"
+import { describe, fillerOf, isConverted, isSameMeaning, lossOf, readerOf, resultReaderOf } from "./otherSchema.js"
 import { commandReaderOf } from "./stagedCodecs.js"
 import { machineAt } from "./stages.js"
 import { compareConstructors, compareStates, isNarrower, markWith, splitMark, type StateTypes } from "./stateTypes.js"
@@ -160,11 +160,13 @@ export class BatchReader<S, C, R> {
         const types = {
           state: isOwn ? undefined : compareStates(description, state),
           result: ofResults,
-          constructors: constructors && version >= end ? { ...constructors, classEdits: [] } : constructors
+          constructors: constructors && version >= end ? { ...constructors, classEdits: [] } : constructors,
+          hasMoreFields: others.state !== null && describe(state) !== null && hasSkippedFields(others.state, state)
         }
+        const isOther = types.hasMoreFields || (types.state ?? types.result ?? types.constructors) !== undefined
         return {
           version,
-          other: (types.state ?? types.result ?? types.constructors) === undefined ? undefined : types,
+          other: isOther ? types : undefined,
           isUnfiltered: !isOwn && hasClassFilter(state) &&
             removesKeyFilter(partOf(this.known.own, version), description)
         }

@@ -85,6 +85,10 @@ export const relationOf = <A>(before: Codec<A> | Stored, after: Codec<A> | Store
 export const findingsBetween = <A>(before: Stored, after: Codec<A> | Stored): ReadonlyArray<Finding> =>
   findingsOf(relationOf(before, after))
 
+/** Whether a state under this description has fields that the codec lacks, with or without a declaration. */
+export const hasSkippedFields = <A>(written: string, codec: Codec<A>): boolean =>
+  findingsBetween(written, codec).some(({ change }) => change === "skipped")
+
 export const widenedIn = <A>(before: Codec<A> | Stored, after: Codec<A> | Stored): ReadonlyArray<Finding> =>
   findingsOf(relationOf(before, after)).filter(({ change }) => change === "widened")
 
