@@ -1,5 +1,6 @@
 import { Clock, Effect, Schedule } from "effect"
 import { DurableActors } from "synod"
+import { call, targetOf } from "synod/durable/actors/internal/calls/calls"
 import { relayOn } from "synod/durable/inbox/internal/behavior"
 import { addTaskBody, cancelTaskBody } from "synod/durable/inbox/internal/tasks"
 import { shardOfAdd } from "synod/durable/tasks/internal/calls"
@@ -239,6 +240,45 @@ story("law 7: a task waits without a failure while the inbox cannot be read", fu
   database.faults.rate = 0
   yield* sleep(20_000)
   expect([p.begun, yield* a.run(deadLetters)]).toEqual([["ship"], []])
+})
+
+/** An addition that has already passed the inbox. */
+const addAtShard = ({ task: { definition } }, text, key) =>
+  Effect.flatMap(DurableActors.DurableActors, (node) => {
+    const message = addOf(definition, { text }, { key })
+    return call(targetOf(node, definition.type, shardOfKeys(message)), message, "execute", undefined)
+  })
+
+describe("law 2: a task that was replaced while it waited for the inbox does not begin in a later attempt", () => {
+  for (const ending of ["kill", "stop"]) {
+    story(`at the next owner, after a ${ending}`, function*({ host }) {
+      const p = probe()
+      const { database, types } = withInbox(p, 3_600_000)
+      const a = yield* host("a", types)
+      yield* sleep(2_000)
+      database.faults.rate = 1
+      for (const [text, key] of [["1", "k"], ["2", "k"], ["other", "l"]]) {
+        yield* Effect.zipRight(a.run(addAtShard(p, text, key)), sleep(100))
+      }
+      database.faults.rate = 0
+      if (ending === "kill") yield* a.kill
+      yield* host("b", types)
+      if (ending === "stop") yield* a.stop
+      yield* sleep(60_000)
+      expect(p.begun.toSorted()).toEqual(["2", "other"])
+    })
+  }
+
+  story("when a task that has ignored its timeout frees their serial key", function*({ host }) {
+    const p = probe({ timeout: 1_000, retry: never }, (text) => Effect.uninterruptible(slow("deaf")(text)))
+    const { added, database, types } = withInbox(p, 3_600_000)
+    const a = yield* host("a", types)
+    yield* a.run(p.add("deaf", { serialKey }))
+    yield* a.run(p.add("1", { key: "k", serialKey, after: 7_000 }))
+    database.add(yield* added("2", { key: "k", serialKey }))
+    yield* sleep(30_000)
+    expect(p.begun).toEqual(["deaf", "2"])
+  })
 })
 
 story("law 8: a shard starts its waiting tasks by priority", function*({ host }) {

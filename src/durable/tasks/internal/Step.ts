@@ -19,7 +19,7 @@ import {
   awaitingRows,
   calmShardsOf,
   doomed,
-  hasRun,
+  isRepeated,
   isUnderWay,
   isWithdrawable,
   type Room,
@@ -175,7 +175,7 @@ export class Step {
     const isCurrent = job?.row.key === attempt.job && (job.lease ?? job.epoch.epoch) === attempt.epoch
     if (!isCurrent && _tag !== "unknown") return "wait"
     const slot = yield* this.slotOf(attempt)
-    if (job !== undefined && hasRun(job) && (yield* this.isFollowed(attempt))) {
+    if (job !== undefined && isRepeated(job) && (yield* this.isFollowed(attempt))) {
       this.cancelJob(attempt)
       if (slot !== undefined) yield* this.release(slot)
       return "wait"

@@ -18,7 +18,17 @@ import { CurrentOrigin } from "../../actors/internal/step/Origin.js"
 import type { JobContext } from "../../actors/internal/types.js"
 import { takeRows } from "./cancellations.js"
 import type { Definition, Of } from "./declaration.js"
-import { begun, calmShardsOf, doomed, hasRun, isUntouched, lockOf, locksAt } from "./memory.js"
+import {
+  begun,
+  calmShardsOf,
+  countAttempt,
+  doomed,
+  hasRun,
+  isRepeated,
+  isUntouched,
+  lockOf,
+  locksAt
+} from "./memory.js"
 import { hasLane } from "./names.js"
 
 export type Code = (payload: unknown, context: { readonly key: string }) => Effect.Effect<unknown, unknown>
@@ -50,8 +60,9 @@ const takeLane = ({ messages }: Definition, shard: Target, attempt: Attempt, run
     return Effect.void
   })
 
-/** A job that has run before may be a retried dead letter, or may have been replaced while its last attempt ended. */
-const isInDoubt = (job: Job, run: Of<"Run">): boolean => doomed.has(job) || (hasLane(run) && hasRun(job))
+/** A job that has run before may be a retried dead letter. One with a key may have been replaced during any earlier attempt. */
+const isInDoubt = (job: Job, run: Of<"Run">): boolean =>
+  doomed.has(job) || (run.key === "" ? hasLane(run) && hasRun(job) : isRepeated(job))
 
 /** The call is not one of the job. Its automatic key would give each later attempt the first answer. */
 const askShard = (shard: Target, begin: Of<"Begin">): Effect.Effect<void, Hopeless | Parked> =>
@@ -71,6 +82,7 @@ export const attemptOf = (task: Definition, code: Code) =>
     const node = yield* DurableActors
     const attempt = running instanceof Attempt ? running : undefined
     const job = attempt?.job
+    if (job !== undefined && run.key !== "") countAttempt(job)
     const inbox = run.key === "" ? undefined : node.env.tasks.mode.outside(inboxOf(node.env))
     if (attempt !== undefined && inbox !== undefined) {
       yield* takeRows(task, inbox, targetOf(node, type, id), attempt, run)

@@ -20,8 +20,25 @@ export const awaitingRows = new WeakSet<Job>()
 /** True if an earlier attempt has failed, or was interrupted at this host, as by the quarantine. */
 export const hasRun = (job: Job): boolean => job.lastError !== undefined || begun.has(job)
 
+/** True if a former owner of the partition has added the job. */
+const isInherited = (job: Job): boolean => !job.key.startsWith(`${job.epoch.epoch}/`)
+
 /** True if no host has called the code of the task since the job was added, or since an operator retried it. */
-export const isUntouched = (job: Job): boolean => job.key.startsWith(`${job.epoch.epoch}/`) && !begun.has(job)
+export const isUntouched = (job: Job): boolean => !isInherited(job) && !begun.has(job)
+
+const attemptCounts = new WeakMap<Job, number>()
+
+/** Call it at the start of each attempt of a task with a key. */
+export const countAttempt = (job: Job): void => {
+  attemptCounts.set(job, (attemptCounts.get(job) ?? 0) + 1)
+}
+
+/**
+ * True if the present attempt of a job may not be its first. An addition waits behind a running attempt, also behind one that never
+ * reaches the code of the task. It replaces the job instead of a further attempt.
+ */
+export const isRepeated = (job: Job): boolean =>
+  job.lastError !== undefined || isInherited(job) || (attemptCounts.get(job) ?? 0) > 1
 
 /** True if a job can be put back into the queue. Any other would lose its idempotency key. */
 export const isWithdrawable = (job: Job): boolean =>
