@@ -66,7 +66,8 @@ export class Shelves {
   private readonly first: Release
   /** What all nodes have after the faults. */
   private readonly finalIndex: NonNullable<Edition["index"]>
-  private era: "arrays" | "mixed" | "final"
+  /** In the era `plain` all nodes have the second version, without the field `extra`. */
+  private era: "arrays" | "plain" | "mixed" | "final"
   /** The keys that have been drawn, by actor and collection. */
   private readonly drawn = new Map<string, ReadonlyArray<Key>>()
 
@@ -89,10 +90,15 @@ export class Shelves {
     const share = { fields: ["label"], schemas: { numbers: Schema.optional(Schema.Array(Schema.Number)) } }
     this.first = declare(1, run.design, [{ declare: () => share }], { name: "Shelf" })
     this.finalIndex = draws.pick(["words", "words", "pairs", "pairs", "none"])
-    this.era = allows("moved arrays") ? "arrays" : "mixed"
+    this.era = allows("moved arrays") ? "arrays" : this.eraAfterArrays
     for (const feature of ["collections", "moved arrays", "changed indexes", "changed rows"]) {
       if (allows(feature)) used(feature)
     }
+  }
+
+  /** A release that lacks a stored field is admitted only if it has served before. */
+  private get eraAfterArrays() {
+    return this.stage.allows("changed rows") ? "plain" : "mixed"
   }
 
   behaviorOf(process: Process) {
@@ -108,7 +114,8 @@ export class Shelves {
     const index = varies("changed indexes")
       ? draws.pick([finalIndex, finalIndex, "words", "pairs", "none"])
       : finalIndex
-    const extra = varies("changed rows") ? draws.pick(["extra", "remark", undefined, undefined]) : "remark"
+    const usual = era === "plain" ? undefined : "remark"
+    const extra = varies("changed rows") ? draws.pick(["extra", "remark", undefined, undefined]) : usual
     const migration = {
       from: first.type,
       state: ({ label, last }: State) => ({ label, last }),
@@ -123,10 +130,23 @@ export class Shelves {
     return declare(extra ? 2 : 1, this.run.design, [indexes, { declare: shareOf }], traits)
   }
 
-  /** Lets the first version store its arrays, and replaces it at all nodes. */
+  /** Lets the releases serve that come before the mixed ones. */
   readonly prepare: Effect.Effect<void> = Effect.gen(this, function*() {
-    const { ground: { cluster }, ids, rows: { model } } = this
-    if (this.era !== "arrays") return
+    if (this.era === "arrays") yield* this.storeArrays
+    if (this.era !== "plain") return
+    yield* this.insist(archive, [])
+    this.deploy("mixed")
+  })
+
+  private deploy(era: "plain" | "mixed"): void {
+    const { cluster } = this.ground
+    this.era = era
+    for (const node of cluster.names) cluster.machine(node).restart()
+  }
+
+  /** Lets the first version store its arrays, and replaces it at all nodes. */
+  private readonly storeArrays: Effect.Effect<void> = Effect.gen(this, function*() {
+    const { ids, rows: { model } } = this
     const fill: Action = {
       text: "fill the array",
       changes: "state",
@@ -135,8 +155,7 @@ export class Shelves {
         keys.numbers.forEach((key) => model.draft.set(placeOf("numbers", key), ["numbers", key, 0, undefined]))
     }
     yield* together([ids[0]!, ids[1]!, ids.at(-1)!].map((id, i) => this.insist(id, [fill, ...this.index.label(i + 1)])))
-    this.era = "mixed"
-    for (const node of cluster.names) cluster.machine(node).restart()
+    this.deploy(this.eraAfterArrays)
   })
 
   /** Restarts the nodes that have another release than the final one. */
