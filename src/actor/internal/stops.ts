@@ -92,7 +92,7 @@ export class Drops {
   warning(stop: string): Effect.Effect<void> {
     return Effect.logWarning(
       `${stop} has dropped ${this.count} ${this.count === 1 ? "message" : "messages"}, first at ${this.first}. ` +
-        "To handle them, stop their senders first, or raise `shutdown`. `self.stop()` handles them only with " +
+        "To handle them, pass a longer `shutdown` to `spawn`, and stop their senders first. `self.stop()` handles them only with " +
         `drain: "process". To drop them on purpose, spawn with drain: "dead-letter"`
     )
   }

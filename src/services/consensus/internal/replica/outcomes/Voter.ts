@@ -129,7 +129,7 @@ export class Voter {
     }
     return `this node decides the commands at log index ${first.index} in another way than ${names}, so a filter ` +
       "of the Schemas or `apply` has changed. No outcome has a majority yet. If that lasts, start the members " +
-      "that are down, or give all members one release"
+      "that are down, or give all members the release that they had before the deploy"
   }
 
   /** Call it when the node has executed entries, and from time to time while it `hasWork`. */
