@@ -16,6 +16,7 @@ const account = (apply, more = {}) =>
 
 const first = account((total, amount) => [total + amount, total + amount])
 const withFee = account((total, amount) => [total + amount - 5, total + amount - 5])
+const halved = account((total, amount) => [total + amount / 2, total + amount / 2])
 const refactored = account((before, deposit) => {
   const after = deposit + before
   return [after, after]
@@ -39,6 +40,13 @@ const filtered = (limit) => {
   const Small = Schema.Int.pipe(Schema.filter((n) => n <= limit, { identifier: "Small" }))
   return account((total, amount) => [Small.make(total + amount), total + amount], { state: Small })
 }
+
+/** `apply` does not call the filter. The replica does, when it checks the new state. */
+const capped = (limit) =>
+  account(({ total }, amount) => [{ total: total + amount }, total + amount], {
+    state: Schema.Struct({ total: Schema.Int.pipe(Schema.filter((n) => n <= limit, { identifier: "Capped" })) }),
+    initial: { total: 0 }
+  })
 
 const withFields = (fields, more = {}) =>
   account((state, amount) => [{ ...state, total: state.total + amount }, state.total + amount], {
@@ -87,6 +95,7 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
   refusing("an edited `apply`", first, withFee, "other results")
   refusing("an edit of a machine without results", silent(0), silent(5), "another state", (all) => all.get("x").total)
   refusing("an edited filter", filtered(1_000), filtered(150), "other failures")
+  refusing("a tightened filter on a value of the state", capped(1_000), capped(150), "other failures", (s) => s.total)
 
   story("a refactoring and a new field start after a kill", function*(nodes) {
     yield* deposited(nodes, () => withFields({}))
@@ -161,14 +170,44 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
     })
   }
 
-  if (foundation === "a shared log") continue
+  if (foundation === "a shared log") {
+    story("the digest is in the log when the caller gets its answer", function*(nodes) {
+      yield* each((node) => nodes.start(node, first))
+      yield* nodes.at("a").propose(0)
+      yield* Effect.sleep(200)
+      nodes.holdAppends("a", 50, { isLostInKill: true })
+      expect(yield* nodes.at("a").propose(100)).toBe(100)
+      expect(Object.keys(yield* restarted(nodes, halved))).toEqual(members)
+      expect(yield* restarted(nodes, first)).toEqual({})
+      expect(yield* reading(nodes, "b")).toBe(100)
+    })
+    continue
+  }
+
+  // the journal gets notes, a stop takes a snapshot, and the members compare their states after ten seconds
+  for (const [end, millis] of [["kill", 3_000], ["stop", 3_000], ["kill", 20_000]] as const) {
+    story(
+      `an edit that has met batches without digests is rolled back by a ${end} after ${millis} ms`,
+      function*(nodes) {
+        yield* each((node) => nodes.start(node, first))
+        yield* Effect.delay(nodes.stop("c"), 1_000)
+        for (const _ of [1, 2]) yield* nodes.at("a").propose(100)
+        yield* nodes.kill("a")
+        yield* nodes.start("a", first)
+        yield* nodes.start("c", withFee)
+        yield* Effect.delay(nodes[end]("c"), millis)
+        yield* nodes.start("c", first)
+        expect(yield* reading(nodes, "c")).toBe(200)
+        expect(yield* nodes.stopped).toEqual({})
+      }
+    )
+  }
 
   story("the digest is durable when the caller gets its answer", function*(nodes) {
     yield* each((node) => nodes.start(node, first))
     yield* nodes.at("a").propose(0)
     const { leader } = yield* nodes.at("a").status
-    const edited = account((total, amount) => [total + Math.min(amount, 50), total + Math.min(amount, 50)])
     expect(yield* nodes.at(members.find((node) => node !== leader)).propose(100)).toBe(100)
-    expect(Object.keys(yield* restarted(nodes, edited))).toContain(leader)
+    expect(Object.keys(yield* restarted(nodes, halved))).toContain(leader)
   })
 }

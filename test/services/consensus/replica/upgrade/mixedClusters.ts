@@ -102,7 +102,10 @@ const mortalLog = (service, life, loads) => {
   const alive = (write) => (...given) => Effect.suspend(() => life.isKilled ? Effect.fail(killed) : write(...given))
   const mortalOf = (log) => ({
     ...log,
-    append: alive((...given) => life.holdMillis ? held(log.append(...given), life.holdMillis) : log.append(...given)),
+    append: alive((...given) => {
+      const append = life.isLostInKill ? alive(log.append)(...given) : log.append(...given)
+      return life.holdMillis ? held(append, life.holdMillis) : append
+    }),
     compact: alive(log.compact),
     snapshot: {
       ...log.snapshot,
@@ -127,7 +130,8 @@ const logged = () => {
       ...nodes,
       /** A story may set the `millis` that loading a snapshot takes. */
       loads,
-      holdAppends: (node, millis) => lives.get(node).holdMillis = millis,
+      holdAppends: (node, holdMillis, { isLostInKill = false } = {}) =>
+        Object.assign(lives.get(node), { holdMillis, isLostInKill }),
       kill: (node) => Effect.suspend(() => (lives.get(node).isKilled = true, nodes.stop(node)))
     })
   )

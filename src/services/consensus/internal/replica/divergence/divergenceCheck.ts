@@ -27,6 +27,7 @@ import type { Machine } from "../../../ReplicatedStateMachine.js"
 import type { Batch, Results, Versioned } from "../batch.js"
 import { Marked } from "../batchMachine.js"
 import { controlBatch } from "../controlEntries.js"
+import type { Doubts } from "../outcomes/Doubts.js"
 import { versionsIn } from "../upgrade/descriptions.js"
 import { isNew, rehearse, versionEntry } from "../upgrade/migration.js"
 import { describe } from "../upgrade/otherSchema.js"
@@ -106,6 +107,7 @@ export interface Port<S> {
   readonly links: () => Pick<Endpoint<never>, "peer" | "reachable" | "send"> | undefined
   /** Proposes a control entry. Returns false if that is not possible yet. */
   readonly order: (entry: Batch<never>) => boolean
+  readonly doubts: Pick<Doubts, "endThrough" | "first">
   readonly halt: (error: NodeHalted) => void
   readonly alarm: (text: string) => void
   readonly now: () => number
@@ -297,13 +299,16 @@ export class DivergenceCheck<S, C, R> {
 
   /** Waits briefly for further reports, so that the message contains all of them. */
   private compare(index: number): void {
-    const { alarm, halt, node, now } = this.port
+    const { alarm, doubts, halt, node, now } = this.port
     const { confirm, own, reports: received, said } = this.mark(index)
     if (own === undefined || this.verdict !== undefined) return
     const [voters, reports] = [this.voters(), this.conclusive(received)]
     if (now() - own.at < lookMillis && !voters.every((voter) => reports.has(voter))) return
     const report = reports.get(node)
-    if (report !== undefined && isConfirmed(report, voters, reports)) confirm?.()
+    if (report !== undefined && isConfirmed(report, voters, reports)) {
+      confirm?.()
+      doubts.endThrough(index)
+    }
     const judgement = judge(voters, reports)
     const all = tell(index, voters, reports)
     if (judgement._tag === "Equal") {
@@ -315,6 +320,12 @@ export class DivergenceCheck<S, C, R> {
       return
     }
     if (judgement._tag === "Outvoted" && judgement.nodes.includes(node)) {
+      // no snapshot has the batches in doubt, so the right release can execute them again
+      if (doubts.first < index) {
+        const detail = `its state differs from that of the majority ${all}, which has other code in \`apply\`. ` +
+          "Nothing was lost. Start this node with their release"
+        return halt(new NodeHalted({ blames: "release", detail }))
+      }
       this.verdict = `its state differs from that of the majority ${all}. Its data are kept as they are; move its ` +
         `journal's folder away, and the node gets the state of the others`
       return halt(new NodeHalted({ blames: "data", detail: this.verdict }))

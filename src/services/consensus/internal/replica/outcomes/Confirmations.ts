@@ -5,7 +5,7 @@
  * | the earlier digest is | it is written | a node with another digest |
  * |---|---|---|
  * | in the node's journal (`journalNotes.ts`) | before the answer leaves | halts in its replay |
- * | in a shared log, at the start of the node | by the proposer, with its next append | halts in its replay |
+ * | in a shared log, at the start of the node | by the proposer, before it answers | halts in its replay |
  * | in an entry that a running node applies | by the proposer, within a second | adds its own digest to the log |
  *
  * The last case is a dispute. A majority decides it, so one node with wrong code does not stop the others. Meanwhile the first digest in
@@ -19,6 +19,7 @@
 import { acceptance, acceptedTokens } from "../../../../../node/internal/identity/policy.js"
 import { NodeHalted } from "../../../../../node/NodeError.js"
 import { type BatchDigest, differenceOf } from "./batchDigests.js"
+import { Doubts } from "./Doubts.js"
 
 /** A node remembers between this many of its last batches and twice as many, for the digests of the others. */
 const maxRecent = 8_192
@@ -54,6 +55,7 @@ const agreeing = (reports: Reports, digest: BatchDigest): ReadonlyArray<string> 
 export class Confirmations {
   /** The batches whose digests this node must add to the log because of a dispute. */
   readonly objections: Array<number> = []
+  readonly doubts = new Doubts()
   /** The digests in the journal, in the order of their indexes. */
   private noted = new Map<number, BatchDigest>()
   private lastNoted = 0
@@ -73,6 +75,7 @@ export class Confirmations {
   /** Call it before the node reads its journal. */
   clear(): void {
     for (const map of [this.noted, this.ahead, this.recent, this.older, this.disputes]) map.clear()
+    this.doubts.endThrough(Infinity)
     this.unnoted = []
     this.lastNoted = this.lastRecovered = 0
   }
@@ -97,7 +100,7 @@ export class Confirmations {
 
   /** Returns the digests before an index that the journal lacks. The caller writes them. */
   takeBefore(end: number): ReadonlyArray<BatchDigest> {
-    const later = this.unnoted.findIndex(({ index }) => index >= end)
+    const later = this.unnoted.findIndex(({ index }) => index >= Math.min(end, this.doubts.first))
     const taken = this.unnoted.splice(0, later < 0 ? this.unnoted.length : later)
     this.note(taken)
     return taken
@@ -122,7 +125,7 @@ export class Confirmations {
   }
 
   /** Takes the digest of a batch that the node has executed. Throws `NodeHalted` if another one was confirmed. */
-  executed(own: BatchDigest): void {
+  executed(own: BatchDigest, isVoted: boolean): void {
     const { index } = own
     const reports = this.ahead.get(index)
     this.ahead.delete(index)
@@ -138,6 +141,8 @@ export class Confirmations {
     if (!this.port.isOnSharedLog && (noted === undefined || isRestored)) {
       this.forgetFrom(index)
       if (index > this.lastRecovered) this.unnoted.push(own)
+      const isReported = reports !== undefined && differenceOf(own, prevailing(reports)) === undefined
+      if (!isVoted && !isReported) this.doubts.executed(index)
     }
     if (this.recent.size >= maxRecent) [this.older, this.recent] = [this.recent, new Map()]
     this.recent.set(index, { own })
@@ -162,7 +167,9 @@ export class Confirmations {
       const reports = execution.reports ??= new Map()
       const isFirst = reports.size === 0
       reports.set(member, theirs)
-      if (hasDiffered || differenceOf(own, theirs) === undefined) continue
+      const isEqual = differenceOf(own, theirs) === undefined
+      if (isEqual && !this.disputes.has(index)) this.doubts.end(index)
+      if (hasDiffered || isEqual) continue
       hasDiffered = true
       if (this.disputes.has(index) || this.isAccepted(index)) continue
       this.disputes.set(index, { own, reports, isSuspect: isFirst || agreeing(reports, own).length === 0 })
@@ -195,6 +202,7 @@ export class Confirmations {
         const difference = differenceOf(own, reports.get(others[0]!)!) // it has an opponent
         return this.halted(index, `${difference} than at ${others.join(", ")}`, orCopy(this.port))
       }
+      if (hasWon) this.doubts.end(index)
       if (hasWon || isOver) this.disputes.delete(index)
     }
     return undefined

@@ -155,7 +155,7 @@ export class Outcomes {
 
   /** True if the state of the node may still turn out to be wrong, so that no snapshot may have it. */
   get isUndecided(): boolean {
-    return this.unrecorded.length > 0 || this.confirmations.isSuspect
+    return this.unrecorded.length > 0 || this.confirmations.isSuspect || this.confirmations.doubts.exist
   }
 
   /** The first batch whose effects no caller may see yet. */
@@ -197,7 +197,9 @@ export class Outcomes {
 
   /** Calls `done` when the log has the outcomes of all batches that the node has executed so far. Returns a cancellation. */
   onceRecorded(done: () => void): () => void {
-    if (this.isUndecided) this.waiters.set(done, this.unrecorded.at(-1)?.index ?? 0)
+    this.confirmations.doubts.review()
+    const last = Math.max(this.unrecorded.at(-1)?.index ?? 0, this.confirmations.doubts.last)
+    if (this.isUndecided) this.waiters.set(done, last)
     else done()
     return () => void this.waiters.delete(done)
   }
@@ -250,7 +252,8 @@ export class Outcomes {
 
   /** Takes the digest of an executed batch. Throws `NodeHalted` if another one was confirmed. */
   executed(digest: BatchDigest): void {
-    if (!this.isOverruled && this.guesses.first === undefined) this.confirmations.executed(digest)
+    const isVoted = this.unrecorded.at(-1)?.index === digest.index || this.recorded.has(digest.index)
+    if (!this.isOverruled && this.guesses.first === undefined) this.confirmations.executed(digest, isVoted)
   }
 
   private record(index: number, outcomes: ReadonlyArray<Decision>): void {
@@ -390,8 +393,9 @@ export class Outcomes {
 
   /** Ends the waits for which all is decided. */
   release(): void {
+    const first = Math.min(this.unrecorded[0]?.index ?? Infinity, this.confirmations.doubts.first)
     for (const [done, index] of this.confirmations.isSuspect ? [] : this.waiters) {
-      if (index < (this.unrecorded[0]?.index ?? Infinity) && this.waiters.delete(done)) done()
+      if (index < first && this.waiters.delete(done)) done()
     }
   }
 

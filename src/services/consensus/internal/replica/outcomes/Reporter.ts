@@ -1,5 +1,6 @@
 /**
  * Adds digests to the log (`Confirmations.ts`): those of the batches that this node has answered, and those that are in dispute.
+ * A node on a shared log has no journal, so there the callers of a batch wait until the log has its digest.
  *
  * @internal
  */
@@ -20,6 +21,8 @@ const maxWaiting = 8_192
 export class Reporter {
   /** The indexes of the answered batches. */
   private waiting: Array<number> = []
+  /** Those of them that are in the entry under way. */
+  private sent: ReadonlyArray<number> = []
   private dueAt = 0
   private flight: { readonly isDone: boolean } | undefined
 
@@ -34,7 +37,18 @@ export class Reporter {
   }
 
   get hasWork(): boolean {
-    return this.waiting.length > 0 || this.isSending || this.outcomes.confirmations.objections.length > 0
+    const { doubts, objections } = this.outcomes.confirmations
+    return this.waiting.length + this.sent.length + objections.length > 0 || this.isSending || doubts.exist
+  }
+
+  /** The first batch whose callers must wait for its digest, or `Infinity`. */
+  get firstAwaited(): number {
+    return this.outcomes.port.isOnSharedLog ? Math.min(...this.sent, ...this.waiting) : Infinity
+  }
+
+  /** The log has taken an entry of this node. */
+  logged(flight: object): void {
+    if (flight === this.flight) this.sent = []
   }
 
   /** Callers get the results of the batch at this index. */
@@ -48,8 +62,15 @@ export class Reporter {
 
   /** Call it before the node sends commands, and from time to time while it `hasWork`. */
   advance(): void {
-    if (!this.hasWork || this.isSending) return
     const { confirmations } = this.outcomes
+    if (confirmations.doubts.exist || this.outcomes.isAwaited) {
+      confirmations.doubts.review(this.port.now())
+      this.outcomes.release()
+    }
+    if (!this.hasWork || this.isSending) return
+    // the session of the last entry has expired
+    if (this.sent.length > 0) this.waiting = this.sent.concat(this.waiting)
+    this.sent = []
     const { self: member } = this.electorate
     const room = Math.max(1, Math.min(maxDigestsInEntry, (this.port.maxBytes - 8 - 3 * member.length) / digestBytes))
     const { objections } = confirmations
@@ -64,6 +85,7 @@ export class Reporter {
     if (digests.length > 0) {
       this.flight = this.port.send(controlBatch({ _tag: "Digests", member, digests }))
       if (this.flight === undefined) return
+      if (source === this.waiting) this.sent = indexes
     }
     source.splice(0, indexes.length)
   }

@@ -13,6 +13,7 @@ import type { Reader } from "../../../../../network/Codec.js"
 import type { Endpoint } from "../../../../../network/Network.js"
 import type { MemberStatus } from "../../../ReplicatedStateMachine.js"
 import { Unavailable } from "../../../ReplicatedStateMachine.js"
+import { hasOtherCode } from "../divergence/messages.js"
 import type { Layout, Loss } from "./layout.js"
 
 /** How long a node waits for voters that have not connected. */
@@ -48,6 +49,22 @@ export const declarationsOf = (
   allDeclarationsOf(layout, self, members, links, uptime).filter(([, declaration]) =>
     declaration !== layout.text && declaration !== layout.declaration
   )
+
+/** True if no majority is known to have this hash of `apply`, and the node has met a voter with another one, or none at all. */
+export const isOutnumbered = (
+  code: number,
+  self: NodeId,
+  members: ReadonlyArray<MemberStatus>,
+  links: Pick<Endpoint<never>, "peer"> | undefined
+): boolean => {
+  if (links === undefined || members.length === 0) return true
+  if (links.peer === undefined) return false
+  const voters = members.filter(({ role }) => role !== "learner")
+  const met = voters.flatMap(({ node }) => node === self ? [] : links.peer?.(node) ?? [])
+  const equal = met.filter(({ declaration = "" }) => !hasOtherCode(declaration, code)).length
+  if (equal > 0 && equal === met.length) return false
+  return 2 * (equal + Number(voters.some(({ node }) => node === self))) <= voters.length
+}
 
 /**
  * Returns the check that refuses a command by its bytes, at a node that has run for `uptime` milliseconds. `undefined`
