@@ -6,6 +6,7 @@ import * as NodeId from "synod/core/NodeId"
 import { Marked } from "synod/services/consensus/internal/replica/batchMachine"
 import { oversee, type Port } from "synod/services/consensus/internal/replica/divergence/divergenceCheck"
 import { Report } from "synod/services/consensus/internal/replica/divergence/messages"
+import { Doubts } from "synod/services/consensus/internal/replica/outcomes/Doubts"
 import { machine, type Status } from "synod/services/ReplicatedStateMachine"
 import { adjust } from "../../../virtualTime.js"
 
@@ -34,6 +35,7 @@ it.scoped("exact digests that differ beside a lenient one cause another comparis
         send: (_, report) => sent.push(report)
       }),
       order: () => actions.push("mark") > 0,
+      doubts: new Doubts(),
       halt: ({ detail }) => actions.push(detail),
       alarm: (text) => actions.push(text),
       now: () => clock.unsafeCurrentTimeMillis()

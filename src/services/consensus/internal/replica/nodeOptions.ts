@@ -111,7 +111,10 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
     onEvent: (event) => {
       const { recording } = parts.client
       if (!isApplied(event)) {
-        if (isInstalled(event)) recording?.installed(event.index)
+        if (isInstalled(event)) {
+          algorithm.layout.outcomes.confirmations.doubts.endThrough(event.index)
+          recording?.installed(event.index)
+        }
         const replaced = algorithm.replacedAt?.(event)
         if (replaced !== undefined) recording?.replaced(replaced)
         keeper.heard(event)

@@ -112,12 +112,9 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const changes = new Changes(status, now, () => client.kick())
     const divergence = algorithm.isSelfChecking ? undefined : yield* oversee(machine, {
       node: settings.node,
-      members: host.members,
-      isLeader: host.isLeader,
-      state: () => host.state()?.machine,
-      links: host.links,
+      ...overseen<S, C, R, P>(host),
       order: (entry) => client.order(entry),
-      halt: host.crash,
+      doubts: algorithm.layout.outcomes.confirmations.doubts,
       alarm: (text) => statusLog.alarm(text),
       now
     })
@@ -165,13 +162,20 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const underLocks = isProtected(machine) ? new UnderLocks(client, now) : undefined
     const parts = { ...listeners, changes, node, rest, status, stored, tail, underLocks }
     const replica = replicaOf(settings, algorithm, parts)
-    keptByReplica.set(
-      replica.status,
-      algorithm.keptInLog ?? keptInJournal(yield* Storage, journalOf(settings, machine))
-    )
+    const kept = algorithm.keptInLog ?? keptInJournal(yield* Storage, journalOf(settings, machine))
+    keptByReplica.set(replica.status, kept)
     const gated = yield* guarded(replica, machine, settings, { ...listeners, algorithm, host, rivalry, status, now })
     return { ...gated, [captureState]: capturing(gated, { algorithm, client, host, machine, tail }) }
   })
+
+/** What the comparison of states uses of the node. */
+const overseen = <S, C, R, P extends Replicating<S, C, R>>({ crash, isLeader, links, members, state }: Host<P>) => ({
+  members,
+  isLeader,
+  links,
+  state: () => state()?.machine,
+  halt: crash
+})
 
 const flowControlOf = <S, C, R, P extends Replicating<S, C, R>>(
   { node, now, statusLog }: { readonly node: NodeId; readonly now: () => number; readonly statusLog: StatusLog },

@@ -112,7 +112,7 @@ const awaitRecords = (outcomes: Shutdown["outcomes"], applied: () => number): Ef
     let isRecorded = false
     let endRound = (): void => {}
     const cancel = outcomes.onceRecorded(() => (isRecorded = true, endRound()))
-    const isOver = () => isRecorded
+    const isOver = () => isRecorded || outcomes.needsRestart
     for (let [round, idle] = [0, 0]; !isOver() && round < catchUpRounds && idle < idleRounds; round++) {
       const before = applied()
       yield* within(catchUpMillis, (end) => isOver() ? end() : endRound = end)
@@ -178,7 +178,7 @@ interface Shutdown {
   readonly isRemote: boolean
   /** Set if the last snapshot must contain all that callers have seen. It ends their calls, and returns that index. */
   readonly endCalls: (() => number) | undefined
-  readonly outcomes: Pick<Outcomes, "onceRecorded" | "unrecorded">
+  readonly outcomes: Pick<Outcomes, "isUndecided" | "needsRestart" | "onceRecorded">
 }
 
 /** All steps of a replica before its node stops, in this order. */
@@ -189,7 +189,7 @@ export const leave = (
     const hasLed = leads()
     if (hasLed) yield* handOver(ask)
     const isInTouch = isBehind() || (hasLed && !leads()) ? yield* catchUpFully(ask, applied) : true
-    const maySnapshot = outcomes.unrecorded.length === 0 || (yield* awaitRecords(outcomes, applied))
+    const maySnapshot = !outcomes.isUndecided || (yield* awaitRecords(outcomes, applied))
     const seen = endCalls?.() ?? 0
     if (isInTouch && applied() < seen) yield* catchUpFully(ask, applied)
     if (!maySnapshot) return yield* Effect.logWarning(missedSnapshot)

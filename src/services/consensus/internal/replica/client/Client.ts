@@ -156,13 +156,15 @@ export class Client<S, C, R> {
 
   /** The node has executed the entries up to this index. */
   advanced(applied: number): void {
-    if (this.recording === undefined) this.reads.advanced(applied)
-    else this.showRecorded(this.recording)
+    if (this.votes?.outcomes.confirmations.doubts.exist === true) this.port.busy()
+    if (this.recording !== undefined) return this.showRecorded(this.recording)
+    if (this.votes?.outcomes.isAwaited === true) this.votes.reporter.advance() // a node that stops has no ticks
+    this.reads.advanced(applied)
   }
 
   private showRecorded(recording: Recording<S, C, R>): void {
     const applied = recording.recorder.shown?.applied ?? -1
-    const ready = recording.takeThrough(applied)
+    const ready = recording.takeThrough(Math.min(applied, recording.reporter.firstAwaited - 1))
     recording.advance()
     for (const { flight, index, results } of ready) {
       // the reply has the results of the leader, and only those of this node were compared with the record
@@ -454,9 +456,10 @@ export class Client<S, C, R> {
   private applied(flight: Flight<C, R>, index: number, results: Results<R>): void {
     this.end(flight)
     if (flight.batch.size > 0) this.votes?.reporter.answered(index)
+    else this.votes?.reporter.logged(flight)
     this.appliedAt = this.port.now()
     this.patience.answered(this.appliedAt - flight.begun)
-    const recording = this.recording ?? (this.votes?.mayBeVoted(results) === true ? this.votes : undefined)
+    const recording = this.recording ?? (this.votes?.mustHold(index, results) === true ? this.votes : undefined)
     if (recording === undefined) return this.answer(flight, index, results)
     flight.open = 1 // the commands were executed, so no deadline may say `Unavailable`
     if (flight.batch.size > 0) recording.hold(flight, index, results)

@@ -81,8 +81,12 @@ export class Recording<S, C, R> {
       this.recorder.isHolding || outcomes.confirmations.hasDispute
   }
 
-  /** True if the replicas may vote on a batch with this reply of the leader, which can come before this node has executed it. */
-  mayBeVoted({ results }: Results<R>): boolean {
+  /**
+   * True if the log must first get the digest of a batch, or if the replicas may vote on it. This reply of the leader can come before
+   * this node has executed the batch.
+   */
+  mustHold(index: number, { results }: Results<R>): boolean {
+    if (index >= this.reporter.firstAwaited) return true
     return results.some((one) => one instanceof Thrown) || this.voting.isBeforeMigration() || this.voting.isNeeded()
   }
 

@@ -16,7 +16,7 @@ import { Electorate } from "../outcomes/Electorate.js"
 import { needsVoteWith } from "../outcomes/voting.js"
 import { growthOf, mayExpand } from "../snapshot/StateSize.js"
 import type { Layout } from "../upgrade/layout.js"
-import { allDeclarationsOf, declarationsOf, refusalsOf, remembered } from "../upgrade/refusals.js"
+import { allDeclarationsOf, declarationsOf, isOutnumbered, refusalsOf, remembered } from "../upgrade/refusals.js"
 import { machinesOf, stageAt } from "../upgrade/stages.js"
 import { needsCheck } from "../values/check.js"
 import { copier } from "../values/copies.js"
@@ -112,6 +112,11 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
   const needsVote = (declaration: string) =>
     hasOtherCode(declaration, outcomes.port.release?.code) || hasOtherKeyFilter(declaration) ||
     layout.hasOtherConstructors(declaration, host.state()?.machine.version ?? 1)
+  const { isOnSharedLog, release, signers } = outcomes.port
+  if (release !== undefined && !isOnSharedLog && signers === undefined) {
+    outcomes.confirmations.doubts.isOutnumbered = () =>
+      isOutnumbered(release.code, settings.node, recentMembers(), host.links())
+  }
   for (const one of machines) capacity.warnings.follow(one)
   return new Client<S, C, R>(
     {
