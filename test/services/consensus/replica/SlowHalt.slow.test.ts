@@ -12,6 +12,7 @@ const sum = (factor) =>
     result: Schema.Void,
     state: Schema.Int,
     initial: 0,
+    isInitialFixed: true, // its batches have no digests, so the comparison of states finds the difference
     apply: (total, by) => [total + factor * by, undefined]
   })
 

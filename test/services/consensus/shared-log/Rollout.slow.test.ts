@@ -151,7 +151,7 @@ it.sim(
 )
 
 it.sim(
-  "a held node names `removed`, and a node that halts at the later snapshot says so to its readers",
+  "a held node names `removed`, and a node that cannot read the later snapshot does not start",
   { seeds: 1 },
   quiet(Effect.scoped(Effect.gen(function*() {
     const engine = MemoryLog.make({ faults: { delay: 4 } })
@@ -159,8 +159,8 @@ it.sim(
     yield* a.replica.propose(0)
     const b = yield* start(engine.connect("b"), "b", later)
     yield* Effect.zipRight(b.replica.propose(7), b.stop)
-    const c = yield* start(engine.connect("c"), "c", earlier)
-    assert.propertyVal(yield* Effect.flip(Effect.delay(c.credits, "5 seconds")), "reason", "Stopped")
+    assert.propertyVal(yield* Effect.flip(start(engine.connect("c"), "c", earlier)), "_tag", "RecoveryFailed")
+    yield* Effect.sleep("5 seconds")
     assert.match(yield* problemOf(a), /removed: \["credits"].*Only if the state has no such value/)
   })))
 )

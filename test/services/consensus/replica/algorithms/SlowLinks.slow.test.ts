@@ -21,6 +21,9 @@ const echoes = ReplicatedStateMachine.machine("echoes", {
   apply: (_, size) => [undefined, new Uint8Array(Number(size) || 0)]
 })
 
+/** The digests of the commands with which the nodes start enter the log within this time. */
+const digestsOfStart = Effect.sleep(2_000)
+
 /** The bytes in a message. A batch also has its commands as values, which are not sent. */
 const bytesIn = (value) => {
   if (value instanceof Uint8Array) return value.length
@@ -197,7 +200,7 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
   })
 
   story("a leader appends a large command once, although its followers are slow to store it", function*(nodes) {
-    yield* nodes.startAll(() => texts)
+    yield* Effect.zipRight(nodes.startAll(() => texts), digestsOfStart)
     const { commitIndex, leader } = yield* statusAt(nodes, "a")
     const clock = yield* Effect.clock
     const until = clock.unsafeCurrentTimeMillis() + 3_000
@@ -219,7 +222,7 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
 
 storyOn("Raft")("requests that were lost on their way to the leader do not stay in the node", function*(nodes) {
   const reply = vi.spyOn(Shared.prototype, "answer")
-  yield* nodes.startAll(() => texts)
+  yield* Effect.zipRight(nodes.startAll(() => texts), digestsOfStart)
   const follower = (yield* statusAt(nodes, "a")).leader === "a" ? "b" : "a"
   nodes.link.delay = (_, __, message) => message._tag === "Forward" ? Infinity : 0
   yield* Effect.repeatN(Effect.flip(nodes.at(follower).propose("-", { timeout: 1_000 })), 3)

@@ -153,7 +153,8 @@ describe.each(["Raft", "Multi-Paxos"] as const)("a machine over %s whose Schemas
         yield* start(release(100), (replica) => Effect.zipLeft(deposit(replica), isKilled ? kill : Effect.void), change)
         const outcome = yield* Effect.catchAll(start(release(10), total), ({ _tag }) => Effect.succeed(_tag))
         assert.deepStrictEqual([outcome, yield* start(release(100), total)], [
-          what === "a command" ? "RecoveryFailed" : 50,
+          // a replay that would fail a confirmed command stops the node
+          { "a command": "RecoveryFailed", "a replayed state": "Unavailable", "a snapshot": 50 }[what],
           50
         ])
       })))

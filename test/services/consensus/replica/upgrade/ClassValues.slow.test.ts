@@ -56,15 +56,18 @@ const votingAlways = (some) => {
 }
 
 for (const [name, place] of Object.entries(places)) {
-  storyOn("Raft")(`a command takes one log entry with a filter on ${name}`, function*(nodes) {
-    yield* nodes.startAll(() => release(place, 9))
-    const entries = nodes.at("a").propose("5").pipe(
-      Effect.zipRight(Effect.delay(nodes.at("a").status, 500)),
-      Effect.map(({ applied }) => applied)
-    )
-    const before = yield* entries
-    expect((yield* entries) - before).toBe(1)
-  })
+  storyOn("Raft")(
+    `a command takes no vote, but only an entry for its digest, with a filter on ${name}`,
+    function*(nodes) {
+      yield* nodes.startAll(() => release(place, 9))
+      const entries = nodes.at("a").propose("5").pipe(
+        Effect.zipRight(Effect.delay(nodes.at("a").status, 2_000)),
+        Effect.map(({ applied }) => applied)
+      )
+      const before = yield* entries
+      expect((yield* entries) - before).toBe(2)
+    }
+  )
 }
 
 storyOn("Raft")("a replica that differs because of its filter is reported", function*(nodes) {
@@ -73,7 +76,7 @@ storyOn("Raft")("a replica that differs because of its filter is reported", func
   const { problem } = yield* Effect.delay(nodes.at("c").status, 1_000).pipe(
     Effect.repeat({ until: (status) => status.problem !== undefined, times: 900 })
   )
-  expect(problem).toContain("its state differs")
+  expect(problem).toMatch(/the commands at log index \d+ give .* than at/)
 })
 
 for (const [foundation, { members }] of Object.entries(foundations)) {
@@ -91,7 +94,7 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
       yield* nodes.newNetwork ?? Effect.void
       const next = release(place, 9, more)
       const refusals = yield* Effect.forEach(members, (node) => refusalOf(nodes, node, next), { concurrency: 4 })
-      expect(refusals.join()).toContain(otherOutcome)
+      expect(refusals.join()).toMatch(new RegExp(`${otherOutcome}|than when they were confirmed`))
       yield* Effect.forEach(members, nodes.stop)
       yield* Effect.forEach(members, (node) => nodes.start(node, release(place, 99, more)))
       expect(yield* lastAt(nodes, members)).toEqual(members.map(() => 50))

@@ -59,8 +59,9 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as con
     }))))
 
   /** Each release has a field with a default of its own, or lacks it. A command changes nothing. */
-  const release = (fee: number | undefined, name: string) =>
+  const release = (fee: number | undefined, name: string, removed?: ReadonlyArray<string>) =>
     machine<Record<string, number>, number, void, unknown, number, void>("fees", {
+      removed,
       command: Int,
       result: Schema.Void,
       state: Struct({
@@ -128,7 +129,9 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as con
         apply: (state, limit) => [{ ...state, limit }, undefined]
       })
       yield* (yield* start("a", first)).propose(500)
-      assert.deepStrictEqual(yield* (yield* start("a", release(undefined, ""))).read((state) => state), { count: 0 })
+      assert.deepStrictEqual(yield* (yield* start("a", release(undefined, "", ["limit"]))).read((state) => state), {
+        count: 0
+      })
       yield* crash("a")
       const third = yield* start("a", release(3, "limit"))
       assert.deepStrictEqual(yield* third.read((state) => state), { count: 0, limit: 3 })

@@ -163,7 +163,7 @@ describe.each(["Raft", "Multi-Paxos"] as const)("replicas over %s that are upgra
         for (const node of ["a", "b"]) yield* nodes.restart(node, later)
         yield* nodes.at("c").propose({ ...deposit, note: "rent" })
         const error = yield* Effect.flip(nodes.restart("c", earlier))
-        assert.match(error.message, /state: notes: .* was written, .*start this node with the Schemas that wrote it/)
+        assert.match(error.message, /the stored state has notes.*start this node with the Schemas that wrote it/)
         yield* nodes.start("c", later)
         assert.strictEqual(yield* nodes.at("c").read(({ notes }) => notes), 1)
       }))))

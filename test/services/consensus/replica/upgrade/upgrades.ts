@@ -29,11 +29,16 @@ export interface Account {
   readonly notes?: number
 }
 
-const account = (command: Schema.Schema.AnyNoContext, state: Schema.Schema.AnyNoContext) =>
+const account = (
+  command: Schema.Schema.AnyNoContext,
+  state: Schema.Schema.AnyNoContext,
+  removed?: ReadonlyArray<string>
+) =>
   ReplicatedStateMachine.machine<Account, Command, Account, unknown, unknown, unknown>("account", {
     command,
     result: state,
     state,
+    removed,
     initial: { total: 0, cents: 0 },
     apply: (before, { _tag, amount, cents = 0, note }) => {
       const total = before.total + (_tag === "Withdraw" ? -amount : _tag === "Bonus" ? 2 * amount : amount)
@@ -62,7 +67,8 @@ export const sorted = account(
 /** The field `cents` was removed. */
 export const withoutCents = account(
   Union(TaggedStruct("Deposit", { amount: Int, note: optional(String) }), Bonus, Withdraw),
-  Struct({ notes: optional(Int), total: Int })
+  Struct({ notes: optional(Int), total: Int }),
+  ["cents"]
 )
 
 export const algorithms = { Raft: Raft.layer, "Multi-Paxos": MultiPaxos.layer }

@@ -117,6 +117,13 @@ export class Confirmations {
     while ((this.unnoted.at(-1)?.index ?? -1) >= first) this.unnoted.pop()
   }
 
+  /** A snapshot has replaced these executions before a vote had decided them, so their digests say nothing about the state. */
+  forgetBetween(first: number, last: number): void {
+    for (const map of [this.recent, this.older, this.disputes]) {
+      for (const index of map.keys()) if (index >= first && index <= last) map.delete(index)
+    }
+  }
+
   /** Takes the digests of an entry that the node has read ahead. */
   readAhead(member: string, digests: ReadonlyArray<BatchDigest>, applied: number): void {
     for (const one of digests) {

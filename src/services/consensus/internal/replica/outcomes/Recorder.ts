@@ -57,6 +57,7 @@ export class Recorder<S> {
   skipTo(index: number): void {
     const first = this.outcomes.unrecorded[0]?.index ?? Infinity
     this.events = this.events.filter((event) => event.index < first || event.index > index)
+    this.outcomes.confirmations.forgetBetween(first, index)
     this.outcomes.keepUnrecorded((one) => one.index > index)
   }
 
