@@ -128,7 +128,8 @@ describe("an answer", () => {
       expect((yield* post("/txn", { success: [{ ...put, value: "", contentType: megabyte }] })).status).toBe(413)
       expect(yield* store.get("k")).toEqual(Option.none())
       for (const key of "abc") yield* store.putBytes(key, { bytes: new Uint8Array(), contentType: "t".repeat(600_000) })
-      expect((yield* ask("GET", "/kv")).json().entries.length).toBe(2)
+      expect((yield* ask("GET", "/kv?limit=1000")).json().entries.length).toBe(2)
+      expect((yield* ask("GET", "/kv")).status).toBe(400)
     })))
 
   it.scopedLive("or a request that is large is refused while others hold the memory, and served afterwards", () =>

@@ -3,7 +3,6 @@
  *
  * @since 0.1.0
  */
-export * from "./Fence.js"
 export * from "./HandOver.js"
 export * from "./Lock.js"
 export * from "./Mode.js"

@@ -4,9 +4,9 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import { type AnyFiber, setFiberRef, withFiber } from "../../actor/internal/fiber.js"
+import type { Fence } from "../../core/internal/fence.js"
 import * as Fibers from "../../edition/Fibers.js"
 import * as Requests from "../../edition/Requests.js"
-import type { Fence } from "../../protocols/lock/index.js"
 
 /** What a command tells its machine about a lock under which it was sent. */
 export interface Holder {

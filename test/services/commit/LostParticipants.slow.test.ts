@@ -21,7 +21,8 @@ const add = [{ _tag: "Add", key: "k", amount: 1 }] as const
 const grounded = <A, E, R>(story: Effect.Effect<A, E, R>) =>
   Effect.scoped(Effect.flatMap(ground, (context) => Effect.provide(story, context)))
 const accept = (message: string) => vi.stubEnv("SYNOD_ACCEPT_DISK", /(?<=ACCEPT_DISK=)\w+/.exec(message)![0])
-const runAt = (...all: ReadonlyArray<Recording>) => TwoPhaseCommit.run(all.map((one) => TwoPhaseCommit.enlist(one, {})))
+const runAt = (...all: ReadonlyArray<Recording>) =>
+  TwoPhaseCommit.run(all.map((one) => TwoPhaseCommit.enlist(one, {})), { await: "decision" })
 const changing = (change: (journal: Journal) => Journal) =>
   Effect.updateService(Storage, (storage) => ({ ...storage, open: (id) => Effect.map(storage.open(id), change) }))
 
@@ -68,7 +69,9 @@ describe.each([
         const transfer = (store: TransactionalStore.TransactionalStore) =>
           lifetime(
             [store, other],
-            TwoPhaseCommit.run([TwoPhaseCommit.enlist(store, add), TwoPhaseCommit.enlist(other, {})])
+            TwoPhaseCommit.run([TwoPhaseCommit.enlist(store, add), TwoPhaseCommit.enlist(other, {})], {
+              await: "decision"
+            })
           )
         for (let i = 0; i < 2; i++) yield* Effect.scoped(Effect.flatMap(open, transfer))
         const store = yield* loss === "blank"
@@ -97,7 +100,9 @@ describe.each([
       const transfer = (store: TransactionalStore.TransactionalStore) =>
         lifetime(
           [store, other],
-          TwoPhaseCommit.run([TwoPhaseCommit.enlist(store, add), TwoPhaseCommit.enlist(other, {})])
+          TwoPhaseCommit.run([TwoPhaseCommit.enlist(store, add), TwoPhaseCommit.enlist(other, {})], {
+            await: "decision"
+          })
         )
       const latest = open.pipe(changing((one) => Object.assign(one, { id: 1 })))
       const older = Effect.provideService(latest, Storage, Context.get(yield* ground, Storage))
@@ -142,7 +147,9 @@ test.each(["prepare", "commit", "abort", "forget", "commitOnePhase"])(
   async (call) => {
     const simulate = (fail: () => void) => {
       const one = Object.assign(new Recording("one"), { [call]: () => Effect.sync(fail) })
-      const run = TwoPhaseCommit.run([TwoPhaseCommit.enlist(one, { vote: call === "abort" ? "no" : "Prepared" })])
+      const run = TwoPhaseCommit.run([TwoPhaseCommit.enlist(one, { vote: call === "abort" ? "no" : "Prepared" })], {
+        await: "decision"
+      })
       const layer = TwoPhaseCommit.layer({ ...alone, participants: [one] })
       const story = grounded(Effect.provide(Effect.zipRight(Effect.ignore(run), rest), layer))
       return Effect.runPromise(Deterministic.run(story, { seed: 1 }))

@@ -21,7 +21,7 @@ const alone = (isPaxos = false) =>
     const logger = Logger.add(Logger.make(({ message }) => void lines.push(String(message))))
     const a = yield* (yield* Nodes.make()).start("a", Layer.provide(layer, logger))
     const run = (...stores: ReadonlyArray<Recording>) =>
-      a.run(TwoPhaseCommit.run(stores.map((one) => TwoPhaseCommit.enlist(one, {}))))
+      a.run(TwoPhaseCommit.run(stores.map((one) => TwoPhaseCommit.enlist(one, {})), { await: "decision" }))
     const said = (text: string) => lines.filter((line) => line.includes(text)).length
     return { a, p, q, run, said }
   })

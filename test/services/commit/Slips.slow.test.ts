@@ -34,7 +34,7 @@ const three = (...kinds: Array<Kind>) =>
     })
     yield* rest
     const [a, b, store] = [all[0]!, all[1]!, stores[1]!]
-    const run = a.run(TwoPhaseCommit.run([enlist(at("b"), {}), enlist(at("c"), { after: 400 })]))
+    const run = a.run(TwoPhaseCommit.run([enlist(at("b"), {}), enlist(at("c"), { after: 400 })], { await: "decision" }))
     /** b votes yes, and misses the commit. */
     const half = Effect.zipRight(Effect.fork(Effect.delay(b.kill, 200)), run)
     return { a, all, b, half, kinds, log: () => lines.join("\n"), run, store }

@@ -5,16 +5,8 @@
  * moment, its holder may not notice, and a write may be delayed for any time. Bounds: each client has one session, and takes
  * the lock once.
  */
-import {
-  admits,
-  apply,
-  exclusive,
-  type Fence,
-  fenceOf,
-  initial,
-  raised,
-  type State
-} from "../../../protocols/lock/index.js"
+import { admits, type Fence, fenceOf, raised } from "../../../core/internal/fence.js"
+import { apply, exclusive, initial, type State } from "../../../protocols/lock/index.js"
 import type { Action, ActionModel } from "../../model/ActionModel.js"
 import { make } from "../../model/ActionModel.js"
 import { actionEntry, whole } from "../../model/Entry.js"

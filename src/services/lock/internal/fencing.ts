@@ -1,11 +1,12 @@
 /**
- * The side of the lock service in the protection of other machines (`protocols/lock/Fence.ts`).
+ * The side of the lock service in the protection of other machines (`core/internal/fence.ts`).
  *
  * @internal
  */
 import * as Effect from "effect/Effect"
+import { admits, fenceOf } from "../../../core/internal/fence.js"
 import * as Standstill from "../../../edition/time/Standstill.js"
-import { admits, type Command, fenceOf, type Grant, type Result, type State } from "../../../protocols/lock/index.js"
+import type { Command, Grant, Result, State } from "../../../protocols/lock/index.js"
 import type { LocalReplica } from "../../consensus/internal/replica/soleReplica.js"
 import type { Applied } from "../../consensus/ReplicatedStateMachine.js"
 import type { Fences, HeldLock, Holder, Introduction } from "../../internal/heldLocks.js"

@@ -1,11 +1,11 @@
 /**
- * How a machine refuses the commands of a holder that has lost its lock (`protocols/lock/Fence.ts`). A batch names the holders of
+ * How a machine refuses the commands of a holder that has lost its lock (`core/internal/fence.ts`). A batch names the holders of
  * its commands, and is not executed if one of them is refused. The client then sends the other commands again.
  *
  * @internal
  */
+import { admits, type Fence, raised } from "../../../../core/internal/fence.js"
 import type { Codec } from "../../../../network/Codec.js"
-import { admits, type Fence, raised } from "../../../../protocols/lock/index.js"
 import type { Fences, Holder } from "../../../internal/heldLocks.js"
 
 const fenceCodec: Codec<Fence> = {
