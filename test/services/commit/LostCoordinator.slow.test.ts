@@ -66,7 +66,7 @@ const start = (setting: Setting, names = ["0"]) =>
             TwoPhaseCommit.enlist({ node: host, id: names[i]!, payload }, [{ _tag: "Add", key: "x", amount: 7 }])
           ),
           ...[...new Set(hosts)].map((host) => TwoPhaseCommit.enlist(at(host), { after: delay }))
-        ], { prepareTimeout: "2 minutes" }))
+        ], { prepareTimeout: "2 minutes", await: "decision" }))
     }
   })
 
