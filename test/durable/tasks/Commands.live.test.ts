@@ -1,4 +1,4 @@
-/** An operator who knows only the key of a task can find it and cancel it. */
+/** An operator finds and repairs tasks with the command, by their keys or their serial keys. */
 import { Effect, ManagedRuntime, Schedule } from "effect"
 import { ActorStore } from "synod/durable"
 import { shardIds } from "synod/durable/actors/internal/schemas/taskNames"
@@ -18,6 +18,8 @@ const start = async (types, wrap?) => {
 }
 
 const later = { after: "1 day" }
+const hourly = { retry: Schedule.spaced("1 hour") }
+const patience = { timeout: 20_000 }
 
 it("the ids of the shards are those that keys can choose", () => {
   expect(new Set(range(1_000).map((i) => shardOf(String(i))))).toEqual(new Set(shardIds))
@@ -42,6 +44,42 @@ it("prints the command that retries a failed task", async () => {
   await expect.poll(() => run(p.status("k")), { timeout: 20_000 }).toBe("Failed")
   await actors(/synod actors (retry \S+)/.exec((await actors("task describe Probe k")).stdout)[1])
   await expect.poll(() => p.ended, { timeout: 20_000 }).toEqual(["x"])
+})
+
+it("prints the time of the next attempt, and the command that hurries it", async () => {
+  const p = probe(hourly, (_, attempt) => attempt === 1 ? Effect.fail("no") : Effect.void)
+  const { actors, run } = await start(p.types)
+  await run(p.add("x", { key: "k" }))
+  await expect.poll(async () => (await actors("task list Probe")).stdout, patience).toMatch(/^task\/.*Retrying/m)
+  const { stdout } = await actors("task describe Probe k")
+  expect(stdout).toMatch(/Next attempt +\d{4}-.*Z\n/)
+  await actors(/synod actors (retry \S+)/.exec(stdout)[1])
+  await expect.poll(() => p.ended, patience).toEqual(["x"])
+})
+
+it("lists, counts, hurries, retries and cancels the tasks of a serial key", async () => {
+  let isDown = true
+  const retry = Schedule.whileInput(hourly.retry, (error) => error !== "failed")
+  const p = probe({ retry }, (text) => isDown ? Effect.fail(text) : Effect.void)
+  const { actors, run, send } = await start(p.types)
+  for (const serialKey of ["ann", "-bob"]) {
+    await run(Effect.forEach(["failed", "retrying", "waiting"], (text) => p.add(text, { serialKey })))
+  }
+  await expect.poll(async () => (await actors("task count")).stdout, patience).toMatch(/Probe +0 +2 +0 +2 +2\n/)
+  expect((await actors("task count Probe --serial-key ann")).stdout).toMatch(/Probe +0 +1 +0 +1 +1\n/)
+  expect((await actors("task list Probe --serial-key ann --state Retrying")).stdout)
+    .toMatch(/^KEY .*\ntask\/Probe\/\d+\/\d+ +- +ann +\d+ +Retrying +\d{4}-\S+Z +1 +retrying +\{"text":"retrying"\}\n$/)
+  expect((await send("/api/tasks?type=Probe", undefined, { as: "reader" })).body.items).toHaveLength(6)
+  expect((await send("/api/repair-tasks", { type: "Probe", action: "hurry" }, { as: "reader" })).status).toBe(403)
+
+  isDown = false
+  expect(refusal(await actors("task cancel Probe"))).toMatch(/KEY is missing/)
+  expect((await actors("task cancel Probe --serial-key=-bob")).stderr).toMatch(/nothing has changed.*--yes/)
+  expect((await actors("task cancel Probe --serial-key=-bob --yes")).stdout).toMatch(/3 tasks cancelled/)
+  expect((await actors("task hurry Probe --serial-key ann --yes")).stdout).toMatch(/1 task hurried/)
+  await expect.poll(() => p.ended, patience).toEqual(["retrying", "waiting"])
+  expect((await actors("task retry Probe --serial-key ann --yes")).stdout).toMatch(/1 task retried/)
+  await expect.poll(() => p.ended, patience).toEqual(["retrying", "waiting", "failed"])
 })
 
 it("the commands for actors do not take the key of a task", async () => {

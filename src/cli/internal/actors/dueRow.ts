@@ -5,20 +5,6 @@ import { type Cell, nameOf, safe, time, word } from "./text.js"
 
 export type Due = DuePage["items"][number] | QueueItem & { readonly kind: "item" }
 
-/** Only the job of a task can be discarded. Its shard deletes a delayed one by its keys, or else by its number. */
-const taskRow = (one: DuePage["items"][number], at: string | null): ReadonlyArray<Cell> => {
-  const { key, serialKey = "" } = one.task ?? {}
-  const shard = `${shellWord(one.type)} ${shellWord(one.id)}`
-  if (one.waiting !== undefined) {
-    return [`purge ${shard} --yes`, nameOf(one), null, `${one.waiting} waiting, which \`rows ${shard} tasks\` lists`]
-  }
-  if (one.kind === "job") return [one.key, nameOf(one), at, one.json]
-  const tag = key === undefined ? "Drop" : "Cancel"
-  const fields = key === undefined ? { seq: JSON.parse(one.json ?? "{}").seq } : { key, serialKey }
-  const stop = `ask ${shard} ${shellWord(`${one.type}.${tag}`)} ${shellWord(safe(JSON.stringify(fields)))}`
-  return [stop, nameOf(one), at, one.json]
-}
-
 /** An entry that cannot be discarded shows the command that stops it in place of its key. */
 export const dueRow = (one: Due): ReadonlyArray<Cell> => {
   const { execution } = one
@@ -31,7 +17,7 @@ export const dueRow = (one: Due): ReadonlyArray<Cell> => {
   }
 
   const at = one.due === null ? null : time(one.due)
-  if (one.task !== undefined) return taskRow(one, at)
+  if (one.task !== undefined) return [one.key, nameOf(one), at, one.json]
   if (owner === undefined) return [one.key, nameOf(one), at, `${one.tag} ${one.json ?? ""}`]
   return [terminate, `execution ${owner}`, at, one.kind === "job" ? "its next steps" : `its timer ${one.tag}`]
 }

@@ -63,7 +63,7 @@ export interface Manner {
 
 interface Many {
   readonly action: keyof typeof participles
-  readonly noun: "dead letter" | "execution"
+  readonly noun: "dead letter" | "execution" | "task"
   /** What the operator must know before the question. */
   readonly caution?: string | undefined
   readonly call: (request: RepairPass["request"]) => Effect.Effect<RepairPage, Problem>

@@ -1,15 +1,22 @@
-/** The actions of `synod actors task`. They find the shard of a task from its keys, as `Task.describe` does. */
+/** The actions of `synod actors task`. Those for one task find its shard from its keys, as `Task.describe` does. */
 import * as Effect from "effect/Effect"
+import type { Input } from "../../../cluster/contract/actors/api.js"
+import type { ListedTask, TaskCount } from "../../../cluster/contract/actors/tasks.js"
+import { joinCounts, kindsOfTasks, taskCautions, taskStates } from "../../../cluster/contract/actors/taskTexts.js"
 import { shellWord } from "../../../cluster/input/shellWord.js"
+import { handleOfRow } from "../../../durable/actors/internal/operations/taskHandles.js"
 import { shardIds } from "../../../durable/actors/internal/schemas/taskNames.js"
 import type { Status } from "../../../durable/tasks/internal/declaration.js"
 import { shardOfKeys } from "../../../durable/tasks/internal/names.js"
-import { BadInput } from "../../Errors.js"
+import { BadInput, CheckFailed } from "../../Errors.js"
 import * as Options from "../arguments/inputs.js"
+import { choice } from "../arguments/options.js"
 import { flag, maybe, remote } from "./action.js"
 import type { Api } from "./connection.js"
+import { again, type Manner, rate, repairMany, yes } from "./many.js"
+import { paging, printPages } from "./reads.js"
 import { report } from "./report.js"
-import { type Cell, nameOf, table, word } from "./text.js"
+import { type Cell, nameOf, safe, table, time, word } from "./text.js"
 
 const name = Options.argument("NAME")
 
@@ -19,16 +26,18 @@ const oneTask = {
   serialKey: maybe("serial-key", "the serial key with which the task was added")
 }
 
+const serialKey = maybe("serial-key", "only the tasks with this serial key")
+
+const state = choice("state", taskStates).pipe(
+  Options.withDefault(undefined),
+  Options.withDescription("only the tasks in this state")
+)
+
 type Given = Options.Values<typeof oneTask>
 
 const titleOf = ({ key, name, serialKey }: Given): string => nameOf({ type: name, id: "", task: { key, serialKey } })
 
-/** Returns the names of the tasks that the answering node has. */
-const declaredTasks = (api: Api) =>
-  Effect.map(api.call("overview", {}), ({ types }) =>
-    types
-      .filter(({ messages, name }) => ["Add", "Cancel", "Describe"].every((tag) => messages.includes(`${name}.${tag}`)))
-      .map((type) => type.name))
+const declaredTasks = (api: Api) => Effect.map(api.call("overview", {}), kindsOfTasks)
 
 const noTask = (name: string, tasks: ReadonlyArray<string>) =>
   new BadInput({ message: `there is no task ${word(name)}; this node has ${tasks.map(word).join(", ") || "none"}` })
@@ -47,12 +56,23 @@ const askShard = (api: Api, { key, name, serialKey = "" }: Given, tag: "Cancel" 
 
 const whyUnknown = "It has ended, or was never added. A task with a serial key is found only with that --serial-key."
 
-const detailsOf = (status: Status): ReadonlyArray<ReadonlyArray<Cell>> => {
+/** The status as JSON has its time as text. */
+const nextOf = ({ key, name, serialKey = "" }: Given, status: { readonly nextAt?: Date | undefined }) => {
+  const shard = { type: name, id: shardOfKeys({ key, serialKey }) }
+  return [
+    ["Next attempt", status.nextAt && time(new Date(status.nextAt).getTime())],
+    ["Hurry", `synod actors retry ${shellWord(handleOfRow(shard, { key, serialKey, seq: 0 }))}`]
+  ]
+}
+
+const detailsOf = (given: Given, status: Status): ReadonlyArray<ReadonlyArray<Cell>> => {
   switch (status._tag) {
     case "Running":
       return status.isFollowed ? [["Note", "Its key was added again, so it runs once more afterwards."]] : []
+    case "Delayed":
+      return nextOf(given, status)
     case "Retrying":
-      return [["Failures", status.failures], ["Cause", status.cause]]
+      return [["Failures", status.failures], ["Cause", status.cause], ...nextOf(given, status)]
     case "Failed":
       return [["Retry", `synod actors retry ${shellWord(status.deadLetter)}`]]
     case "Unknown":
@@ -68,19 +88,107 @@ const describe = remote(
   (api, given) =>
     Effect.map(askShard(api, given, "Describe"), (json) => {
       const status: Status = JSON.parse(json)
-      report(given.json, status, table([], [["Name", titleOf(given)], ["Status", status._tag], ...detailsOf(status)]))
+      report(given.json, status, table([], [["Name", titleOf(given)], ["Status", status._tag], ...detailsOf(given, status)]))
     })
 )
 
-const cancel = remote(
-  "remove the task with this key or its dead letter, and interrupt its attempt",
-  oneTask,
+const rowOf = (one: ListedTask): ReadonlyArray<Cell> => [
+  one.key,
+  one.task.key && word(one.task.key),
+  one.task.serialKey && word(one.task.serialKey),
+  one.number,
+  one.isGiveUp ? `${one.state} (onGiveUp)` : one.state,
+  one.nextAt === null ? null : time(one.nextAt),
+  one.failures,
+  one.cause?.split("\n")[0]!.slice(0, maxCauseLength),
+  one.json !== null && one.json.length > maxPayloadLength ? `${one.json.slice(0, maxPayloadLength)}…` : one.json
+]
+
+/** A table shows only the beginnings. JSON has the whole texts. */
+const maxCauseLength = 120
+const maxPayloadLength = 120
+
+const list = remote(
+  "list the tasks of one kind, with their states and the times of their next attempts",
+  { type: name, state, serialKey, ...paging },
   (api, given) =>
-    Effect.map(askShard(api, given, "Cancel"), (json) => {
-      const changed = json === "true"
-      const result = changed ? "is cancelled." : `was not found. ${whyUnknown}`
-      report(given.json, { changed }, [`The ${titleOf(given)} ${result}`])
+    printPages(
+      given,
+      (page) => api.call("tasks", { ...given, ...page }),
+      ["KEY", "TASK KEY", "SERIAL KEY", "NUMBER", "STATE", "NEXT ATTEMPT", "FAILURES", "CAUSE", "PAYLOAD"],
+      rowOf
+    )
+)
+
+const count = remote(
+  "count the tasks in each state, of one kind or of all",
+  { type: name.pipe(Options.withDefault(undefined)), serialKey },
+  (api, given) =>
+    Effect.gen(function*() {
+      let sums: ReadonlyArray<TaskCount> = []
+      let cursor: string | undefined
+      do {
+        const page = yield* api.call("taskCounts", { ...given, cursor })
+        sums = joinCounts([...sums, ...page.items])
+        cursor = page.cursor ?? undefined
+      } while (cursor !== undefined)
+
+      const headings = ["TASK", ...taskStates.map((one) => one.toUpperCase())]
+      const rows = sums.map(({ counts, type }) => [word(type), ...taskStates.map((one) => counts[one])])
+      if (given.json) for (const sum of sums) report(true, sum, [])
+      else report(false, sums, table(headings, rows))
+      const partial = sums.find(({ problem }) => problem !== null)
+      if (partial === undefined) return
+      return yield* new CheckFailed({ message: safe(`the counts of ${word(partial.type)} are too low: ${partial.problem}`) })
     })
+)
+
+const repairTasks = (api: Api, manner: Manner, input: Input<"repairTasks">) => {
+  let upTo: number | undefined
+  return repairMany(manner, {
+    action: input.action,
+    noun: "task",
+    caution: taskCautions[input.action],
+    call: (request) =>
+      Effect.tap(api.call("repairTasks", { ...input, ...request, upTo }), (page) =>
+        Effect.sync(() => {
+          upTo ??= page.upTo
+        }))
+  })
+}
+
+const hurry = remote(
+  "run the next attempts of retrying tasks now; with --state Delayed, the delayed tasks",
+  { type: name, state, serialKey, yes, rate },
+  (api, given) => repairTasks(api, given, { ...given, action: "hurry" })
+)
+
+const retry = remote(
+  "run the failed tasks of one kind or of one serial key again, the oldest first",
+  { type: name, serialKey, yes, rate, again },
+  (api, given) => repairTasks(api, given, { ...given, action: "retry" })
+)
+
+const cancelOne = (api: Api, given: Given & { readonly json: boolean }) =>
+  Effect.map(askShard(api, given, "Cancel"), (json) => {
+    const changed = json === "true"
+    const result = changed ? "is cancelled." : `was not found. ${whyUnknown}`
+    report(given.json, { changed }, [`The ${titleOf(given)} ${result}`])
+  })
+
+const cancel = remote(
+  "remove the task with this key or its dead letter, and interrupt its attempt; without KEY, all of a serial key",
+  { ...oneTask, key: oneTask.key.pipe(Options.withDefault(undefined)), state, yes, rate },
+  (api, { key, ...given }) => {
+    if (key !== undefined) {
+      return given.state === undefined
+        ? cancelOne(api, { ...given, key })
+        : new BadInput({ message: "give KEY or --state, and not both" })
+    }
+    return given.serialKey === undefined
+      ? new BadInput({ message: "KEY is missing. For all tasks of a serial key, give --serial-key" })
+      : repairTasks(api, given, { ...given, type: given.name, action: "cancel" })
+  }
 )
 
 /** Tells the shard of a task that no node has any more from an actor whose id is a number. */
@@ -112,4 +220,4 @@ const purge = remote(
     })
 )
 
-export const task = { summary: "find, cancel and erase tasks", actions: { describe, cancel, purge } }
+export const task = { summary: "list, count, hurry, retry, cancel and erase tasks", actions: { list, count, describe, hurry, retry, cancel, purge } }

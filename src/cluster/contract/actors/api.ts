@@ -11,7 +11,8 @@ import {
   RestartPreview
 } from "./executions.js"
 import { Members } from "./members.js"
-import { deadLetterRepairs, executionRepairs, RepairPage } from "./repairs.js"
+import { deadLetterRepairs, executionRepairs, RepairPage, taskRepairs } from "./repairs.js"
+import { TaskCountPage, taskFilters, TaskPage } from "./tasks.js"
 
 const { Array: List, Boolean: Flag, optional, String: Text, Struct } = Schema
 
@@ -89,6 +90,12 @@ export const routes = {
   rows: read("/api/rows", "The rows of a collection", { ...actor, collection: Text, ...page }, RowPage),
   deadLetters: read("/api/dead-letters", "The dead letters of all actors", { ...failures, ...page }, DeadLetterPage),
   due: read("/api/due", "The jobs and the due reminders of all actors, and the items of queues", page, DuePage),
+  tasks: read("/api/tasks", "The tasks of one kind", { ...taskFilters, ...page }, TaskPage),
+  taskCounts: read("/api/task-counts", "The number of tasks in each state", {
+    type: optional(Text),
+    serialKey: optional(Text),
+    cursor: optional(Text)
+  }, TaskCountPage),
   executions: read(
     "/api/executions",
     "The executions of workflows",
@@ -117,8 +124,8 @@ export const routes = {
   pause: write("/api/pause", "Pauses an actor", actor, Changed),
   resume: write("/api/resume", "Resumes an actor", actor, Changed),
   resumeStore: write("/api/resume-store", "Starts the background work of a restored store", {}, Changed),
-  discard: write("/api/discard", "Deletes a send, a job, a reminder or a dead letter", { key: Text }, Changed),
-  retry: write("/api/retry", "Tries a dead letter or a job again", { key: Text, force: optional(Flag) }, Changed),
+  discard: write("/api/discard", "Deletes a send, a job, a task, a reminder or a dead letter", { key: Text }, Changed),
+  retry: write("/api/retry", "Tries a dead letter, a job or a task again", { key: Text, force: optional(Flag) }, Changed),
   interruptExecution: write("/api/interrupt-execution", "Ends an execution with its compensations", execution, Changed),
   terminateExecution: write("/api/terminate-execution", "Ends an execution without them", execution, Changed),
   resumeExecution: write(
@@ -146,6 +153,7 @@ export const routes = {
   }, Changed),
   repairExecutions: write("/api/repair-executions", "Repairs a page of executions", executionRepairs, RepairPage),
   repairDeadLetters: write("/api/repair-dead-letters", "Repairs a page of dead letters", deadLetterRepairs, RepairPage),
+  repairTasks: write("/api/repair-tasks", "Repairs a page of tasks", taskRepairs, RepairPage),
   backup: backup(
     "/api/backup",
     "A backup of one moment of all services",

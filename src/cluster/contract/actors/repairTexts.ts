@@ -25,5 +25,7 @@ export const participles = {
   interrupt: "interrupted",
   terminate: "terminated",
   signal: "signalled",
-  discard: "discarded"
+  discard: "discarded",
+  hurry: "hurried",
+  cancel: "cancelled"
 } as const

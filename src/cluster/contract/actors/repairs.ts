@@ -1,6 +1,7 @@
-/** The repair of many executions or dead letters. A request handles one page of their list. Times are milliseconds since 1970. */
+/** The repair of many executions, dead letters or tasks. A request handles one page of their list. Times are milliseconds since 1970. */
 import * as Schema from "effect/Schema"
 import { ExecutionStatus, ExecutionTrouble } from "./executions.js"
+import { taskFilters } from "./tasks.js"
 
 const { Array: List, Boolean: Flag, Literal, NullOr, Number: Num, optional, String: Text, Struct } = Schema
 
@@ -8,10 +9,9 @@ export const maxRepairsPerPage = 100
 
 const Time = Num.pipe(Schema.finite())
 
+const failures = { cause: optional(Text), since: optional(Time), until: optional(Time) }
+
 const shared = {
-  cause: optional(Text),
-  since: optional(Time),
-  until: optional(Time),
   /** Also repairs those that have got this repair before that time. A repetition with the same time repairs none twice. */
   again: optional(Time),
   preview: optional(Flag),
@@ -28,6 +28,7 @@ export const executionRepairs = {
   version: optional(Num),
   idempotencyKey: optional(Text),
   trouble: optional(ExecutionTrouble),
+  ...failures,
   ...shared,
   /** For a restart. */
   from: optional(Text),
@@ -38,13 +39,21 @@ export const executionRepairs = {
   isError: optional(Flag)
 }
 
-export const deadLetterRepairs = { action: Literal("retry", "discard"), ...shared }
+export const deadLetterRepairs = { action: Literal("retry", "discard"), ...failures, ...shared }
+
+export const taskRepairs = {
+  action: Literal("hurry", "retry", "cancel"),
+  ...taskFilters,
+  ...shared,
+  /** The `upTo` of the first page of the preview. Tasks that were added later are left out. A cancellation requires it. */
+  upTo: optional(Num.pipe(Schema.int()))
+}
 
 const RepairItem = Struct({
-  /** The workflow and the idempotency key, or the type and the id of the actor. */
+  /** The workflow and the idempotency key, the type and the id of the actor, or the kind and the key of the task. */
   type: Text,
   name: Text,
-  /** The execution id, or the key of the dead letter. */
+  /** The execution id, or the key of the dead letter or the task for `retry` and `discard`. */
   key: Text,
   causeId: NullOr(Text),
   cause: NullOr(Text),
@@ -58,5 +67,5 @@ const RepairItem = Struct({
 export type RepairItem = typeof RepairItem.Type
 
 /** A page may be empty although others follow. `time` is that of the node before it has read the list. */
-export const RepairPage = Struct({ items: List(RepairItem), cursor: NullOr(Text), time: Num })
+export const RepairPage = Struct({ items: List(RepairItem), cursor: NullOr(Text), time: Num, upTo: optional(Num) })
 export type RepairPage = typeof RepairPage.Type

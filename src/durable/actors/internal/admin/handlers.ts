@@ -15,6 +15,7 @@ import type { Node } from "../node.js"
 import { guardRepair } from "../operations/guards.js"
 import { operatorOf } from "../operations/operator.js"
 import { repairDeadLetters } from "../operations/repairLetters.js"
+import { repairTasks } from "../operations/repairTasks.js"
 import { bytesOfBackup } from "../stores/archive/backup.js"
 import { sealObstacle } from "../stores/archive/omitted.js"
 import { ActorStore, type ActorStoreError } from "../stores/types.js"
@@ -81,6 +82,8 @@ export const adminOf = (node: Node): Effect.Effect<Admin, never, Scope> =>
       rows: (input, client) => read(as(client).rows(input)),
       deadLetters: (input, client) => read(as(client).deadLetters(input)),
       due: (input, client) => read(as(client).due(input)),
+      tasks: (input, client) => read(as(client).tasks(input)),
+      taskCounts: (input, client) => read(as(client).taskCounts(input)),
       ask: (input, client) => guarded(client, { ...input, action: "ask" }, write(as(client).ask(input))),
       setState: (input, client) =>
         guarded(client, { ...input, action: "set-state" }, change(as(client).setState(input))),
@@ -104,6 +107,7 @@ export const adminOf = (node: Node): Effect.Effect<Admin, never, Scope> =>
       resumeExecution: (input, client) => change(Effect.flatMap(workflows(client), (one) => one.resume(input))),
       repairExecutions: (input, client) => read(Effect.flatMap(workflows(client), (one) => one.repairMany(input))),
       repairDeadLetters: (input, { token }) => read(repairDeadLetters(node, token.name, input)),
+      repairTasks: (input, { token }) => (input.preview ? read : write)(repairTasks(node, token.name, input)),
       backup: (options, client) => backup(node, options, client),
       unseal: (_, client) => change(atStore(node, client, "unseal the store", ActorArchive.unseal))
     }

@@ -12,7 +12,7 @@ import { storedTaskOf } from "../schemas/taskNames.js"
 import { messageIn, readable, type Row, tableOf } from "../stores/listings.js"
 import type { Range } from "../stores/types.js"
 import { reminderIn, storedIn } from "./describe.js"
-import { dueTask } from "./dueTasks.js"
+import { dueTasksOf } from "./dueTasks.js"
 import { allPartitions, limitOf, type Paging } from "./pages.js"
 import { invalid, IsMasked, isMasked } from "./values.js"
 
@@ -77,16 +77,17 @@ export const due = (node: Node, paging: Paging): Effect.Effect<DuePage, ReadErro
     yield* env.store.coordinate([], [])
     const { hasMore, rows } = yield* rowsFrom(env, kind, Number(place[2]), place[3]!, limit)
     const now = env.time.now()
-    const listed = rows.filter(([, key, value]) =>
-      kind === "job" || retryOf(key) !== undefined || !(timeOfReminder(key) > now || isHousekeeping(value))
-    )
+    const dueTask = dueTasksOf(env, now)
     const items: Array<DuePage["items"][number]> = []
-    for (const row of listed) {
-      const item = yield* itemOf(env, kind, row)
-      const [stored] = messageIn(kind, row[2])
+    for (const row of rows) {
+      const [, key, value] = row
+      const [stored] = messageIn(kind, value)
       const task = stored && (yield* storedTaskOf(env, stored))
+      const isDue = kind === "job" || retryOf(key) !== undefined || !(timeOfReminder(key) > now || isHousekeeping(value))
+      if (!isDue && task === undefined) continue
+      const item = yield* itemOf(env, kind, row)
       if (task !== undefined) {
-        const shown = yield* dueTask(env, { ...item, task }, row)
+        const shown = kind === "job" ? { ...item, task } : yield* dueTask(item)
         if (shown !== undefined) items.push(shown)
         continue
       }

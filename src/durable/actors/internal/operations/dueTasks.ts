@@ -1,44 +1,56 @@
-/** Shows the jobs and reminders of a `Task` in the list of due work. Tasks that are no jobs yet are rows of its collections. */
+/** Shows the tasks that await their time or their next attempt where operators look for jobs: in `due`, and in `describe`. */
 import * as Effect from "effect/Effect"
-import type { DuePage, TaskKeys } from "../../../../cluster/contract/actors/data.js"
+import type { Description, DuePage } from "../../../../cluster/contract/actors/data.js"
+import type { Node } from "../node.js"
 import type { Environment } from "../partition/Environment.js"
-import { collectionRow, reminderRow } from "../rows/records.js"
-import { actorKey, generationPrefix, partitionOf } from "../rows/rowKeys.js"
-import { sortKeyOf } from "../rows/sortKeys.js"
-import { entryOf } from "../schemas/ActorType.js"
-import { jsonIn } from "../schemas/manifests.js"
 import { keysIn } from "../schemas/taskNames.js"
-import { readable, type Row } from "../stores/listings.js"
-import { rowOf } from "./pages.js"
-import { withPayload } from "./values.js"
-import { waitingIn } from "./WaitingItems.js"
+import { foundInRow, rowSection, search } from "./tasks.js"
+import { readShard, rowCountsOf, type Shard, stateOfRow, taskRowAt } from "./taskShards.js"
+import { listLength, storedJson } from "./values.js"
 
 type Item = DuePage["items"][number]
 
-/** The reminder of a delayed task has only the key of its row. */
-const delayedTask = Effect.fnUntraced(function*(env: Environment, item: Item) {
-  const head = (yield* rowOf(env, item))?.collections?.find(({ name }) => name === "tasks")
-  const [key] = readable(() =>
-    head && generationPrefix(head.generation) + sortKeyOf(JSON.parse(item.json!).id, "a key")
-  )
-  if (key === undefined) return item
-  const partition = partitionOf(actorKey(item.type, item.id), env.store.partitions)
-  const [value] = yield* env.store.get([{ table: "actors", partition, key }])
-  const [row] = readable(() => value && collectionRow.decode(value))
-  const json = row && jsonIn(yield* env.formats.manifestOf(row.format), "collection", { ...row, tag: "tasks" })
-  if (!json) return item
-  const fields = entryOf(JSON.parse(json))[1] as TaskKeys // it is a row of that collection
-  return { ...item, task: keysIn(fields), json: JSON.stringify(yield* withPayload(env, item.type, fields)) }
-})
-
 /**
- * Returns the entry for a job or a reminder of a task, or undefined if it runs no code of the application. A shard polls each
- * second while tasks wait in it, so its one repeating reminder stands for them.
+ * Returns a function for one page of `due`, which gives the task that a reminder of a shard stands for. That is undefined
+ * unless the task is due, or awaits its next attempt.
  */
-export const dueTask = Effect.fnUntraced(function*(env: Environment, item: Item, [, , value]: Row) {
-  if (item.kind === "job") return item
-  if (item.tag === `${item.type}.Due`) return yield* delayedTask(env, item)
-  if (reminderRow.decode(value).repeat === undefined) return undefined
-  const waiting = waitingIn((yield* rowOf(env, item))?.collections)
-  return waiting === 0 ? undefined : { ...item, waiting }
+export const dueTasksOf = (env: Environment, now: number) => {
+  const shards = new Map<string, Shard>()
+  return Effect.fnUntraced(function*(reminder: Item) {
+    const { due, id, json, tag, type } = reminder
+    if (tag !== `${type}.Due` || json === null) return undefined
+    const shard = shards.get(`${id}/${type}`) ?? (yield* readShard(env, reminder))
+    shards.set(`${id}/${type}`, shard)
+    const isDue = due !== null && due <= now
+    if (!isDue && rowCountsOf(shard).Retrying === 0) return undefined
+
+    const task = yield* taskRowAt(env, shard, JSON.parse(json).id)
+    if (task === undefined || !(isDue || stateOfRow(task) === "Retrying")) return undefined
+    const { key, message } = foundInRow(env, shard, task)
+    const item: Item = { ...reminder, key, task: keysIn(task), json: yield* storedJson(env, "message", (yield* message)!) }
+    return item
+  })
+}
+
+/** Adds the first tasks that await their next attempt to the jobs in the description of a shard. */
+export const withRetries = Effect.fnUntraced(function*({ env }: Node, description: Description) {
+  const { activity, jobs, type } = description
+  if (description.isStored !== true) return description
+  const filter = { type, state: "Retrying" } as const
+  const { cursor, found } = yield* search(env, [rowSection(env, description, filter)], filter, listLength)
+
+  const items = [...jobs.items]
+  const live = [...activity?.jobs ?? []]
+  for (const { cause, failures, key, ...task } of found) {
+    const message = (yield* task.message)! // a row has its message
+    const status = (yield* task.nextAt) === null ? "waiting" : "delayed"
+    items.push({ key, tag: message.tag, json: yield* storedJson(env, "message", message) })
+    live.push({ key, tag: message.tag, status, failures: failures ?? 0, lastError: cause })
+  }
+  const whole: Description = {
+    ...description,
+    activity: activity && { ...activity, jobs: live },
+    jobs: { items, isComplete: jobs.isComplete && cursor === null }
+  }
+  return whole
 })

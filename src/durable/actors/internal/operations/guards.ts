@@ -32,7 +32,7 @@ export const receiverOf = ({ env: { store } }: Node, name: string) =>
     return value && (kind === undefined ? readable(() => deadLetterRow.decode(value)) : messageIn(kind, value))[0]
   })
 
-const insteadOfTaskReminder = "To stop a task, cancel it, or use the command that `synod actors due` shows for it"
+const insteadOfTaskReminder = "To stop a task, cancel it, or discard the key that `synod actors due` shows for it"
 
 /** A dead letter may go, such as a malformed row of the inbox. So may the job of a task, which its shard notices. */
 const guardDiscard = (node: Node, key: string) =>

@@ -1,5 +1,5 @@
 /**
- * What the repairs of many executions and of many dead letters share. Nothing is stored of such a repair as a whole. Each item
+ * What the repairs of many executions, dead letters and tasks share. Nothing is stored of such a repair as a whole. Each item
  * shows when it was last repaired, so a repetition leaves it alone even if it has failed again.
  */
 import * as Effect from "effect/Effect"
@@ -12,7 +12,7 @@ import { invalid } from "./values.js"
 
 export type Verdict = Pick<RepairItem, "detail" | "needsAgain" | "outcome">
 
-type Request = Input<"repairDeadLetters"> | Input<"repairExecutions">
+export type Request = Input<"repairDeadLetters"> | Input<"repairExecutions"> | Input<"repairTasks">
 
 export const skipped = (detail: string): Verdict => ({ outcome: "skipped", detail, needsAgain: false })
 

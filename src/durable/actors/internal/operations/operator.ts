@@ -4,6 +4,7 @@ import type { Tagged } from "../../../../actor/internal/types.js"
 import type { Answer } from "../../../../cluster/contract/actors/data.js"
 import { safe } from "../../../../core/internal/safeText.js"
 import { OutcomeUnknown } from "../../../../services/consensus/ReplicatedStateMachine.js"
+import type { SteeringError } from "../attachments.js"
 import { call } from "../calls/calls.js"
 import { deliverWaiting } from "../calls/deliverWaiting.js"
 import { removeDeadLetter } from "../calls/inspection.js"
@@ -12,13 +13,18 @@ import { Refused, StepFailed, textOf } from "../errors.js"
 import type { Node } from "../node.js"
 import { actorKey, type Address, partitionOf, pauseKey } from "../rows/rowKeys.js"
 import { nameOf } from "../runtime/Waits.js"
-import { isTaskType, shardIds } from "../schemas/taskNames.js"
+import { idOf, type Numbered } from "../schemas/taskKeys.js"
+import { isTaskType, keysIn, shardIds, taskTitleOf } from "../schemas/taskNames.js"
 import { describe } from "./describe.js"
 import { due } from "./due.js"
+import { withRetries } from "./dueTasks.js"
 import { messagesOf, overview } from "./overview.js"
 import { change, type Request } from "./owners.js"
 import * as pages from "./pages.js"
 import { purge } from "./purge.js"
+import { countTasks, listTasks } from "./tasks.js"
+import { type NamedRow, rowNamedBy } from "./taskHandles.js"
+import { readShard, taskRowAt } from "./taskShards.js"
 import { converted, invalid, isExpressible, oneOf, ownJson, parsed, typeNamed } from "./values.js"
 
 export { OperationRefused } from "../errors.js"
@@ -34,8 +40,9 @@ const checkShard = ({ env }: Node, { id, type }: Address) =>
   ))
 
 /** Lets a shard handle its committed rows of the SQL inbox, as `Task.cancel` does. A paused store holds them back. */
-const catchUp = (node: Node, { id, type }: Address, partition: number) =>
+export const catchUp = (node: Node, { id, type }: Address) =>
   Effect.gen(function*() {
+    const partition = partitionOf(actorKey(type, id), node.env.store.partitions)
     const [pause] = yield* node.env.store.get([{ table: "counters", partition, key: pauseKey }])
     if (pause === undefined) yield* deliverWaiting(node, type, id)
   })
@@ -53,7 +60,7 @@ const ask = (node: Node, { id, json, key, tag, type: name }: Message) =>
       key: actorKey(name, id),
       partition: partitionOf(actorKey(name, id), node.env.store.partitions)
     }
-    if (isTaskType(node.env, name)) yield* catchUp(node, { type: name, id }, target.partition)
+    if (isTaskType(node.env, name)) yield* catchUp(node, { type: name, id })
     const answer = (outcome: Answer["outcome"], kind: "success" | "failure", value: unknown) =>
       Effect.succeed<Answer>({
         outcome,
@@ -67,6 +74,27 @@ const ask = (node: Node, { id, json, key, tag, type: name }: Message) =>
           : answer("failed", "failure", error)
     })
   })
+
+/** Returns whether a request has changed anything in a shard of tasks. */
+const askShard = (node: Node, { id, type }: Address, tag: "Cancel" | "Drop" | "Hurry", fields: object) =>
+  Effect.map(
+    ask(node, { type, id, tag: `${type}.${tag}`, json: JSON.stringify(fields) }),
+    ({ json }) => json === "true"
+  )
+
+const cancelTask = (node: Node, shard: Address, { key, seq, serialKey }: Numbered) =>
+  key === "" ? askShard(node, shard, "Drop", { seq }) : askShard(node, shard, "Cancel", { key, serialKey })
+
+/** The id of a row has only a hash of the keys of its task, which may have become a job since it was listed. */
+const discardRow = Effect.fnUntraced(function*(node: Node, named: NamedRow) {
+  const { env } = node
+  if (named.seq !== undefined) return yield* cancelTask(node, named, { key: "", serialKey: "", seq: named.seq })
+  yield* env.store.coordinate([], [])
+  const shard = yield* readShard(env, named)
+  const task = (yield* taskRowAt(env, shard, named.rowId)) ??
+    (yield* readShard(env, named)).state.window.find((slot) => idOf(slot) === named.rowId)
+  return task !== undefined && (yield* cancelTask(node, named, task))
+})
 
 const setState = (node: Node, { id, json, revision, type: name }: Edit, by: string) =>
   Effect.gen(function*() {
@@ -85,11 +113,13 @@ const setState = (node: Node, { id, json, revision, type: name }: Edit, by: stri
 
 const retry = (node: Node, key: string, isForced: boolean) =>
   Effect.gen(function*() {
+    const row = rowNamedBy(key)
+    if (row !== undefined) return yield* askShard(node, row, "Hurry", { id: row.rowId })
     if (!isKeyOfDeploy(key)) return yield* removeDeadLetter(node, key, true, isForced)
     const [kind, digits, ...rest] = key.split("/")
     const partition = Number(digits)
     if (kind !== "job") {
-      return yield* invalid("only a dead letter or a job can be retried. Sends and reminders come again by themselves")
+      return yield* invalid("only a dead letter, a job or a task can be retried. Sends and reminders come again by themselves")
     }
     return partition < node.env.store.partitions &&
       (yield* change(node, { action: "retry", partition, target: rest.join("/") }))
@@ -120,7 +150,14 @@ export const operatorOf = (node: Node, by: string) => {
     deadLetters: pages.deadLetters.bind(undefined, env),
     due: due.bind(undefined, node),
     describe: (query: Parameters<typeof describe>[1]) =>
-      Effect.zipRight(checkShard(node, query), describe(node, query)),
+      Effect.flatMap(
+        Effect.zipRight(checkShard(node, query), describe(node, query)),
+        (actor) => isTaskType(env, query.type) ? withRetries(node, actor) : Effect.succeed(actor)
+      ),
+    tasks: listTasks.bind(undefined, node),
+    taskCounts: countTasks.bind(undefined, node),
+    cancelTask: (shard: Address, task: Numbered) =>
+      logged(`cancel ${taskTitleOf(shard.type, keysIn(task))}, number ${task.seq}`, cancelTask(node, shard, task)),
     ask: (message: Message) =>
       atActor(`send ${JSON.stringify(message.tag.slice(0, 200))} to`, message, ask(node, message)),
     setState: (edit: Edit) => atActor("set the state of", edit, setState(node, edit, by)),
@@ -136,11 +173,11 @@ export const operatorOf = (node: Node, by: string) => {
           (all) => all.includes(true)
         )
       ),
-    discard: ({ key }: { readonly key: string }) =>
-      logged(
-        `discard ${JSON.stringify(key.slice(0, 200))}`,
-        discard(node, key)
-      ),
+    discard: ({ key }: { readonly key: string }) => {
+      const row = rowNamedBy(key)
+      const removal = row === undefined ? discard(node, key) : discardRow(node, row)
+      return logged<boolean, SteeringError>(`discard ${JSON.stringify(key.slice(0, 200))}`, removal)
+    },
     retry: ({ force = false, key }: { readonly key: string; readonly force?: boolean | undefined }) =>
       logged(`retry ${JSON.stringify(key.slice(0, 200))}${force ? " with force" : ""}`, retry(node, key, force))
   }

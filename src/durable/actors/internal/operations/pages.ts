@@ -49,14 +49,16 @@ export const allPartitions = ({ store }: Environment): ReadonlyArray<number> =>
 const justBelow = (key: string): string =>
   key.replace(/.$/, (last) => last === " " ? "" : `${String.fromCharCode(last.charCodeAt(0) - 1)}~~~~`)
 
-const cursorOf = (key: string): string => Buffer.from(key, "latin1").toString("base64url")
+export const cursorOf = (key: string): string => Buffer.from(key, "latin1").toString("base64url")
+
+export const keyAt = (cursor: string): string => Buffer.from(cursor, "base64url").toString("latin1")
 
 /** Merges the rows of some partitions in the order of their keys. A page may be shorter than its limit. */
-const pageOf = (env: Environment, table: Table, prefix: string, paging: Paging, partitions = allPartitions(env)) =>
+export const pageOf = (env: Environment, table: Table, prefix: string, paging: Paging, partitions = allPartitions(env)) =>
   Effect.gen(function*() {
     const { cursor } = paging
     const limit = yield* limitOf(paging)
-    const after = cursor === undefined ? justBelow(prefix) : Buffer.from(cursor, "base64url").toString("latin1")
+    const after = cursor === undefined ? justBelow(prefix) : keyAt(cursor)
     if (cursor !== undefined && !(after.startsWith(prefix) && /^[ -~]{1,1024}$/.test(after))) {
       return yield* invalid("the cursor is not one of this list; begin without it")
     }

@@ -7,36 +7,35 @@ import type { Node } from "../node.js"
 import { failedAgainAt } from "../step/UsedKeys.js"
 import { causeOf } from "./causes.js"
 import { guardRepair } from "./guards.js"
-import { boundsOf, orSkipped, repeatOf, skipped, verdictOf } from "./many.js"
+import { boundsOf, orSkipped, repeatOf, type Request, skipped, verdictOf } from "./many.js"
 import { operatorOf } from "./operator.js"
 
 type Letter = DeadLetterPage["items"][number]
 
 const needsForce = "its retry needs force, because it may run out of order or repeat its calls. Retry it by its key"
 
+export const repairLetter = Effect.fnUntraced(function*(node: Node, by: string, request: Request, letter: Letter) {
+  const { key } = letter
+  const operator = operatorOf(node, by)
+  if (request.action === "discard") {
+    yield* guardRepair(node, by, { action: "discard", key })
+    return yield* verdictOf(request, operator.discard({ key }))
+  }
+  if (letter.needsForce === true) return skipped(needsForce)
+  return repeatOf(request, failedAgainAt(key)) ?? (yield* verdictOf(request, operator.retry({ key })))
+})
+
 export const repairDeadLetters = Effect.fnUntraced(
   function*(node: Node, by: string, request: Input<"repairDeadLetters">) {
-    const { action, cause, cursor, since, until } = request
+    const { cause, cursor, since, until } = request
     const { latest, limit, time } = yield* boundsOf(node.env, request)
-    const operator = operatorOf(node, by)
-
-    const repair = Effect.fnUntraced(function*(letter: Letter) {
-      const { key } = letter
-      if (action === "discard") {
-        yield* guardRepair(node, by, { action, key })
-        return yield* verdictOf(request, operator.discard({ key }))
-      }
-      if (letter.needsForce === true) return skipped(needsForce)
-      return repeatOf(request, failedAgainAt(key)) ?? (yield* verdictOf(request, operator.retry({ key })))
-    })
-
-    const page = yield* operator.deadLetters({ cause, since, until, cursor, limit })
+    const page = yield* operatorOf(node, by).deadLetters({ cause, since, until, cursor, limit })
     const letters = page.items.filter((one) => (failedAgainAt(one.key) ?? one.time) <= latest)
     // one after the other, so that the messages of a sender keep their order
     const items = yield* Effect.forEach(
       letters,
       (letter) =>
-        Effect.map(orSkipped(request, repair(letter)), (verdict) => ({
+        Effect.map(orSkipped(request, repairLetter(node, by, request, letter)), (verdict) => ({
           type: letter.type,
           name: letter.task === undefined ? letter.id : letter.task.key ?? letter.task.serialKey ?? letter.key,
           key: letter.key,

@@ -82,9 +82,14 @@ const maskedJson = (manifest: Manifest, kind: Kind, { bytes, tag }: Value): stri
     ? null
     : readable(() => jsonOf(storedSideOf(manifest, partOf(kind, tag))!.node, bytes, true))[0] ?? null
 
-/** The row of a task that is no job yet. It holds an encoded message. */
+/** Returns the payload in the job of a task. It is the last field, and is cut from the text, because parsing would round large numbers. */
+export const payloadJson = (env: Environment, job: Value) =>
+  Effect.map(storedJson(env, "message", job), (json) => /"payload":(.*)\}$/s.exec(json ?? "")?.[1] ?? null)
+
+/** The row of a task that is no job. It holds an encoded message, and the encoded note of its earlier attempts. */
 interface TaskRow {
   readonly run?: Omit<Value, "bytes"> & { readonly bytes: ReadonlyArray<number> }
+  readonly earlier?: object
 }
 
 /**
@@ -92,10 +97,11 @@ interface TaskRow {
  * large for a list. Any other row stays as it is.
  */
 export const withPayload = Effect.fnUntraced(function*(env: Environment, type: string, row: unknown) {
-  const { run, ...fields } = (row ?? {}) as TaskRow // the tag is checked next
-  if (run?.tag !== `${type}.Run` || !Array.isArray(run.bytes)) return row
-  const json = yield* storedJson(env, "message", { ...run, bytes: Uint8Array.from(run.bytes) })
-  return json === null ? fields : { ...fields, payload: JSON.parse(json).payload }
+  const { earlier, run, ...rest } = (row ?? {}) as TaskRow // the tag is checked next
+  if ((run?.tag !== `${type}.Run` && run?.tag !== `${type}.GiveUp`) || !Array.isArray(run.bytes)) return row
+  const fields = { ...rest, earlier: earlier && { ...earlier, note: undefined } }
+  const json = yield* payloadJson(env, { ...run, bytes: Uint8Array.from(run.bytes) })
+  return json === null ? fields : { ...fields, payload: JSON.parse(json) }
 })
 
 /** Returns a stored value in the format of this node, or why it cannot read it. */

@@ -77,7 +77,8 @@ const LaterBody = Union(
       "retry",
       "set",
       "purge",
-      "deliver"
+      "deliver",
+      "tasks"
     ),
     by: Text,
     target: Text,

@@ -1,0 +1,20 @@
+/** The keys by which operators name the tasks that are rows of their shards: `task/KIND/SHARD/ID`. */
+import { type Address, part, unescaped } from "../rows/rowKeys.js"
+import { idOf, type Numbered } from "../schemas/taskKeys.js"
+
+export interface NamedRow extends Address {
+  readonly rowId: string
+  /** Only a task without a key is named by its number. */
+  readonly seq: number | undefined
+}
+
+/** Returns the key by which `retry` and `discard` name a row. It stays the same through the attempts of its task. */
+export const handleOfRow = ({ id, type }: Address, task: Numbered): string =>
+  `task/${part(type)}/${id}/${idOf(task).replace("#", "")}`
+
+/** Returns the shard and the id of the row that a key names, or undefined for any other key. */
+export const rowNamedBy = (handle: string): NamedRow | undefined => {
+  const [, type, id, seq, hash] = /^task\/([^/]+)\/(\d{1,2})\/(?:(\d{1,16})|([\w-]{22}))$/.exec(handle) ?? []
+  if (type === undefined || id === undefined) return undefined
+  return { type: unescaped(type), id, rowId: hash ?? `#${seq}`, seq: seq === undefined ? undefined : Number(seq) }
+}
