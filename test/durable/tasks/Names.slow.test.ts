@@ -2,7 +2,7 @@
 import { Effect, Schedule } from "effect"
 import { DurableActors } from "synod"
 import { dueRow } from "synod/cli/internal/actors/dueRow"
-import { joinTroubled } from "synod/cluster/contract/actors/troubles"
+import { troublesOf } from "synod/cluster/contract/actors/troubles"
 import { describe, expect } from "vitest"
 import { operator } from "../actors/cronTasks.js"
 import { puppet, range, story, together } from "../actors/stage.js"
@@ -11,6 +11,7 @@ import { probe } from "./world.js"
 const { sleep } = Effect
 const serialKey = "ann"
 const report = Effect.flatMap(operator, (one) => one.report())
+const stuckRows = Effect.map(report, (one) => troublesOf([one]).stuck.items.map(({ reason }) => reason))
 const letters = (cause?) =>
   Effect.map(Effect.flatMap(operator, (one) => one.deadLetters({ cause })), (page) => page.items)
 const backlogs = Effect.map(
@@ -37,10 +38,26 @@ describe("a failing task", () => {
     const a = yield* host("a", p.types)
     yield* a.run(together(range(40), (i) => p.add(i < 20 ? "equal" : `text ${i}`)))
     yield* sleep(3_500)
-    const { stuck } = yield* a.run(report)
-    expect(stuck.length).toBeGreaterThan(1)
-    expect(joinTroubled(stuck).map(({ reason }) => reason)).toEqual([
-      `40 tasks, for example: the task "Probe" has failed 4 times: no`
+    expect(yield* a.run(stuckRows)).toEqual([`40 tasks, for example: the task "Probe" has failed 4 times: no`])
+  })
+
+  story("has one row for each cause, whatever its keys and its number of attempts", function*({ host }) {
+    const p = probe({ retry: Schedule.spaced(1_000) }, (text) => Effect.fail(text))
+    const a = yield* host("a", p.types)
+    yield* a.run(p.add("HTTP 503", { serialKey }))
+    yield* sleep(2_000)
+    yield* a.run(
+      together(range(200), (i) => p.add("HTTP 503", i % 2 === 0 ? { key: `an order ${"x".repeat(i)}` } : {}))
+    )
+    yield* sleep(1_000)
+    yield* a.run(together(range(20), (i) => p.add(`no customer ${i}`)))
+    yield* sleep(100)
+    yield* a.run(p.add("HTTP 410"))
+    yield* sleep(3_400)
+    expect(yield* a.run(stuckRows)).toEqual([
+      `201 tasks, for example: the task "Probe" with the serial key "ann" has failed 7 times: HTTP 503`,
+      expect.stringMatching(/^20 tasks, for example: .*: no customer \d+$/),
+      `the task "Probe" has failed 4 times: HTTP 410`
     ])
   })
 

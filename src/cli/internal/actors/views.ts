@@ -9,7 +9,7 @@ import type {
 import { heldBackBy, joinBusiest, kindOf } from "../../../cluster/contract/actors/groups.js"
 import type { Members } from "../../../cluster/contract/actors/members.js"
 import { hasDurableActors } from "../../../cluster/contract/actors/services.js"
-import { joinTroubled, troublesOf } from "../../../cluster/contract/actors/troubles.js"
+import { troublesOf } from "../../../cluster/contract/actors/troubles.js"
 import { lastBackupLines } from "./lastBackup.js"
 import { type Cell, duration, nameOf, safe, table, time, word } from "./text.js"
 
@@ -54,10 +54,9 @@ export const inboxLines = (hosts: Overview["hosts"], leastSeconds: number): Line
 export const problemsOf = ({ hosts, isPaused, partitions, problem, services = [] }: Overview): Lines => {
   const unready = services.filter(({ isReady }) => !isReady).map(({ name }) => name)
   const troubles = troublesOf(hosts.flatMap(({ report }) => report ?? []))
-  const { sendCount } = troubles
+  const { sendCount, stuckCount } = troubles
   const shards = troubles.stuck.items.filter(({ task }) => task !== undefined)
   const stuckTasks = new Set(shards.map(({ type }) => word(type)))
-  const stuckCount = troubles.stuckCount - shards.length
   const unowned = partitions.filter(({ owner }) => owner === null).length
   return [
     ...problem === null ? [] : [problem],
@@ -131,7 +130,7 @@ const troubleLines = ({ hosts }: Overview): Lines => {
   const actors = (title: string, list: typeof stuck) =>
     section(
       title,
-      { ...list, items: joinTroubled(list.items) },
+      list,
       ["ACTOR", "FOR", "MAILBOX", "REASON"],
       (one) => [nameOf(one), duration(one.seconds), one.mailbox, one.reason]
     )

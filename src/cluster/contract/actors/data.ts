@@ -31,8 +31,8 @@ const Troubled = Struct({
   reason: Text,
   seconds: Num,
   mailbox: Num,
-  /** Set for a shard whose only troubles are those of single tasks. It counts them, and `reason` is that of the oldest. */
-  taskCount: Schema.optional(Num)
+  /** Set if the entry stands for all tasks of its type that have one `cause`. Its `reason` is that of the oldest. */
+  tasks: Schema.optional(Struct({ cause: Text, count: Num }))
 })
 
 /** A send that has not been handled for 10 seconds. `key` names it for `discard`. A paused receiver is no problem. */

@@ -44,6 +44,18 @@ export const kindOf = ({ kind, task }: HostReport["backlogs"][number]): string =
 export const heldBackBy = (failing: number): string =>
   `${failing} tasks await a retry and fill their shards. Repair the cause, cancel or discard them, or shorten \`retry\``
 
+/** Makes one entry of the tasks that have one type and one cause, with the oldest as its example. The oldest come first. */
+export const joinTasks = (entries: HostReport["stuck"]): HostReport["stuck"] => {
+  const joined = new Map<string | number, typeof entries[number]>()
+  for (const [index, one] of [...entries].sort((a, b) => b.seconds - a.seconds).entries()) {
+    const key = one.tasks === undefined ? index : JSON.stringify([one.type, one.tasks.cause])
+    const older = joined.get(key)
+    if (older?.tasks === undefined || one.tasks === undefined) joined.set(key, one)
+    else joined.set(key, { ...older, tasks: { ...older.tasks, count: older.tasks.count + one.tasks.count } })
+  }
+  return [...joined.values()]
+}
+
 /** Adds up the shards of each task. The busiest come first. */
 export const joinBusiest = (actors: HostReport["busiest"]): HostReport["busiest"] => {
   const tasks = new Map<string, typeof actors[number]>()

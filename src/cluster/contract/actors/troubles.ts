@@ -1,6 +1,6 @@
 /** Joins the reports of all hosts, so that `synod admin status` and the inspector judge them alike. */
 import type { CauseGroup, HostReport, OpenTransaction, Overview } from "./data.js"
-import { firstGroups, joinGroups, kindOf } from "./groups.js"
+import { firstGroups, joinGroups, joinTasks, kindOf } from "./groups.js"
 
 /** A send that carries a part of a transaction has this type as its sender, and the id of the attempt. It is no actor. */
 export const isTransaction = ({ type }: { readonly type: string }): boolean => type === "(transaction)"
@@ -12,16 +12,13 @@ const lasts = ({ seconds }: OpenTransaction): boolean => seconds >= 1
 const longJobsOf = ({ slow }: HostReport) =>
   slow.filter(({ reason }) => !/^the transaction \S+ has locked it /.test(reason))
 
-/** Joins the shards of each task into one row, with the oldest as its example. The oldest must come first. */
-export const joinTroubled = (actors: HostReport["stuck"]): HostReport["stuck"] =>
-  actors.flatMap((one) => {
-    if (one.taskCount === undefined) return [one]
-    const shards = actors.filter(({ taskCount, type }) => taskCount !== undefined && type === one.type)
-    if (one !== shards[0]) return []
-    const taskCount = shards.reduce((sum, shard) => sum + shard.taskCount!, 0)
-    const mailbox = shards.reduce((sum, shard) => sum + shard.mailbox, 0)
-    const reason = taskCount === 1 ? one.reason : `${taskCount} tasks, for example: ${one.reason}`
-    return [{ ...one, taskCount, mailbox, reason }]
+const oldestFirst = (a: { readonly seconds: number }, b: { readonly seconds: number }) => b.seconds - a.seconds
+
+/** Joins the entries of several hosts. An entry for many tasks then says how many they are. */
+const troubledOf = (entries: HostReport["stuck"]): HostReport["stuck"] =>
+  joinTasks(entries).map((one) => {
+    const count = one.tasks?.count ?? 1
+    return count === 1 ? one : { ...one, reason: `${count} tasks, for example: ${one.reason}` }
   })
 
 /** Adds up the backlogs that several hosts have of one class. The oldest come first. */
@@ -45,12 +42,11 @@ export const troublesOf = (reports: ReadonlyArray<HostReport>) => {
     items,
     isComplete: !reports.some(({ incomplete }) => incomplete.includes(name))
   })
-  const oldestFirst = (a: { readonly seconds: number }, b: { readonly seconds: number }) => b.seconds - a.seconds
   const total = (partOf: (report: HostReport) => number) => reports.reduce((sum, one) => sum + partOf(one), 0)
   const sends = reports.flatMap(({ waitingSends }) => waitingSends)
   return {
-    stuck: joined("stuck", reports.flatMap(({ stuck }) => stuck).sort(oldestFirst)),
-    slow: joined("slow", reports.flatMap(longJobsOf).sort(oldestFirst)),
+    stuck: joined("stuck", troubledOf(reports.flatMap(({ stuck }) => stuck))),
+    slow: joined("slow", troubledOf(reports.flatMap(longJobsOf))),
     backlogs: joined("backlogs", backlogsOf(reports)),
     paused: joined("paused", reports.flatMap(({ paused }) => paused)),
     sends: joined("waitingSends", sends.sort((a, b) => Number(a.isPaused) - Number(b.isPaused) || oldestFirst(a, b))),
@@ -61,8 +57,8 @@ export const troublesOf = (reports: ReadonlyArray<HostReport>) => {
         incomplete.includes("transactions") && transactions.every(lasts)
       )
     },
-    /** These also count what the lists leave out. */
-    stuckCount: total(({ figures }) => figures["stuckActors"] ?? 0),
+    /** These also count what the lists leave out. A shard of a task does not count as an actor. */
+    stuckCount: total(({ figures }) => (figures["stuckActors"] ?? 0) - (figures["stuckShards"] ?? 0)),
     sendCount: total(({ figures }) => figures["waitingSends"] ?? 0),
     transactionCount: total(({ figures }) => figures["transactions"] ?? 0),
     lockCount: total(({ figures }) => figures["lockedActors"] ?? 0),

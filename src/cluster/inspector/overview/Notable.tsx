@@ -1,7 +1,7 @@
 /** The actors that the hosts name in their reports. */
 import type { HostReport } from "../../contract/actors/data.js"
 import { joinBusiest, kindOf } from "../../contract/actors/groups.js"
-import { joinTroubled, troublesOf } from "../../contract/actors/troubles.js"
+import { troublesOf } from "../../contract/actors/troubles.js"
 import { useReading } from "../data/reading.js"
 import { linkTo } from "../data/routes.js"
 import { counted, duration, number, visible } from "../data/text.js"
@@ -19,8 +19,8 @@ export const Attention = ({ reports, silent }: { reports: ReadonlyArray<HostRepo
   const letters = useReading("deadLetters", { limit: lettersShown }, 10_000).value?.items ?? []
   const { paused, slow, stuck, stuckCount } = troublesOf(reports)
   const rows: ReadonlyArray<Trouble> = [
-    ...joinTroubled(stuck.items).map((actor) => ({ ...actor, status: "stuck" })),
-    ...joinTroubled(slow.items).map((actor) => ({ ...actor, status: "long job" })),
+    ...stuck.items.map((actor) => ({ ...actor, status: "stuck" })),
+    ...slow.items.map((actor) => ({ ...actor, status: "long job" })),
     ...paused.items.map((actor) => ({ ...actor, status: "paused", reason: "an operator has paused it" })),
     ...letters.map((letter) => ({
       ...letter,

@@ -20,6 +20,7 @@ import { erase, type Eraser } from "./erase.js"
 import { explanationOf } from "./receivers.js"
 import { activityOf, stepOf, troubledOf } from "./reports.js"
 import { causesAt } from "./tallies.js"
+import { listOf } from "./troubleLists.js"
 import { listLength, revisionOf } from "./values.js"
 import type { WaitingSends } from "./WaitingSends.js"
 
@@ -103,7 +104,10 @@ export class Operations implements Feature {
 
   report(limit = listLength): HostReport {
     const { failures, history, host: { partitions } } = this.parts
-    const { sends, slow, stuck } = this.survey()
+    const { sends, ...troubled } = this.survey()
+    const now = this.env.tasks.now()
+    const stuck = listOf(troubled.stuck, now, limit)
+    const slow = listOf(troubled.slow, now, limit)
     const paused = [...partitions.values()].flatMap(({ epoch }) =>
       Array.from(epoch.pauses.actors.values(), ({ id, type }) => ({ type, id }))
     )
@@ -112,20 +116,22 @@ export class Operations implements Feature {
     const isCut = {
       backlogs: backlogs.length > limit,
       transactions: open.length > limit,
-      stuck: stuck.length > limit || failures.isCut,
-      slow: slow.length > limit,
+      stuck: stuck.isCut || failures.isCut,
+      slow: slow.isCut,
       waitingSends: sends.items.length > limit || !sends.isComplete,
       paused: paused.length > limit
     }
+    const ofNode = this.ofNode()
     return {
-      ...this.ofNode(),
+      ...ofNode,
+      figures: { ...ofNode.figures, stuckShards: troubled.stuck.filter(({ isShard }) => isShard).length },
       ...this.env.settings.release !== undefined && { label: this.env.settings.release },
       causes: causesAt(Array.from(partitions.values(), ({ epoch }) => epoch), limit),
-      uptime: this.env.tasks.now() / 1_000,
+      uptime: now / 1_000,
       stepSeconds: history.durations.snapshot(),
       busiest: history.busiest().slice(0, limit / 5),
-      stuck: stuck.slice(0, limit),
-      slow: slow.slice(0, limit),
+      stuck: stuck.items,
+      slow: slow.items,
       waitingSends: sends.items.slice(0, limit),
       paused: paused.slice(0, limit),
       transactions: open.sort((a, b) => b.seconds - a.seconds).slice(0, limit),

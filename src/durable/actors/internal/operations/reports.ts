@@ -1,5 +1,5 @@
 /** What a host knows of its actors beside the store. Reading it wakes nobody, and waits for nothing. */
-import type { Activity, HostReport } from "../../../../cluster/contract/actors/data.js"
+import type { Activity } from "../../../../cluster/contract/actors/data.js"
 import { stuckMillis, waitOf } from "../activation/Lifecycle.js"
 import type { Actor } from "../activation/types.js"
 import type { Host, Partition, Trouble } from "../Feature.js"
@@ -12,6 +12,7 @@ import { openTransactionsOf } from "../transactions/reports.js"
 import type { Transactions } from "../transactions/Transactions.js"
 import type { Failures } from "./Failures.js"
 import type { History } from "./History.js"
+import type { TroubledActor } from "./troubleLists.js"
 import type { TroubleNotes } from "./TroubleNotes.js"
 
 export interface Sources {
@@ -96,33 +97,13 @@ const blockageOf = (history: History, actor: Actor, now: number): Trouble | unde
   return reason === undefined ? undefined : { type: type.name, id, reason, since, topic: topics.mailbox }
 }
 
-/** An actor with more troubles shows only the first ones. */
-const maxReasons = 3
-
-const reasonsOf = (troubles: ReadonlyArray<Trouble>): ReadonlyArray<string> => {
-  const covered = new Set(troubles.flatMap(({ covers }) => covers ?? []))
-  return troubles.filter(({ topic = "" }) => !covered.has(topic))
-    .map(({ isInherited, reason }) =>
-      isInherited === true ? `${reason} (as last seen before a restart or a move)` : reason
-    )
-}
-
-type Listed = HostReport["stuck"][number]
-
-/** Counts the troubled tasks of a shard. Returns nothing if the shard has another trouble, which an example would hide. */
-const countedTasksOf = (troubles: ReadonlyArray<Trouble>): Pick<Listed, "reason" | "taskCount"> | undefined => {
-  if (!troubles.every(({ topic }) => topic?.startsWith(topics.job("")))) return undefined
-  const oldest = troubles.reduce((a, b) => b.since < a.since ? b : a)
-  return { reason: reasonsOf([oldest])[0]!, taskCount: new Set(troubles.map(({ topic }) => topic)).size }
-}
-
 /** Returns the actors that are stuck, and those that are only slow. Each is listed once, and the oldest come first. */
 export const troubledOf = (
   { history, host, troubleNotes }: Sources,
   partitions: Iterable<Partition> = host.partitions.values()
-): Record<"slow" | "stuck", ReadonlyArray<Listed>> => {
+): Record<"slow" | "stuck", ReadonlyArray<TroubledActor>> => {
   const now = host.env.tasks.now()
-  const lists = { slow: new Array<Listed>(), stuck: new Array<Listed>() }
+  const lists = { slow: new Array<TroubledActor>(), stuck: new Array<TroubledActor>() }
   for (const partition of partitions) {
     const byActor = new Map<string, Array<Trouble>>()
     for (const actor of partition.actors.values()) {
@@ -139,17 +120,14 @@ export const troubledOf = (
     for (const [key, all] of byActor) {
       const isSlow = all.every((one) => one.isSlow === true)
       const troubles = isSlow ? all : all.filter((one) => one.isSlow !== true)
-      const reasons = [...new Set(reasonsOf(troubles))]
-      const further = reasons.length > maxReasons ? [`and ${reasons.length - maxReasons} more`] : []
-      const isTask = isTaskType(host.env, all[0]!.type)
+      const { id, type } = all[0]!
       lists[isSlow ? "slow" : "stuck"].push({
-        type: all[0]!.type,
-        id: all[0]!.id,
-        ...isTask && { task: {} },
-        reason: [...reasons.slice(0, maxReasons), ...further].join("; "),
+        type,
+        id,
+        isShard: isTaskType(host.env, type),
+        troubles,
         seconds: (now - troubles.reduce((first, { since }) => Math.min(first, since), now)) / 1_000,
-        mailbox: partition.actors.get(key)?.mailbox.length ?? 0,
-        ...isTask && countedTasksOf(troubles)
+        mailbox: partition.actors.get(key)?.mailbox.length ?? 0
       })
     }
   }
