@@ -26,7 +26,6 @@ import type { Refused, StepFailed } from "../actors/internal/errors.js"
 import { DurableActors } from "../actors/internal/node.js"
 import { assertKnown } from "../actors/internal/stores/options.js"
 import type { Behavior, Type } from "../actors/internal/types.js"
-import type { Code } from "./internal/attempt.js"
 import { behaviorOf } from "./internal/behavior.js"
 import * as calls from "./internal/calls.js"
 import { define, type Definition, type Settings, titleOf } from "./internal/declaration.js"
@@ -46,12 +45,25 @@ export interface Task<in out A> extends Type<never, unknown, never> {
   readonly definition: Definition
   /**
    * Adds the code, for the list of a host. `key` is an idempotency key: it is the same for each attempt, and differs for each
-   * task. The result of the code is ignored.
+   * task. `attempt` is one more than the number of failures. The result of the code is ignored.
+   *
+   * `onGiveUp` runs when the task has become a dead letter, before the next task of its serial key. It runs at least once, is
+   * retried if it fails, and has a `key` of its own.
    */
-  readonly on: <Work extends Effect.Effect<unknown, unknown, unknown> | Program<unknown, unknown>>(
-    code: (payload: A, context: { readonly key: string }) => Work
-  ) => Behavior<never, unknown, never, Exclude<Needs<{ code: () => Work }>, Scope.Scope | DurableActors>>
+  readonly on: <Work extends AnyWork, Last extends AnyWork = Effect.Effect<void>>(
+    code: (payload: A, context: { readonly key: string; readonly attempt: number }) => Work,
+    options?: {
+      readonly onGiveUp?: ((payload: A, context: { readonly key: string; readonly cause: string }) => Last) | undefined
+    }
+  ) => Behavior<
+    never,
+    unknown,
+    never,
+    Exclude<Needs<{ code: () => Work; onGiveUp: () => Last }>, Scope.Scope | DurableActors>
+  >
 }
+
+type AnyWork = Effect.Effect<unknown, unknown, unknown> | Program<unknown, unknown>
 
 /**
  * `A0` is the payload of the earlier version, if there is a migration.
@@ -87,14 +99,14 @@ export interface Options<A, A0 = never> {
  * @category models
  */
 export type Status =
-  /** It waits for its time. */
-  | { readonly _tag: "Delayed" }
+  /** It waits for its time. A task that Synod 0.8.0 has stored lacks `nextAt`. */
+  | { readonly _tag: "Delayed"; readonly nextAt?: Date }
   /** It waits for a slot, or for its serial key. */
   | { readonly _tag: "Waiting" }
   /** `isFollowed` is true if the key has been added again meanwhile. */
   | { readonly _tag: "Running"; readonly isFollowed: boolean }
   /** It waits for its next attempt. */
-  | { readonly _tag: "Retrying"; readonly failures: number; readonly cause: string }
+  | { readonly _tag: "Retrying"; readonly failures: number; readonly cause: string; readonly nextAt: Date }
   /** It was given up. `deadLetter` is the key for `DurableActors.resend` and `DurableActors.discard`. */
   | { readonly _tag: "Failed"; readonly deadLetter: string }
   /** These two are known only during the `retention`. */
@@ -159,7 +171,7 @@ export const make: {
     retention: millisOf(title, "retention", retention),
     migration: migrationOf(title, options.migration)
   })
-  return { ...definition.type, definition, on: (code: Code) => behaviorOf(definition, code) }
+  return { ...definition.type, definition, on: behaviorOf.bind(undefined, definition) }
 }) as never // the payloads are checked by their Schema, and the layer provides the services of the code
 
 type CallError = Refused | StepFailed | OutcomeUnknown
@@ -198,5 +210,9 @@ export const cancel = <A>(task: Task<A>, address: Address): Effect.Effect<boolea
 export const describe = <A>(task: Task<A>, address: Address): Effect.Effect<Status, CallError, DurableActors> =>
   Effect.flatMap(DurableActors, (node) => {
     const message = new task.definition.messages.Describe(keysOf(task.definition, address))
-    return calls.callInTurn(node, task.definition, message, "ask") as Effect.Effect<never> // as for `cancel`
+    const answer = calls.callInTurn(node, task.definition, message, "ask") as Effect.Effect<{ dueAt?: number }> // as for `cancel`
+    return Effect.map(
+      answer,
+      ({ dueAt, ...status }) => ({ ...status, ...dueAt !== undefined && { nextAt: new Date(dueAt) } }) as Status
+    )
   })

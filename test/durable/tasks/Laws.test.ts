@@ -339,7 +339,12 @@ story("law 10: describe reports the state of a key", function*({ host }) {
     yield* p.add("bad", { key: "k" })
     expect(yield* p.describe("k")).toEqual({ _tag: "Running", isFollowed: true })
     yield* sleep(3_000)
-    expect(yield* p.describe("k")).toEqual({ _tag: "Retrying", failures: 1, cause: "the provider is down" })
+    expect(yield* p.describe("k")).toEqual({
+      _tag: "Retrying",
+      failures: 1,
+      cause: "the provider is down",
+      nextAt: expect.any(Date)
+    })
     yield* sleep(30_000)
     expect(yield* p.describe("k")).toEqual({ _tag: "Failed", deadLetter: (yield* deadLetters)[0].key })
     expect(yield* p.cancel("k")).toBe(true)

@@ -136,7 +136,7 @@ export interface JobOptions<in Job, out M> {
   readonly timeout?: Duration.DurationInput | undefined
   /**
    * The delays between the attempts. Its input is the error. Defaults to `maxJobAttempts` with growing delays.
-   * After a move to another host, a Schedule that examines error objects counts only the latest failures with equal texts.
+   * After a move to another host, a Schedule that examines error objects gets the latest error for each earlier failure.
    */
   readonly retry?: Schedule.Schedule<unknown, unknown> | undefined
   /** Returns the message that the actor gets when the job is given up. The job then becomes no dead letter. */
@@ -182,6 +182,10 @@ export type Handlers = Readonly<Record<string, ((state: unknown, message: Tagged
 export interface Code {
   readonly handlers: Handlers | ((self: Self<Tagged, unknown, Tagged>) => Handlers)
   readonly jobs: Readonly<Record<string, ((job: Tagged, context: JobContext) => JobWork<Tagged, never>) | undefined>>
+  /** Like the `onGiveUp` of each class of jobs, but the job is not decoded, and becomes a dead letter all the same. */
+  readonly notices?: Readonly<
+    Record<string, (job: { format: string; tag: string; bytes: Uint8Array }, cause: string) => Tagged>
+  >
 }
 
 /** The services that a behaviour needs. Without `exactOptionalPropertyTypes`, the compiler infers `undefined` for none. */

@@ -16,6 +16,7 @@ import { Failures } from "./operations/Failures.js"
 import { Finalizers } from "./operations/Finalizers.js"
 import { History } from "./operations/History.js"
 import { type NodeFigures, Operations } from "./operations/Operations.js"
+import { TaskCauses } from "./operations/TaskCauses.js"
 import { TroubleNotes } from "./operations/TroubleNotes.js"
 import { UnservedSingletons } from "./operations/UnservedSingletons.js"
 import { listLength } from "./operations/values.js"
@@ -61,6 +62,7 @@ export const featuresOf = (host: Host, caller: Caller, figures: () => NodeFigure
     discards: new Discards(host, { jobs, keptStates, reminders }), // before the order, which declines the sends that it holds
     order, // after the keys, because its notes are no change of the actor
     waitingItems, // after the keys, for the same reason
+    taskCauses: new TaskCauses(),
     transactions, // after all that write, because a part stores what they have added
     conversions: new Conversions(host, { collections, jobs, transactions }),
     deadLetters: new DeadLetters(host, jobs, order),

@@ -9,12 +9,12 @@ import { concurrently } from "../../../edition/Waits.js"
 import { Attempt } from "../../actors/internal/jobs/Attempt.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
 import { actorRow, collectionRow, deadLetterRow, jobRow, type Value } from "../../actors/internal/rows/records.js"
-import { actorKey, generationPrefix, partitionOf } from "../../actors/internal/rows/rowKeys.js"
+import { actorKey, generationPrefix, partitionOf, shelfKey, shelfPrefix } from "../../actors/internal/rows/rowKeys.js"
 import { sortKeyOf } from "../../actors/internal/rows/sortKeys.js"
 import { entryOf, typeOf } from "../../actors/internal/schemas/ActorType.js"
 import type { Kind } from "../../actors/internal/schemas/manifests.js"
 import { CurrentOrigin, type Origin } from "../../actors/internal/step/Origin.js"
-import { readable, rowsOf } from "../../actors/internal/stores/listings.js"
+import { readable, type Row, rowsOf } from "../../actors/internal/stores/listings.js"
 import type { ActorStoreError } from "../../actors/internal/stores/types.js"
 import type { Type } from "../../actors/internal/types.js"
 import { cancellations } from "../../tasks/internal/cancellations.js"
@@ -158,17 +158,18 @@ export const runningIn = (fiber: AnyFiber): Running | undefined => {
 }
 
 /**
- * Returns those of these keys that belong to a job, or to its dead letter, which an operator may retry. A job moves between the
- * two tables, so the first one is read again.
+ * Returns those of these keys that belong to a job, to a task that waits as a row, or to a dead letter, which an operator may retry.
+ * A job moves between the tables, so the first one is read again.
  */
 const openJobs = Effect.fnUntraced(function*({ store }: Environment, jobKeys: ReadonlySet<string>) {
+  const keysIn = (rows: Stream.Stream<Row, ActorStoreError>, keyOf: (row: Row) => string) =>
+    Stream.mapConcat(rows, (row) => readable(() => keyOf(row)).filter((key) => jobKeys.has(key)))
+  const letters = keysIn(rowsOf(store, "dead_letters"), ([, , value]) => deadLetterRow.decode(value).origin)
+  const jobs = keysIn(rowsOf(store, "jobs"), ([, , value]) => jobRow.decode(value).key)
+  const shelved = keysIn(rowsOf(store, "actors", shelfPrefix), ([, key]) => key.slice(shelfKey("").length))
   const open = new Set<string>()
-  for (const table of jobKeys.size === 0 ? [] : ["dead_letters", "jobs", "dead_letters"] as const) {
-    yield* Stream.runForEach(rowsOf(store, table), ([, , value]) =>
-      Effect.sync(() => {
-        const [key] = readable(() => table === "jobs" ? jobRow.decode(value).key : deadLetterRow.decode(value).origin)
-        if (key !== undefined && jobKeys.has(key)) open.add(key)
-      }))
+  for (const found of jobKeys.size === 0 ? [] : [letters, jobs, shelved, letters]) {
+    yield* Stream.runForEach(found, (key) => Effect.sync(() => open.add(key)))
   }
   return open
 })

@@ -1,10 +1,10 @@
 /**
  * One step of a shard. The state and the rows say which tasks are jobs, and the owner's table of jobs says how far those have
- * come. Each step first frees the slots of the jobs that have ended or failed, and at last fills the window.
+ * come. Each step first frees the slots of the jobs that have ended. At last it stores those that must wait, and fills the window.
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import type { Job } from "../../actors/internal/jobs/Job.js"
+import { type Job, restOf } from "../../actors/internal/jobs/Job.js"
 import { jobTableOf, type Phase, phaseOf } from "../../actors/internal/jobs/phases.js"
 import { classOf } from "../../actors/internal/jobs/Places.js"
 import type { Node } from "../../actors/internal/node.js"
@@ -14,66 +14,67 @@ import { UnreadPayload } from "../../actors/internal/schemas/taskMessages.js"
 import type { Draft } from "../../actors/internal/step/Draft.js"
 import { EncodedMessage, encodeMessage } from "../../actors/internal/step/messages.js"
 import { draftOf } from "../../actors/internal/step/self.js"
+import { blockedIn, type Causes, counted, uncounted } from "./causes.js"
 import type { Definition, Of, Outcome, Self, Slot, State, Status, Stored, Ticket } from "./declaration.js"
 import {
   awaitingRows,
   calmShardsOf,
   doomed,
+  isHeldUp,
+  isInherited,
   isRepeated,
   isUnderWay,
+  isUntouched,
   isWithdrawable,
-  type Room,
-  roomFor,
-  wake
+  roomFor
 } from "./memory.js"
-import { hasLane, idOf, isSameLane, jobNameOf, type Keys, laneOf, type Numbered } from "./names.js"
+import { hasLane, headOf, idOf, isSameLane, jobNameOf, type Keys, laneOf, named, type Numbered } from "./names.js"
 
-/** How many first attempts a shard has as jobs at once. A task stays there for about three commits. */
+/** How many tasks a shard has as jobs at once. A task stays there for about three commits. */
 const windowSize = 32
 
-/** A job that fails or is discarded sends no message. So a shard polls, and at the first interval while a task waits. */
-const minPollMillis = 1_000
-const maxPollMillis = 600_000
+/** Retries leave slots to the first attempts of their priority. While some of those wait, each side gets half. */
+const maxRetries = 24
 
-/** The most held tasks that one poll examines, and the most tickets that one step moves. */
-const maxPolled = 1_024
+/** A job that is given up or discarded sends no message. So a shard polls while a row waits for a job to end. */
+const pollMillis = 1_000
+
+/** The most tickets that one step moves, and the most rows that it reads in order to hurry them. */
 const maxMoves = 128
+const maxHurried = 16
 
 /** A cancelled attempt keeps its lane for at most this time, because its host may be lost. */
 const maxStopMillis = 30_000
 
-/** Below all priorities of users. A retried dead letter takes room as a job already, so it must not wait for tasks that need room. */
-const revivedPriority = -(2 ** 32)
+/** A task that has met an obstacle tries again after this time. It grows with their number, which bounds the load. */
+const blockedMillis = (count: number): number => Math.min(5_000 * (1 + Math.floor(count / windowSize)), 600_000)
+
+/** The priority of an `onGiveUp`, which runs before the next task of its serial key. */
+const firstPriority = -(2 ** 32)
 
 type Task = Omit<Stored, "isDelayed">
 type Program<A = void> = Effect.fn.Return<A>
 
-const ticketOf = ({ key, priority, seq, serialKey }: Numbered & Pick<Task, "priority">): Ticket => (
-  { key, serialKey, seq, priority, job: "" }
-)
+const ticketOf = ({ key, priority, seq, serialKey }: Ticket): Ticket => ({ key, serialKey, seq, priority })
 
-const slotOf = ({ key, priority, seq, serialKey }: Numbered & Pick<Task, "priority">): Slot => (
-  { key, serialKey, seq, priority, hasBegun: false, isCancelled: false }
-)
+const slotOf = (task: Ticket): Slot => ({ ...ticketOf(task), hasBegun: false, isCancelled: false })
 
-/** The number does not matter for a task with a key. */
-const named = ({ key, serialKey }: Keys): Numbered => ({ key, serialKey, seq: 0 })
+const placeOf = ({ priority, seq }: Ticket) => [priority, seq] as const
 
 export class Step {
   private seq: number
   private window: ReadonlyArray<Slot>
   private pollMillis: number
-  private lastPriority: number
+  private causes: Causes
   private readonly draft: Draft
   private readonly rows: Self["collections"]
   /** The names of the jobs that it has cancelled. The table has those until the step ends. */
   private readonly cancelled = new Set<string>()
-  /** The numbers of the tasks that have begun to wait in the collections, and of those that have left them. */
+  /** The numbers of the tasks that have begun to wait for their first attempts, and of those that no longer do. */
   private readonly queued = new Set<number>()
   private readonly dequeued: Array<number> = []
-  /** The room that it has found, and how many jobs it has started since. */
-  private readonly room: Room
-  private started = 0
+  /** How many more jobs it may start. */
+  private room: number
   /** The size of the payloads that it has handled. */
   private bytes: number
 
@@ -86,22 +87,29 @@ export class Step {
     this.seq = before.seq
     this.window = before.window
     this.pollMillis = before.pollMillis
-    this.lastPriority = before.lastPriority
+    this.causes = before.causes ?? []
     this.draft = draftOf(self)
     this.rows = self.collections
     const { actor: { epoch, key, type }, input } = this.draft
     const className = classOf(type.name, task.messages.Run._tag)
-    this.room = jobTableOf(node) === undefined
-      ? { ordinary: windowSize, urgent: windowSize }
-      : roomFor(node, epoch, key, className)
+    this.room = jobTableOf(node) === undefined ? windowSize : roomFor(node, epoch, key, className)
     this.bytes = input.message?.bytes.length ?? 0
   }
 
   get state(): State {
-    const { before, lastPriority, pollMillis, seq, window } = this
+    const { before, causes, pollMillis, seq, window } = this
     const isSame = seq === before.seq && window === before.window && pollMillis === before.pollMillis &&
-      lastPriority === before.lastPriority
-    return isSame ? before : { seq, window, pollMillis, lastPriority }
+      causes === before.causes
+    return isSame ? before : { seq, window, pollMillis, causes }
+  }
+
+  /** Begins each step that may change something. In format 8, the holders of lanes were jobs, so they move into the window. */
+  *migrate(): Program {
+    if (this.before.causes !== undefined) return
+    for (const [lane, slot] of yield* this.rows.held.range({ limit: 1_024 })) {
+      this.rows.held.remove(lane)
+      this.window = [...this.window, slot]
+    }
   }
 
   *add({ after, at, key, payload, priority, serialKey }: Of<"Add">): Program {
@@ -112,30 +120,46 @@ export class Step {
       ? payload.toRun(Run._tag, fields)
       : encodeMessage(epoch, type, new Run({ ...fields, payload }))
     const task = { ...fields, run }
-    yield* this.reconcile(task)
+    yield* this.reconcile()
     const isDelayed = at !== null || after > 0
     if (key !== "") yield* this.makeWayFor(task, isDelayed)
-    if (isDelayed) {
-      const id = idOf(task)
-      this.rows.tasks.set(id, { ...task, isDelayed: true })
-      this.self.remind(id, at === null ? { after } : { at: new Date(at) }, new this.task.messages.Due({ id }))
-    } else if (yield* this.isNext(task)) {
-      this.start(task)
-    } else {
-      this.enqueue(task)
-    }
+    if (isDelayed) this.delay(task, at === null ? { after } : { at: new Date(at) })
+    else if (yield* this.isNext(task)) this.start(task)
+    else this.enqueue(task)
   }
 
-  *due(id: string): Program {
+  /** Ends the delay of a row. Returns false if it has none. */
+  *due(id: string): Program<boolean> {
     const task = yield* this.stored(id)
-    if (task === undefined) return
-    yield* this.reconcile(task)
+    yield* this.reconcile()
+    if (task?.isDelayed !== true) return false
     this.enqueue(task)
+    return true
   }
 
-  *cancel(keys: Keys): Program<boolean> {
-    const task = named(keys)
-    yield* this.reconcile(task)
+  *hurry(id: string): Program<boolean> {
+    const wasDelayed = yield* this.due(id)
+    if (wasDelayed) this.self.cancel(id)
+    return wasDelayed
+  }
+
+  /** Ends the delays of the rows after an id that await another attempt. Returns false if no row does. */
+  *hurryAfter(after: string): Program<boolean> {
+    if (this.causes.length === 0) return false
+    let last: string | undefined
+    for (const [id, task] of yield* this.rows.tasks.range({ after, limit: maxHurried })) {
+      if (task.group !== undefined) yield* this.hurry(id)
+      last = id
+      this.bytes += task.run.bytes.length
+      if (this.isFull) break
+    }
+    if (last !== undefined) this.self.remind("hurry", { after: 0 }, new this.task.messages.HurryOn({ after: last }))
+    return true
+  }
+
+  /** A task without a key is named by its number. */
+  *cancel(task: Numbered): Program<boolean> {
+    yield* this.reconcile()
     const wasStored = yield* this.drop(task)
     const slot = yield* this.slotWithKeys(task)
     const { _tag, job } = this.phaseOf(task)
@@ -158,10 +182,16 @@ export class Step {
     const slot = yield* this.slotWithKeys(task)
     const phase = this.phaseOf(task)
     if (slot !== undefined && this.isRunning(slot)) return { _tag: "Running", isFollowed: stored !== undefined }
-    if (stored !== undefined) return { _tag: stored.isDelayed ? "Delayed" : "Waiting" }
+    if (stored !== undefined) {
+      const { dueAt, earlier, isDelayed } = stored
+      if (earlier === undefined) return isDelayed ? { _tag: "Delayed", dueAt } : { _tag: "Waiting" }
+      const { cause, failures } = earlier
+      return failures > 0 ? { _tag: "Retrying", failures, cause, dueAt } : { _tag: "Waiting" }
+    }
     if (phase._tag === "given up") return { _tag: "Failed", deadLetter: phase.deadLetter }
     if (phase.job?.failures !== undefined) {
-      return { _tag: "Retrying", failures: phase.job.failures.count, cause: phase.job.lastError ?? "" }
+      const { failures, lastError = "" } = phase.job
+      return { _tag: "Retrying", failures: failures.count, cause: lastError, dueAt: this.now + restOf(phase.job) }
     }
     if (phase.job !== undefined) return { _tag: "Waiting" }
     if (this.task.settings.retention === 0) return { _tag: "Unknown" }
@@ -170,17 +200,16 @@ export class Step {
   }
 
   *begin(attempt: Of<"Begin">): Program<"begin" | "cut off" | "wait"> {
-    yield* this.reconcile(attempt)
+    yield* this.reconcile()
     const { _tag, job } = this.phaseOf(attempt)
     const isCurrent = job?.row.key === attempt.job && (job.lease ?? job.epoch.epoch) === attempt.epoch
     if (!isCurrent && _tag !== "unknown") return "wait"
-    const slot = yield* this.slotOf(attempt)
-    if (job !== undefined && isRepeated(job) && (yield* this.isFollowed(attempt))) {
-      this.cancelJob(attempt)
-      if (slot !== undefined) yield* this.release(slot)
+    const slot = this.slotOf(attempt)
+    if (job !== undefined && (slot === undefined || (isRepeated(job) && (yield* this.isFollowed(attempt))))) {
+      yield* this.shelve(job)
       return "wait"
     }
-    if (slot === undefined) return isCurrent ? yield* this.adopt(attempt) : "wait"
+    if (slot === undefined) return "wait"
     if (!this.task.settings.atMostOnce) return "begin"
     if (slot.hasBegun && !attempt.isFirst) return "cut off"
     this.update({ ...slot, hasBegun: true })
@@ -188,7 +217,7 @@ export class Step {
   }
 
   *succeeded(task: Numbered): Program {
-    const slot = yield* this.slotOf(task)
+    const slot = this.slotOf(task)
     if (slot !== undefined && !slot.isCancelled) {
       yield* this.release(slot)
       yield* this.record(slot, "Succeeded")
@@ -197,7 +226,7 @@ export class Step {
   }
 
   *stopped(task: Numbered): Program {
-    const slot = yield* this.slotOf(task)
+    const slot = this.slotOf(task)
     if (slot?.isCancelled === true) {
       this.self.cancel(`stop/${slot.seq}`)
       yield* this.release(slot)
@@ -205,53 +234,74 @@ export class Step {
     yield* this.reconcile()
   }
 
-  *poll(): Program {
-    for (const [, slot] of yield* this.rows.held.range({ limit: maxPolled })) yield* this.examine(slot)
+  /** Adds the task that runs `onGiveUp`, unless the one that was given up has been replaced. */
+  *givenUp({ cause, run }: Of<"GivenUp">): Program {
+    const { epoch, type } = this.draft.actor
+    const head = headOf(run)
+    const slot = this.slotOf(head)
+    if (slot !== undefined && !slot.isCancelled && this.phaseOf(head).job === undefined) yield* this.release(slot)
     yield* this.reconcile()
+    const later = yield* this.stored(idOf(head))
+    if (later !== undefined && later.seq !== head.seq) return
+    const priority = head.serialKey === "" ? head.priority : firstPriority
+    const fields = { key: "", serialKey: head.serialKey, seq: ++this.seq, priority }
+    const message = new this.task.messages.GiveUp({ ...fields, cause, run })
+    this.enqueue({ ...fields, run: encodeMessage(epoch, type, message) })
+  }
+
+  /** Frees the slots of the jobs that have gone. A task that was given up keeps its lane until the shard has its `GivenUp`. */
+  *reconcile(): Program {
+    for (const slot of this.window) {
+      const { _tag, job } = this.phaseOf(slot)
+      if (slot.isCancelled || _tag === "unknown" || job !== undefined) continue
+      if (_tag === "given up" && hasWaitingResult(this.draft, part(jobNameOf(slot)))) continue
+      if (this.isKept(slot) && this.hasSucceeded(slot)) yield* this.record(slot, "Succeeded")
+      yield* this.release(slot)
+    }
   }
 
   /** Ends each step that may have changed something. */
-  *finish(isPoll: boolean): Program {
-    const { held, parked, ready } = this.rows
+  *finish(): Program {
+    const { parked, ready, retries } = this.rows
     const { Poll } = this.task.messages
     const { epoch, key } = this.draft.actor
-    if (!(yield* this.fill())) this.self.remind("continue", { after: 0 }, new Poll())
-    const waiting = (yield* ready.size) + (yield* parked.size)
-    this.reportBacklog(waiting, (yield* ready.size) === 0)
-    const isAwaited = waiting > 0
-    const slower = Math.min(Math.max(minPollMillis, this.pollMillis * (isPoll ? 2 : 1)), maxPollMillis)
-    const millis = isAwaited ? minPollMillis : (yield* held.size) > 0 ? slower : 0
+    if (!((yield* this.takeOffers()) && (yield* this.fill()))) this.self.remind("continue", { after: 0 }, new Poll())
+    const readyCount = yield* ready.size
+    const parkedCount = yield* parked.size
+    this.report(readyCount, parkedCount)
+
+    const isAwaited = readyCount + (yield* retries.size) > 0 || (parkedCount > 0 && this.window.length > 0)
     const calm = epoch.env.tasks.mode.shortcut(calmShardsOf(epoch))
     if (isAwaited) calm?.delete(key)
     else calm?.add(key)
+    const millis = isAwaited ? pollMillis : 0
     if (millis === this.pollMillis) return
     this.pollMillis = millis
     if (millis === 0) this.self.cancel("poll")
     else this.self.remind("poll", { every: millis }, new Poll())
   }
 
-  /** Tells `status` and the metrics how many tasks wait, and since when. */
-  private reportBacklog(waiting: number, isAllParked: boolean): void {
-    const { dequeued, draft, node, queued, task } = this
+  /** Tells `status` and the metrics how many tasks wait, since when, and why. */
+  private report(ready: number, parked: number): void {
+    const { before, causes, dequeued, draft, node, queued, task } = this
     if (jobTableOf(node) === undefined) return
-    const failing = isAllParked ? 0 : this.failingAtCap()
-    node.hosting.named.waitingItems.record(draft, {
+    const { taskCauses, waitingItems } = node.hosting.named
+    if (causes !== before.causes) taskCauses.record(draft, causes)
+    waitingItems.record(draft, {
       name: task.type.name,
-      found: waiting - queued.size + dequeued.length,
+      found: ready + parked - queued.size + dequeued.length,
       added: [...queued],
       removed: dequeued,
-      isIntended: isAllParked || (failing === 0 && task.settings.concurrency !== undefined),
-      failing
+      isIntended: ready === 0 || task.settings.concurrency !== undefined
     })
   }
 
-  /** Returns the number of the tasks that await a retry if they are why the shard has no room, and otherwise 0. */
-  private failingAtCap(): number {
-    if (this.started < this.room.ordinary) return 0
-    const { epoch, key } = this.draft.actor
-    const jobs = jobTableOf(this.node)?.all(epoch) ?? []
-    const failing = jobs.filter((job) => job.actorKey === key && job.lastError !== undefined).length
-    return failing >= this.window.length ? failing : 0
+  private get now(): number {
+    return this.draft.actor.epoch.env.time.now()
+  }
+
+  private get jobs() {
+    return this.draft.part(this.node.hosting.named.jobs)
   }
 
   private noteDequeued({ seq }: Numbered): void {
@@ -290,57 +340,24 @@ export class Step {
     return Option.getOrUndefined(yield* this.rows.held.get(laneOf(task)))
   }
 
-  private *slotOf(task: Numbered): Program<Slot | undefined> {
-    const slot = this.window.find(({ seq }) => seq === task.seq) ?? (yield* this.holderOf(task))
-    return slot?.seq === task.seq ? slot : undefined
+  private slotOf({ seq }: Numbered): Slot | undefined {
+    return this.window.find((slot) => slot.seq === seq)
   }
 
-  private *slotWithKeys(task: Keys): Program<Slot | undefined> {
-    const slot = yield* this.holderOf(task)
+  private *slotWithKeys(task: Numbered): Program<Slot | undefined> {
+    const slot = task.key === "" ? this.slotOf(task) : yield* this.holderOf(task)
     return slot?.key === task.key && !slot.isCancelled ? slot : undefined
   }
 
-  /** Examines the window, and the lane that a message is about. */
-  private *reconcile(about?: Keys): Program {
-    const holder = about && (yield* this.holderOf(about))
-    if (holder !== undefined && !this.window.includes(holder)) yield* this.examine(holder)
-    for (const slot of this.window) yield* this.examine(slot)
-  }
-
-  /** Frees the slot of a job that has gone, and takes one out of the window that has failed or cannot be read. */
-  private *examine(slot: Slot): Program {
-    const { _tag, job } = this.phaseOf(slot)
-    if (slot.isCancelled || _tag === "unknown") return
-    if (job === undefined) {
-      if (this.isKept(slot) && this.hasSucceeded(slot)) yield* this.record(slot, "Succeeded")
-      return yield* this.release(slot)
-    }
-    if (job.failures === undefined && job.obstacle === undefined) return
-    if (_tag !== "running" && (yield* this.isFollowed(slot))) {
-      this.cancelJob(slot)
-      return yield* this.release(slot)
-    }
-    // without a lane, only the window remembers that it must not begin again
-    if (slot.hasBegun && !hasLane(slot)) return
-    if (this.leaveWindow(slot) && hasLane(slot)) this.rows.held.set(laneOf(slot), slot)
-  }
-
-  /** Returns false if the slot was not there. */
-  private leaveWindow({ seq }: Slot): boolean {
-    const index = this.window.findIndex((slot) => slot.seq === seq)
-    if (index >= 0) this.window = this.window.toSpliced(index, 1)
-    return index >= 0
-  }
-
   private update(slot: Slot): void {
-    const index = this.window.findIndex(({ seq }) => seq === slot.seq)
-    if (index >= 0) this.window = this.window.with(index, slot)
-    else this.rows.held.set(laneOf(slot), slot)
+    this.window = this.window.map((one) => one.seq === slot.seq ? slot : one)
   }
 
-  private *release(slot: Slot): Program {
-    if (!this.leaveWindow(slot)) this.rows.held.remove(laneOf(slot))
-    yield* this.unpark(slot)
+  /** Takes a task out of the window, or else out of the holders. */
+  private *release(task: Numbered): Program {
+    if (this.slotOf(task) !== undefined) this.window = this.window.filter(({ seq }) => seq !== task.seq)
+    else if (hasLane(task)) this.rows.held.remove(laneOf(task))
+    yield* this.unpark(task)
   }
 
   /** Makes the first parked task of a free lane ready. */
@@ -349,7 +366,7 @@ export class Step {
     if (!hasLane(task) || (yield* parked.size) === 0 || (yield* this.holderOf(task)) !== undefined) return
     for (const [key, ticket] of yield* parked.range({ prefix: [laneOf(task)], limit: 1 })) {
       parked.remove(key)
-      ready.set([ticket.priority, ticket.seq], ticket)
+      ready.set(placeOf(ticket), ticket)
     }
   }
 
@@ -362,20 +379,28 @@ export class Step {
   }
 
   /** Deletes the stored task with these keys. Returns false if no task has them. */
-  *drop(keys: Numbered): Program<boolean> {
-    const id = idOf(keys)
-    const task = yield* this.stored(id)
+  private *drop(keys: Numbered): Program<boolean> {
+    const task = yield* this.stored(idOf(keys))
     if (task === undefined) return false
-    this.rows.tasks.remove(id)
-    if (task.isDelayed) {
-      this.self.cancel(id)
-      return true
+    if (task.earlier !== undefined) this.jobs.abandon(task.earlier)
+    this.remove(task)
+    if (task.group !== undefined) yield* this.release(task)
+    else if (!task.isDelayed) {
+      this.rows.parked.remove([laneOf(task), ...placeOf(task)])
+      yield* this.unpark(task)
     }
-    this.noteDequeued(task)
-    this.rows.ready.remove([task.priority, task.seq])
-    this.rows.parked.remove([laneOf(task), task.priority, task.seq])
-    yield* this.unpark(task)
     return true
+  }
+
+  /** Deletes a row, with its reminder or its place in a queue. */
+  private remove(task: Stored): void {
+    const { group, isDelayed, seq } = task
+    this.rows.tasks.remove(idOf(task))
+    if (group !== undefined) this.causes = uncounted(this.causes, group, seq)
+    if (isDelayed) return this.self.cancel(idOf(task))
+    if (group !== undefined) return this.rows.retries.remove(placeOf(task))
+    this.rows.ready.remove(placeOf(task))
+    this.noteDequeued(task)
   }
 
   /**
@@ -410,34 +435,36 @@ export class Step {
     this.self.remind(`forget/${id}`, { after: this.task.settings.retention }, new this.task.messages.Forget({ id }))
   }
 
-  /** Gives a slot or a ticket to a job that has neither, because an operator has retried its dead letter. */
-  private *adopt(task: Of<"Begin">): Program<"begin" | "wait"> {
-    const ticket = { ...ticketOf({ ...task, priority: revivedPriority }), job: task.job }
-    if ((yield* this.holderOf(task)) !== undefined) {
-      this.rows.parked.set([laneOf(task), ticket.priority, ticket.seq], ticket)
-      return "wait"
-    }
-    this.window = [...this.window, { ...slotOf(ticket), hasBegun: this.task.settings.atMostOnce }]
-    return "begin"
+  private delay(task: Task, when: { readonly after: number } | { readonly at: Date }): void {
+    const id = idOf(task)
+    const dueAt = "at" in when ? when.at.getTime() : this.now + when.after
+    // the time would make all states of a model check differ
+    this.rows.tasks.set(id, { ...task, isDelayed: true, ...this.isOnHost && { dueAt } })
+    this.self.remind(id, when, new this.task.messages.Due({ id }))
+  }
+
+  private get isOnHost(): boolean {
+    return jobTableOf(this.node) !== undefined && this.draft.actor.epoch.env.controls === undefined
   }
 
   private enqueue(task: Task): void {
-    const { key, priority, run, seq, serialKey } = task
-    this.rows.tasks.set(idOf(task), { key, serialKey, seq, priority, run, isDelayed: false })
-    this.rows.ready.set([priority, seq], ticketOf(task))
-    this.queued.add(seq)
+    this.rows.tasks.set(idOf(task), { ...task, isDelayed: false })
+    if (task.group !== undefined) return this.rows.retries.set(placeOf(task), ticketOf(task))
+    this.rows.ready.set(placeOf(task), ticketOf(task))
+    this.queued.add(task.seq)
   }
 
   private start(task: Task): void {
-    this.window = [...this.window, slotOf(task)]
-    if (this.started < this.room.ordinary) this.lastPriority = task.priority
-    this.started++
-    this.self.run(new EncodedMessage(task.run), { name: jobNameOf(task) })
+    const { earlier, group, run } = task
+    const name = jobNameOf(task)
+    this.window = [...this.window, { ...slotOf(task), ...group !== undefined && { isRetry: true } }]
+    this.room--
+    if (earlier === undefined) this.self.run(new EncodedMessage(run), { name })
+    else this.jobs.resume(run, name, earlier)
   }
 
-  private hasRoomFor({ priority }: Pick<Task, "priority">): boolean {
-    const room = priority < this.lastPriority ? this.room.urgent : this.room.ordinary
-    return this.window.length < windowSize && this.started < room
+  private get hasRoom(): boolean {
+    return this.window.length < windowSize && this.room > 0
   }
 
   /** A payload may take half of a step, so a step moves another one only while it has used less than a quarter. */
@@ -447,8 +474,9 @@ export class Step {
 
   /** True if a new task can start without passing through the queue. */
   private *isNext(task: Task): Program<boolean> {
-    return this.hasRoomFor(task) && (yield* this.rows.ready.size) === 0 && (yield* this.holderOf(task)) === undefined &&
-      this.outrankedBy(task).length === 0
+    const { ready, retries } = this.rows
+    return this.hasRoom && (yield* ready.size) + (yield* retries.size) === 0 &&
+      (yield* this.holderOf(task)) === undefined && this.outrankedBy(task).length === 0
   }
 
   /** Returns the jobs that have not begun, and would run before a task that has a higher priority. */
@@ -459,52 +487,101 @@ export class Step {
     })
   }
 
-  /** Puts a job back into the queue, unless it has begun meanwhile. */
-  private *withdraw(slot: Slot, job: Job): Program {
-    if (!isWithdrawable(job)) return
-    this.cancelJob(slot)
-    this.bytes += job.row.job.bytes.length
-    if (!(yield* this.isFollowed(slot))) this.enqueue({ ...slot, run: job.row.job })
-    yield* this.release(slot)
-  }
-
-  /** Starts ready tasks in their order. Returns false if another step must continue. */
-  private *fill(): Program<boolean> {
-    const { parked, ready, tasks } = this.rows
-    for (let moves = 0; (yield* ready.size) > 0; moves++) {
-      const [key, ticket] = (yield* ready.range({ limit: 1 }))[0]!
-      const isRevived = ticket.job !== ""
-      const holder = yield* this.holderOf(ticket)
-      const outranked = isRevived ? [] : this.outrankedBy(ticket)
-      const isBlocked = holder !== undefined && !outranked.some(([slot]) => slot === holder)
-      if (!isBlocked && !isRevived && outranked.length === 0 && !this.hasRoomFor(ticket)) return true
-      if (moves === maxMoves || this.isFull) return false
-      if (isBlocked) {
-        ready.remove(key)
-        parked.set([laneOf(ticket), ...key], ticket)
-      } else if (isRevived) {
-        ready.remove(key)
-        yield* this.resume(ticket)
-      } else if (outranked.length > 0) {
-        yield* this.withdraw(...outranked[0]!)
+  /** Stores the jobs that have begun to wait. Returns false if another step must continue. */
+  private *takeOffers(): Program<boolean> {
+    const { epoch, key } = this.draft.actor
+    const table = jobTableOf(this.node)
+    if (table === undefined) return true
+    for (const [moves, job] of table.shelf.offeredTo(epoch, key).entries()) {
+      const head = headOf(job.row.job)
+      if (this.phaseOf(head).job !== job) continue
+      if (moves === maxMoves || (moves > 0 && this.isFull)) return false
+      // its attempt may have ended the last owner, or may run at most once. As a new job, it would hide that
+      const mayHaveBegun = isInherited(job) && job.firstStartedAt === undefined && job.obstacle === undefined &&
+        restOf(job) === 0 && this.slotOf(head) !== undefined
+      if (mayHaveBegun && !(yield* this.isFollowed(head))) {
+        table.shelf.decline(job)
+        table.start(job)
       } else {
-        const id = idOf(ticket)
-        const task = (yield* this.stored(id))!
-        ready.remove(key)
-        tasks.remove(id)
-        this.noteDequeued(task)
-        this.start(task)
-        this.bytes += task.run.bytes.length
+        yield* this.shelve(job)
       }
     }
     return true
   }
 
-  /** Gives its lane to a retried dead letter, unless that has gone while it waited. */
-  private *resume(ticket: Ticket): Program {
-    const { job } = this.phaseOf(ticket)
-    if (job?.row.key !== ticket.job) return yield* this.unpark(ticket)
-    this.window = [...this.window, slotOf(ticket)]
-    wake(job)
+  /** Turns a job into a row, unless a later task has its keys. */
+  private *shelve(job: Job): Program {
+    const head = headOf(job.row.job)
+    const slot = this.slotOf(head)
+    const isFresh = isUntouched(job) && job.notedAt === undefined && !isHeldUp(job)
+    this.cancelJob(head)
+    this.bytes += job.row.job.bytes.length
+    if (yield* this.isFollowed(head)) return slot && (yield* this.release(slot))
+
+    const task = { ...head, run: job.row.job }
+    if (!isHeldUp(job) || (slot === undefined && hasLane(head))) {
+      this.enqueue(isFresh ? task : { ...task, earlier: this.jobs.shelve(job) })
+      return slot && (yield* this.release(slot))
+    }
+
+    const earlier = this.jobs.shelve(job)
+    const after = job.obstacle === undefined ? restOf(job) : blockedMillis(blockedIn(this.causes))
+    const dueAt = this.now + after
+    const { causes, group } = counted(this.causes, head, earlier, {
+      dueAt,
+      warnAfter: job.epoch.env.settings.warnAfter
+    })
+    this.causes = causes
+    this.window = this.window.filter((one) => one !== slot)
+    if (hasLane(head)) this.rows.held.set(laneOf(head), slotOf(head))
+    if (after > 0) this.delay({ ...task, earlier, group }, { after })
+    else this.enqueue({ ...task, earlier, group, dueAt })
+  }
+
+  /** Returns the ticket whose turn it is. */
+  private *next(): Program<{ readonly ticket: Ticket; readonly isRetry: boolean } | undefined> {
+    const { ready, retries } = this.rows
+    const first = (yield* ready.size) === 0 ? undefined : (yield* ready.range({ limit: 1 }))[0]![1]
+    const retry = (yield* retries.size) === 0 ? undefined : (yield* retries.range({ limit: 1 }))[0]![1]
+    if (retry !== undefined && retry.priority <= (first?.priority ?? Infinity)) {
+      const running = this.window.filter(({ isRetry, priority }) => isRetry === true && priority <= retry.priority)
+      const most = retry.priority === first?.priority ? windowSize / 2 : maxRetries
+      if (running.length < most) return { ticket: retry, isRetry: true }
+    }
+    return first && { ticket: first, isRetry: false }
+  }
+
+  /** Starts the tasks that are due in their order. Returns false if another step must continue. */
+  private *fill(): Program<boolean> {
+    const { held, parked, ready } = this.rows
+    for (let moves = 0;; moves++) {
+      const next = yield* this.next()
+      if (next === undefined) return true
+      const { isRetry, ticket } = next
+      const holder = isRetry ? undefined : yield* this.holderOf(ticket)
+      const outranked = this.outrankedBy(ticket)
+      const isBlocked = holder !== undefined && !outranked.some(([slot, job]) => slot === holder && !isHeldUp(job))
+      if (!isBlocked && outranked.length === 0 && !this.hasRoom) return true
+      if (moves === maxMoves || this.isFull) return false
+      if (isBlocked) {
+        ready.remove(placeOf(ticket))
+        parked.set([laneOf(ticket), ...placeOf(ticket)], ticket)
+      } else if (outranked.length > 0) {
+        // it may have begun while a row was read
+        if (isWithdrawable(outranked[0]![1])) yield* this.shelve(outranked[0]![1])
+      } else {
+        const task = yield* this.stored(idOf(ticket))
+        if (task?.seq !== ticket.seq || task.priority !== ticket.priority) {
+          // format 8 has given such a ticket to the job of a retried dead letter
+          ready.remove(placeOf(ticket))
+          yield* this.unpark(ticket)
+          continue
+        }
+        if (isRetry && hasLane(task)) held.remove(laneOf(task))
+        this.remove(task)
+        this.start(task)
+        this.bytes += task.run.bytes.length
+      }
+    }
   }
 }

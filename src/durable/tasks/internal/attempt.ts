@@ -11,29 +11,26 @@ import * as Durations from "../../../edition/time/Durations.js"
 import { call, type Target, targetOf } from "../../actors/internal/calls/calls.js"
 import { inboxOf } from "../../actors/internal/calls/Inbox.js"
 import { Attempt } from "../../actors/internal/jobs/Attempt.js"
-import { Hopeless, Parked } from "../../actors/internal/jobs/attempts.js"
+import { Hopeless, Parked, read } from "../../actors/internal/jobs/attempts.js"
 import type { Job } from "../../actors/internal/jobs/Job.js"
 import { DurableActors } from "../../actors/internal/node.js"
+import type { Epoch } from "../../actors/internal/partition/Epoch.js"
 import { CurrentOrigin } from "../../actors/internal/step/Origin.js"
 import type { JobContext } from "../../actors/internal/types.js"
 import { takeRows } from "./cancellations.js"
 import type { Definition, Of } from "./declaration.js"
-import {
-  begun,
-  calmShardsOf,
-  countAttempt,
-  doomed,
-  hasRun,
-  isRepeated,
-  isUntouched,
-  lockOf,
-  locksAt
-} from "./memory.js"
+import { begun, calmShardsOf, countAttempt, doomed, isRepeated, isUntouched, lockOf, locksAt } from "./memory.js"
 import { hasLane } from "./names.js"
 
-export type Code = (payload: unknown, context: { readonly key: string }) => Effect.Effect<unknown, unknown>
+type Work = Effect.Effect<unknown, unknown>
 
-/** An attempt that may not begin asks again after this time, unless its shard wakes it earlier. */
+export type Code = (payload: unknown, context: { readonly key: string; readonly attempt: number }) => Work
+export type OnGiveUp = (payload: unknown, context: { readonly key: string; readonly cause: string }) => Work
+
+/** The fields that the jobs of a shard share. */
+type Head = Omit<Of<"Run">, "_tag" | "payload">
+
+/** An attempt that may not begin asks again after this time, unless its shard removes it. */
 const askAgainMillis = 5_000
 
 const cutOff = "it runs at most once, and its attempt was cut off, so it may or may not have had its effect. " +
@@ -43,7 +40,7 @@ const cutOff = "it runs at most once, and its attempt was cut off, so it may or 
 const postponed = (until: Effect.Effect<void>) => Effect.fail(new Parked({ message: "it is not its turn", until }))
 
 /** The shard may give a lane away while an attempt still runs that has ignored its timeout, or whose job was discarded. */
-const takeLane = ({ messages }: Definition, shard: Target, attempt: Attempt, run: Of<"Run">) =>
+const takeLane = ({ messages }: Definition, shard: Target, attempt: Attempt, run: Head) =>
   withFiber((fiber): Effect.Effect<void, Parked> => {
     const { job, job: { epoch: { env } } } = attempt
     const locks = locksAt(env)
@@ -60,9 +57,8 @@ const takeLane = ({ messages }: Definition, shard: Target, attempt: Attempt, run
     return Effect.void
   })
 
-/** A job that has run before may be a retried dead letter. One with a key may have been replaced during any earlier attempt. */
-const isInDoubt = (job: Job, run: Of<"Run">): boolean =>
-  doomed.has(job) || (run.key === "" ? hasLane(run) && hasRun(job) : isRepeated(job))
+/** A task with a key may have been replaced during an earlier attempt. */
+const isInDoubt = (job: Job, run: Head): boolean => doomed.has(job) || (run.key !== "" && isRepeated(job))
 
 /** The call is not one of the job. Its automatic key would give each later attempt the first answer. */
 const askShard = (shard: Target, begin: Of<"Begin">): Effect.Effect<void, Hopeless | Parked> =>
@@ -75,9 +71,13 @@ const askShard = (shard: Target, begin: Of<"Begin">): Effect.Effect<void, Hopele
     })
   )
 
-export const attemptOf = (task: Definition, code: Code) =>
-  Effect.fnUntraced(function*(run: Of<"Run">, { id, key }: JobContext) {
-    const { messages: { Begin, Succeeded }, settings, title, type } = task
+const jobOf = <Run extends Head>(
+  task: Definition,
+  atMostOnce: boolean,
+  code: (run: Run, context: Parameters<Code>[1], epoch: Epoch) => Work
+) =>
+  Effect.fnUntraced(function*(run: Run, { id, key }: JobContext) {
+    const { messages: { Begin, Succeeded }, title, type } = task
     const { actorKey, epoch, job: running } = yield* CurrentOrigin
     const node = yield* DurableActors
     const attempt = running instanceof Attempt ? running : undefined
@@ -90,15 +90,28 @@ export const attemptOf = (task: Definition, code: Code) =>
       if (epoch.status !== "serving") return yield* postponed(Effect.void)
     }
     if (attempt !== undefined && hasLane(run)) yield* takeLane(task, targetOf(node, type, id), attempt, run)
-    if (settings.atMostOnce || (job !== undefined && isInDoubt(job, run))) {
-      const isFirst = job !== undefined && isUntouched(job)
+    if (atMostOnce || (job !== undefined && isInDoubt(job, run))) {
+      const isFirst = !atMostOnce || (job !== undefined && isUntouched(job))
       yield* askShard(targetOf(node, type, id), new Begin({ ...run, job: key, epoch: epoch.epoch, isFirst }))
     }
     if (job !== undefined) begun.add(job)
+    const context = { key, attempt: (running?.failures ?? 0) + 1 }
     // an operator has accepted the success of its last attempt
-    const work = attempt?.mayOmit === true ? Effect.void : lifted(code(run.payload, { key }))
+    const work = attempt?.mayOmit === true ? Effect.void : lifted(code(run, context, epoch))
     refusePromise(work, title)
     yield* work
     const isAwaited = hasLane(run) || attempt?.remote !== undefined || !calmShardsOf(epoch).has(actorKey)
     return isAwaited ? new Succeeded(run) : undefined
   })
+
+export const attemptOf = (task: Definition, code: Code) =>
+  jobOf(task, task.settings.atMostOnce, ({ payload }: Of<"Run">, context) => code(payload, context))
+
+export const giveUpOf = (task: Definition, onGiveUp: OnGiveUp) =>
+  jobOf(task, false, ({ cause, run }: Of<"GiveUp">, { key }, epoch) =>
+    Effect.gen(function*() {
+      const { job } = yield* read(epoch, { type: task.type.name, job: run })
+      const work = lifted(onGiveUp((job as Of<"Run">).payload, { key, cause })) // its Schema has decoded it
+      refusePromise(work, `onGiveUp of ${task.title}`)
+      yield* work
+    }))

@@ -1,24 +1,30 @@
 /** Puts a task together: the handlers of its shards, and the code of its job. */
 import * as Effect from "effect/Effect"
 import { reply } from "../../../actor/declare/Actor.js"
+import { briefOf } from "../../actors/internal/errors.js"
 import { DurableActors } from "../../actors/internal/node.js"
+import type { Value } from "../../actors/internal/rows/records.js"
+import { assertKnown } from "../../actors/internal/stores/options.js"
 import type { Behavior, Code as ActorCode } from "../../actors/internal/types.js"
-import { attemptOf, type Code } from "./attempt.js"
+import { attemptOf, type Code, giveUpOf, type OnGiveUp } from "./attempt.js"
 import type { Definition, Of, Self, State } from "./declaration.js"
+import { named } from "./names.js"
 import { Step } from "./Step.js"
 
 const handlersOf = (task: Definition, self: Self) => {
-  const { Add, Begin, Cancel, Describe, Drop, Due, Forget, Poll, Stopped, Succeeded } = task.messages
+  const { Add, Begin, Cancel, Describe, Drop, Due, Forget, GivenUp, Hurry, HurryOn, Poll, Stopped, Succeeded } =
+    task.messages
   const stepOn = (state: State) => Effect.map(DurableActors, (node) => new Step(task, node, self, state))
-  const answer = <A>(state: State, handle: (step: Step) => Effect.fn.Return<A>, isPoll = false) =>
+  const answer = <A>(state: State, handle: (step: Step) => Effect.fn.Return<A>) =>
     Effect.gen(function*() {
       const step = yield* stepOn(state)
+      yield* step.migrate()
       const value = yield* handle(step)
-      yield* step.finish(isPoll)
+      yield* step.finish()
       return { value, next: step.state }
     })
-  const change = (state: State, handle: (step: Step) => Effect.fn.Return<void>, isPoll = false) =>
-    Effect.map(answer(state, handle, isPoll), ({ next }) => next)
+  const change = (state: State, handle: (step: Step) => Effect.fn.Return<unknown>) =>
+    Effect.map(answer(state, handle), ({ next }) => next)
   const request = <A>(state: State, handle: (step: Step) => Effect.fn.Return<A>) =>
     Effect.map(answer(state, handle), ({ next, value }) => reply(value, next))
   return {
@@ -26,10 +32,14 @@ const handlersOf = (task: Definition, self: Self) => {
     [Due._tag]: (state: State, { id }: Of<"Due">) => change(state, (step) => step.due(id)),
     [Succeeded._tag]: (state: State, message: Of<"Succeeded">) => change(state, (step) => step.succeeded(message)),
     [Stopped._tag]: (state: State, message: Of<"Stopped">) => change(state, (step) => step.stopped(message)),
-    [Poll._tag]: (state: State) => change(state, (step) => step.poll(), true),
-    [Cancel._tag]: (state: State, message: Of<"Cancel">) => request(state, (step) => step.cancel(message)),
+    [Poll._tag]: (state: State) => change(state, (step) => step.reconcile()),
+    [Cancel._tag]: (state: State, message: Of<"Cancel">) => request(state, (step) => step.cancel(named(message))),
     [Drop._tag]: (state: State, { seq }: Of<"Drop">) =>
-      request(state, (step) => step.drop({ key: "", serialKey: "", seq })),
+      request(state, (step) => step.cancel({ key: "", serialKey: "", seq })),
+    [Hurry._tag]: (state: State, { id }: Of<"Hurry">) =>
+      request(state, (step) => id === "" ? step.hurryAfter("") : step.hurry(id)),
+    [HurryOn._tag]: (state: State, { after }: Of<"HurryOn">) => change(state, (step) => step.hurryAfter(after)),
+    [GivenUp._tag]: (state: State, message: Of<"GivenUp">) => change(state, (step) => step.givenUp(message)),
     [Begin._tag]: (state: State, message: Of<"Begin">) => request(state, (step) => step.begin(message)),
     [Describe._tag]: (state: State, message: Of<"Describe">) =>
       Effect.gen(function*() {
@@ -43,11 +53,21 @@ const handlersOf = (task: Definition, self: Self) => {
   }
 }
 
-export const behaviorOf = (task: Definition, code: Code): Behavior<never, unknown, never> => {
-  if (typeof code !== "function") throw new RangeError(`${task.title} needs a function that returns an Effect`)
-  const { declared, name } = task.type
-  const jobs = { [task.messages.Run._tag]: attemptOf(task, code) }
+export const behaviorOf = (
+  task: Definition,
+  code: Code,
+  options: { readonly onGiveUp?: OnGiveUp | undefined } = {}
+): Behavior<never, unknown, never> => {
+  const { messages: { GivenUp, GiveUp, Run }, title, type: { declared, name } } = task
+  assertKnown(title, options, ["onGiveUp"])
+  const { onGiveUp = () => Effect.void } = options
+  if (typeof code !== "function" || typeof onGiveUp !== "function") {
+    throw new RangeError(`${title} needs a function that returns an Effect`)
+  }
+  const jobs = { [Run._tag]: attemptOf(task, code), [GiveUp._tag]: giveUpOf(task, onGiveUp) }
+  const notices = options.onGiveUp &&
+    { [Run._tag]: (run: Value, cause: string) => new GivenUp({ run, cause: briefOf(cause) }) }
   // the runtime gives each handler the values of its Schemas, and its node
-  const own = { handlers: (self: Self) => handlersOf(task, self), jobs } as unknown as ActorCode
+  const own = { handlers: (self: Self) => handlersOf(task, self), jobs, notices } as unknown as ActorCode
   return { name, declared, code: own, hasHandlers: true }
 }

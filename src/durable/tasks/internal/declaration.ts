@@ -2,11 +2,12 @@
  * The type of actors behind one `Task`. Each of its 16 actors is a shard, which runs a few tasks as named jobs and stores the rest.
  *
  *     Add -> delayed -Due-> ready -> in the window, as a job -> ended
- *                            ^ |          | an attempt fails
- *                            | v          v
- *                           parked       held
+ *                            ^ |          | an attempt fails ^
+ *                            | v          v                  |
+ *                           parked      delayed ---Due---> retries
  *
- * A task is parked while another has its lane. One that is retried leaves the window, and is held if it has a lane to keep.
+ * Only the tasks in the window take memory. A task is parked while another has its lane, and one that has failed holds its lane
+ * while it waits. The retry of a dead letter is ready again, with its old number.
  */
 import type * as Duration from "effect/Duration"
 import * as Schedule from "effect/Schedule"
@@ -16,30 +17,41 @@ import { make, map } from "../../../actor/declare/DurableActor.js"
 import type { Collections } from "../../../actor/declare/internal/collections.js"
 import type { Tagged } from "../../../actor/internal/types.js"
 import { untyped } from "../../../edition/Schemas.js"
+import { Earlier } from "../../actors/internal/jobs/Shelf.js"
+import { CauseCount } from "../../actors/internal/operations/TaskCauses.js"
+import { Value } from "../../actors/internal/rows/layouts.js"
 import { trustedTypes, typeOf } from "../../actors/internal/schemas/ActorType.js"
 import { AddHead, RunHead } from "../../actors/internal/schemas/taskMessages.js"
 import type { Self as AnySelf, Type } from "../../actors/internal/types.js"
 
-const { Boolean: Flag, Int, String: Text } = Schema
+const { Boolean: Flag, Int, Number: Num, optional, String: Text } = Schema
 
 const keys = { key: Text, serialKey: Text }
 const numbered = { ...keys, seq: Int }
 const ranked = { ...numbered, priority: Int }
 
-/** A task that is a job. `hasBegun` is set only for at most once. A cancelled one keeps its lane until its attempt has ended. */
-const Slot = Schema.Struct({ ...ranked, hasBegun: Flag, isCancelled: Flag })
+/**
+ * A task that is a job, or holds a lane. `hasBegun` is set only for at most once. A cancelled one keeps its lane until its attempt
+ * has ended.
+ */
+const Slot = Schema.Struct({ ...ranked, hasBegun: Flag, isCancelled: Flag, isRetry: optional(Flag) })
 export type Slot = typeof Slot.Type
 
-/** A place in the queue. `job` is empty, or the key of a job whose dead letter an operator has retried. */
-const Ticket = Schema.Struct({ ...ranked, job: Text })
+/** A place in a queue. */
+const Ticket = Schema.Struct(ranked)
 export type Ticket = typeof Ticket.Type
 
-/**
- * `pollMillis` is the interval of the reminder `Poll`, or 0 without one. `lastPriority` is that of the last task which has started
- * without the reserve. When failing tasks have filled the shard, it is one of them, and only a better priority gets the reserve.
- */
-const State = Schema.Struct({ seq: Int, window: Schema.Array(Slot), pollMillis: Int, lastPriority: Int })
+/** `pollMillis` is the interval of the reminder `Poll`, or 0 without one. A state of format 8 lacks `causes`. */
+const State = Schema.Struct({
+  seq: Int,
+  window: Schema.Array(Slot),
+  pollMillis: Int,
+  causes: optional(Schema.Array(CauseCount))
+})
 export type State = typeof State.Type
+
+/** What format 8 has stored beside these. */
+const formerFields = ["lastPriority", "ready.job", "parked.job"]
 
 const Outcome = Schema.Literal("Succeeded", "Cancelled")
 export type Outcome = typeof Outcome.Type
@@ -48,10 +60,10 @@ const tagged = <const Tag extends string, Fields extends Schema.Struct.Fields>(t
   Schema.Struct({ _tag: Schema.Literal(tag), ...fields })
 
 const Status = Schema.Union(
-  tagged("Delayed", {}),
+  tagged("Delayed", { dueAt: optional(Num) }),
   tagged("Waiting", {}),
   tagged("Running", { isFollowed: Flag }),
-  tagged("Retrying", { failures: Int, cause: Text }),
+  tagged("Retrying", { failures: Int, cause: Text, dueAt: optional(Num) }),
   tagged("Failed", { deadLetter: Text }),
   tagged("Succeeded", {}),
   tagged("Cancelled", {}),
@@ -60,13 +72,19 @@ const Status = Schema.Union(
 export type Status = typeof Status.Type
 
 /**
- * A task that is no job yet. `run` is its encoded message `Run`. The shard never decodes that, so a payload which this release
+ * A task that waits. `run` is the encoded message of its job. The shard never decodes that, so a payload which this release
  * cannot read stops no other task, and follows the rules for unreadable jobs when its turn comes.
  */
 const Stored = Schema.Struct({
   ...ranked,
+  /** True while it has the reminder `Due`. `dueAt` is the time of day of that. */
   isDelayed: Flag,
-  run: Schema.Struct({ format: Text, tag: Text, bytes: Schema.Uint8ArrayFromSelf })
+  dueAt: optional(Num),
+  run: Value,
+  /** Set if it has been a job. */
+  earlier: optional(Earlier),
+  /** Set if it awaits another attempt. It names its entry in `causes`. */
+  group: optional(Text)
 })
 export type Stored = typeof Stored.Type
 
@@ -75,9 +93,11 @@ const collections = {
   tasks: map(Text, Stored),
   /** By priority and number. */
   ready: map(Schema.Tuple(Int, Int), Ticket),
+  /** Likewise, the tasks whose next attempt is due. */
+  retries: map(Schema.Tuple(Int, Int), Ticket),
   /** By lane, priority and number. */
   parked: map(Schema.Tuple(Text, Int, Int), Ticket),
-  /** By lane. */
+  /** By lane, the tasks that await another attempt. */
   held: map(Text, Slot),
   /** By `idOf`, for as long as `retention` says. */
   outcomes: map(Text, Outcome)
@@ -95,8 +115,12 @@ const messagesOf = (name: string, payload: Schema.Schema<unknown, unknown>) => {
     Add: Message(tag("Add"), { ...AddHead.fields, payload }),
     Cancel: Request(tag("Cancel"), { payload: keys, success: Flag }),
     Describe: Request(tag("Describe"), { payload: keys, success: Status }),
-    /** An operator deletes a stored task that has no key. */
+    /** An operator cancels a task that has no key. */
     Drop: Request(tag("Drop"), { payload: { seq: Int }, success: Flag }),
+    /** An operator ends the delay of a row. The empty id stands for all that await another attempt. */
+    Hurry: Request(tag("Hurry"), { payload: { id: Text }, success: Flag }),
+    /** Continues that with the rows after this id. */
+    HurryOn: Message(tag("HurryOn"), { after: Text }),
     /** An attempt asks whether it may begin. `job` is its idempotency key, and `epoch` that of its host. */
     Begin: Request(tag("Begin"), {
       payload: { ...numbered, job: Text, epoch: Int, isFirst: Flag },
@@ -108,7 +132,10 @@ const messagesOf = (name: string, payload: Schema.Schema<unknown, unknown>) => {
     Stopped: Message(tag("Stopped"), numbered),
     Forget: Message(tag("Forget"), { id: Text }),
     Poll: Message(tag("Poll")),
-    Run: Message(tag("Run"), { ...RunHead.fields, payload })
+    Run: Message(tag("Run"), { ...RunHead.fields, payload }),
+    /** A task with `onGiveUp` has become a dead letter. Its shard then adds a task of its own, whose job is `GiveUp`. */
+    GivenUp: Message(tag("GivenUp"), { cause: Text, run: Value }),
+    GiveUp: Message(tag("GiveUp"), { ...RunHead.fields, cause: Text, run: Value })
   }
 }
 
@@ -140,7 +167,7 @@ export interface Definition {
 const editsOf = ({ Add, Run }: Messages, { removed = [], renamed = {} }: Settings) => {
   const pathsOf = (path: string) => [Add._tag, Run._tag].map((tag) => `${tag}.payload.${path}`)
   const renames = Object.entries(renamed).flatMap(([path, name]) => pathsOf(path).map((one) => [one, name] as const))
-  return { removed: removed.flatMap(pathsOf), renamed: Object.fromEntries(renames) }
+  return { removed: [...formerFields, ...removed.flatMap(pathsOf)], renamed: Object.fromEntries(renames) }
 }
 
 const migrationOf = (messages: Messages, { from, payload }: NonNullable<Settings["migration"]>) => {
@@ -158,14 +185,18 @@ export const define = (name: string, settings: Settings): Definition => {
   const { atMostOnce, concurrency, migration, retry, timeout, version = 1 } = settings
   const payload = untyped(settings.payload)
   const messages = messagesOf(name, payload)
-  const { Add, Begin, Cancel, Describe, Drop, Due, Forget, Poll, Run, Stopped, Succeeded } = messages
+  const { Add, Cancel, Describe, Drop, GiveUp, Hurry, Run } = messages
+  const { Begin, Due, Forget, GivenUp, HurryOn, Poll, Stopped, Succeeded } = messages
   const { declared } = make(name, {
-    messages: [Add, Cancel, Describe, Drop],
-    private: [Begin, Due, Succeeded, Stopped, Forget, Poll],
-    jobs: [Run],
-    jobOptions: { [Run._tag]: { concurrency, timeout, retry: atMostOnce ? Schedule.recurs(0) : retry } },
+    messages: [Add, Cancel, Describe, Drop, Hurry],
+    private: [Begin, Due, Succeeded, Stopped, Forget, Poll, HurryOn, GivenUp],
+    jobs: [Run, GiveUp],
+    jobOptions: {
+      [Run._tag]: { concurrency, timeout, retry: atMostOnce ? Schedule.recurs(0) : retry },
+      [GiveUp._tag]: { concurrency, timeout }
+    },
     state: State,
-    initial: () => ({ seq: 0, window: [], pollMillis: 0, lastPriority: 0 }),
+    initial: () => ({ seq: 0, window: [], pollMillis: 0, causes: [] }),
     collections,
     version,
     ...editsOf(messages, settings),

@@ -1,5 +1,6 @@
 /** The jobs of one shard, as its owner has them in memory. The steps of the shard and its attempts meet here. */
-import { type AnyFiber, interrupt } from "../../../actor/internal/fiber.js"
+import type { AnyFiber } from "../../../actor/internal/fiber.js"
+import { isUncounted } from "../../actors/internal/jobs/callKeys.js"
 import type { Job } from "../../actors/internal/jobs/Job.js"
 import type { Node } from "../../actors/internal/node.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
@@ -17,13 +18,10 @@ export const begun = new WeakSet<Job>()
 /** The jobs whose attempts wait for the rows of the SQL inbox, and so have not called that code yet. */
 export const awaitingRows = new WeakSet<Job>()
 
-/** True if an earlier attempt has failed, or was interrupted at this host, as by the quarantine. */
-export const hasRun = (job: Job): boolean => job.lastError !== undefined || begun.has(job)
-
 /** True if a former owner of the partition has added the job. */
-const isInherited = (job: Job): boolean => !job.key.startsWith(`${job.epoch.epoch}/`)
+export const isInherited = (job: Job): boolean => !job.key.startsWith(`${job.epoch.epoch}/`)
 
-/** True if no host has called the code of the task since the job was added, or since an operator retried it. */
+/** True if no host has called the code of the task since the job was added or resumed. */
 export const isUntouched = (job: Job): boolean => !isInherited(job) && !begun.has(job)
 
 const attemptCounts = new WeakMap<Job, number>()
@@ -35,14 +33,16 @@ export const countAttempt = (job: Job): void => {
 
 /**
  * True if the present attempt of a job may not be its first. An addition waits behind a running attempt, also behind one that never
- * reaches the code of the task. It replaces the job instead of a further attempt.
+ * reaches the code of the task. It replaces the job instead of a further attempt. Format 8 has promised a further one after a move.
  */
 export const isRepeated = (job: Job): boolean =>
-  job.lastError !== undefined || isInherited(job) || (attemptCounts.get(job) ?? 0) > 1
+  (isInherited(job) && !isUncounted(job.row.key)) || (attemptCounts.get(job) ?? 0) > 1
 
-/** True if a job can be put back into the queue. Any other would lose its idempotency key. */
-export const isWithdrawable = (job: Job): boolean =>
-  job.status !== "running" && job.lastError === undefined && isUntouched(job)
+/** True if a job can be put back into its queue. */
+export const isWithdrawable = (job: Job): boolean => job.status !== "running" && isUntouched(job)
+
+/** True if a job has failed or met an obstacle. It then keeps its lane while it waits. */
+export const isHeldUp = (job: Job): boolean => job.failures !== undefined || job.obstacle !== undefined
 
 interface Lock {
   readonly job: Job
@@ -60,46 +60,20 @@ export const lockOf = (job: Job, task: Keys): string => `${job.actorKey}/${laneO
 export const isUnderWay = (job: Job, task: Keys): boolean =>
   job.lease !== undefined || locksAt(job.epoch.env).get(lockOf(job, task))?.job === job
 
-/** Ends the wait of a job whose shard has told it to wait. */
-export const wake = ({ fiber, isDelayed, status }: Job): void => {
-  if (status === "waiting" && isDelayed !== true && fiber !== undefined) interrupt(fiber)
-}
-
 const calm = new WeakMap<Epoch, Set<string>>()
 
 /** The keys of the shards in which nothing waits. A task without keys need not tell these of its success. */
 export const calmShardsOf = (epoch: Epoch): Set<string> => cached(calm, epoch, () => new Set())
 
-/** Each task that awaits a retry is a job of about 10 kB in memory. At this number a shard starts no more, as when a provider is down. */
-const maxJobs = 512
-
 /**
- * The parts of `maxOutboxBytes` that the jobs of one shard may take. It gets more than the least only from the first half of the
- * outbox, in which no work is refused. The most is a bound for a host that takes over the shards of others.
+ * Returns how many more jobs a shard may start. A step that overfilled the outbox would be refused, so large payloads narrow the
+ * window: a shard takes between a 64th and an eighth of the outbox, and leaves as much of its first half as it takes.
  */
-const leastShare = 1 / 64
-const mostShare = 1 / 8
-
-/** Beyond both caps, urgent tasks get this many jobs, and `leastShare` once more. */
-const reservedJobs = 32
-
-/** How many more jobs a shard may start, without its reserve and with it. */
-export interface Room {
-  readonly ordinary: number
-  readonly urgent: number
-}
-
-/** A step that overfilled the outbox would be refused. */
-export const roomFor = ({ hosting: { outbox } }: Node, epoch: Epoch, actorKey: string, className: string): Room => {
-  if (outbox.shortage(() => [chargeOfJob(actorKey, className, 0)]) !== undefined) return { ordinary: 0, urgent: 0 }
+export const roomFor = ({ hosting: { outbox } }: Node, epoch: Epoch, actorKey: string, className: string): number => {
+  if (outbox.shortage(() => [chargeOfJob(actorKey, className, 0)]) !== undefined) return 0
   const { maxOutboxBytes, outboxCapacity } = epoch.env.settings
   const usedShare = outbox.usedBy(`f${actorKey}`) / maxOutboxBytes
   const othersShare = outbox.bytes / maxOutboxBytes - usedShare
-  // it leaves as much of that half as it takes
-  const share = Math.max(leastShare, Math.min(mostShare, (1 / 2 - othersShare) / 2))
-  const count = outbox.countOf(epoch, actorKey)
-  return {
-    ordinary: usedShare > share ? 0 : Math.min(maxJobs, outboxCapacity) - count,
-    urgent: usedShare > share + leastShare ? 0 : Math.min(maxJobs + reservedJobs, outboxCapacity) - count
-  }
+  const share = Math.max(1 / 64, Math.min(1 / 8, (1 / 2 - othersShare) / 2))
+  return usedShare > share ? 0 : outboxCapacity - outbox.countOf(epoch, actorKey)
 }

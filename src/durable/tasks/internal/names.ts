@@ -1,6 +1,9 @@
 /** How the keys of a task choose its shard, its job and its rows. All of this is a stored format, and must never change. */
 import { hash as digest } from "node:crypto"
+import { Reader } from "../../../network/codec/bytes.js"
 import { hash } from "../../../protocols/durable-actors/Placement.js"
+import { lazy, type Value } from "../../actors/internal/rows/layouts.js"
+import { RunHead } from "../../actors/internal/schemas/taskMessages.js"
 
 /** An absent key is empty. */
 export interface Keys {
@@ -12,6 +15,9 @@ export interface Keys {
 export interface Numbered extends Keys {
   readonly seq: number
 }
+
+/** The number does not matter for a task with a key. */
+export const named = ({ key, serialKey }: Keys): Numbered => ({ key, serialKey, seq: 0 })
 
 /** Another number would move keys to shards that do not know them. */
 const shards = 16
@@ -38,3 +44,8 @@ export const jobNameOf = ({ key, seq, serialKey }: Numbered): string =>
 
 /** The key of a task's row, and the name of its reminder. */
 export const idOf = (task: Numbered): string => task.key === "" ? jobNameOf(task) : shortened(jobNameOf(task))
+
+const headCodec = lazy(RunHead)
+
+/** Reads the fields with which the message of each job of a shard begins. */
+export const headOf = ({ bytes }: Value): typeof RunHead.Type => headCodec().decode(new Reader(bytes))

@@ -9,7 +9,7 @@ import { jobRecordOf } from "../step/journal.js"
 import { chargeOfResult, type Outbox } from "../step/Outbox.js"
 import { isOmission } from "../step/Repetitions.js"
 import { stamped, usedKeys } from "../step/UsedKeys.js"
-import { lastMessage, noMessage } from "./attempts.js"
+import { lastMessage, noMessage, noticeOf } from "./attempts.js"
 import { fetchFormats } from "./formats.js"
 import { type Job, noteObstacle, subjectOf, whileWaiting } from "./Job.js"
 import type { JobTable } from "./JobTable.js"
@@ -45,11 +45,13 @@ export class Endings {
     const cause = text.slice(0, settings.maxStepBytes / 16)
     // such a job has done its work, so `onGiveUp` must not tell its actor the opposite
     const hasSucceeded = text.includes(noMessage) || isOmission("job", text)
-    const hasLastMessage = job.options?.onGiveUp !== undefined && !hasSucceeded
+    const notice = noticeOf(job)
+    const hasLastMessage = (job.options?.onGiveUp ?? notice) !== undefined && !hasSucceeded
     whileWaiting(job, hasLastMessage ? lastMessage(job, cause) : Effect.fail("none"), (exit) => {
       const sends = exit._tag === "Success" ? exit.value : []
       journal?.add(jobRecordOf(this.env, job.row, "given up", { detail: briefOf(cause), sends }))
       if (exit._tag === "Success") {
+        if (notice !== undefined) return this.leaveToOperator(job, cause, sends)
         tasks.warn(`given up ${job.className}`, `${subjectOf(job)} is given up: ${cause}`)
         return this.end(job, { sends })
       }
@@ -58,11 +60,11 @@ export class Endings {
     })
   }
 
-  /** Makes the job a dead letter, and does not tell its actor. */
-  leaveToOperator(job: Job, cause: string): void {
+  /** Makes the job a dead letter. */
+  leaveToOperator(job: Job, cause: string, sends: ReadonlyArray<Send> = []): void {
     const { epoch, row: { id, job: message, key: origin, type } } = job
     const key = stamped(usedKeys.of(epoch).marked(epoch.deadLetterKey(), origin), job.ownKeys?.trustedUntil)
-    this.end(job, { deadLetter: epoch.deadLetter({ type, id, message, isJob: true, origin, cause }, key) })
+    this.end(job, { sends, deadLetter: epoch.deadLetter({ type, id, message, isJob: true, origin, cause }, key) })
   }
 
   /** Deletes the row of a job. If the outbox or the store has no room for what replaces it, the job waits. */

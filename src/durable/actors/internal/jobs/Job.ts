@@ -45,6 +45,8 @@ export interface Job extends Attempted, Placed {
   attempt?: { disown(reason: string): void; readonly diagnose?: () => Diagnosis | undefined } | undefined
   /** The epoch of the former owner at which it runs instead. */
   lease: number | undefined
+  /** True if it runs a `Task`, and may have been a row of its shard. */
+  readonly isContinued: boolean
   /** True if the position of its Stream may be stored. */
   hasPosition?: boolean
   /** The fiber of its attempt, or of whatever it waits for. It is interrupted when the job is removed. */
@@ -81,6 +83,10 @@ export const rowKeyOf = (epoch: number, { key }: records.JobRow, name: string | 
   `${epoch}/${key}${name === undefined ? "" : `/${name}`}`
 
 export { nameIn }
+
+/** Returns the time until the next attempt of a job that has failed. */
+export const restOf = ({ epoch, failures }: Job): number =>
+  failures === undefined ? 0 : Math.max(0, Math.min(failures.delay, failures.lastAt + failures.delay - epoch.age))
 
 export const noteObstacle = (job: Job, text: string): void => {
   job.obstacle = { text, since: job.obstacle?.since ?? job.epoch.env.tasks.now() }

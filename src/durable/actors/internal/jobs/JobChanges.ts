@@ -5,6 +5,15 @@ import type { Subject } from "../step/Subject.js"
 import type { Job } from "./Job.js"
 import type { Letter } from "./JobLetters.js"
 import type { JobRunner } from "./JobRunner.js"
+import type { Earlier } from "./Shelf.js"
+
+/** A new job. `earlier` and `note` are set if it continues a row of a shard. */
+export interface Addition {
+  readonly key: string
+  readonly row: records.JobRow
+  readonly earlier?: Earlier
+  readonly note?: records.JobNote
+}
 
 export class JobChanges {
   readonly cancelled: ReadonlyArray<Job>
@@ -16,7 +25,7 @@ export class JobChanges {
   constructor(
     private readonly runner: JobRunner,
     private readonly actor: Subject,
-    private readonly added: ReadonlyArray<readonly [key: string, row: records.JobRow]>,
+    private readonly added: ReadonlyArray<Addition>,
     cancelledNames: ReadonlyArray<string>
   ) {
     const letters = runner.letters.get(actor.epoch)
@@ -36,7 +45,11 @@ export class JobChanges {
     const { actor: { epoch }, runner } = this
     this.onCommitted = [
       ...this.cancelled.map((job) => runner.cancel(job)),
-      ...this.added.map((row) => runner.start.bind(runner, runner.insert(epoch, row)))
+      ...this.added.map(({ earlier, key, note, row }) => {
+        const job = runner.insert(epoch, [key, row], note)
+        if (earlier !== undefined) runner.shelf.restore(job, earlier)
+        return () => runner.start(job)
+      })
     ]
     for (const letter of this.voided) runner.letters.get(epoch)!.void(letter)
   }

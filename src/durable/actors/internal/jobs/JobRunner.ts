@@ -17,11 +17,12 @@ import { Attempt, noteFailure, type Outcome } from "./Attempt.js"
 import { isHopeless, nextDelay, Parked, Unreadable, withFailure } from "./attempts.js"
 import { Endings } from "./Endings.js"
 import { fetchFormats } from "./formats.js"
-import { type Job, noteObstacle, subjectOf, whileWaiting } from "./Job.js"
+import { type Job, noteObstacle, restOf, subjectOf, whileWaiting } from "./Job.js"
 import { JobTable } from "./JobTable.js"
 import { migrationSince, missingMigration } from "./migrations.js"
 import { storeNotes } from "./notes.js"
 import { type Failure, failureOf, streakAfter } from "./retrySchedule.js"
+import { Shelf } from "./Shelf.js"
 
 interface Services {
   readonly host: Host
@@ -40,6 +41,7 @@ const refetchMillis = 1_000
 export class JobRunner extends JobTable implements Runnable {
   readonly group = ""
   readonly endings: Endings
+  readonly shelf: Shelf
   /** The attempts whose handlers have not returned, also those whose jobs have gone. Each has a concurrency slot. */
   readonly attempts = new Set<Attempt>()
   private readonly delayed = new WeakSet<Epoch>()
@@ -48,6 +50,7 @@ export class JobRunner extends JobTable implements Runnable {
   constructor(env: Environment, private readonly services: Services) {
     super(env, services.outbox, services.suspects)
     this.endings = new Endings(env, this, services.outbox)
+    this.shelf = new Shelf(services.host)
     this.continuations = new Continuations(env, this.group)
   }
 
@@ -58,15 +61,19 @@ export class JobRunner extends JobTable implements Runnable {
 
   /** Call it when the row of a job is durable. */
   start(job: Job): void {
-    if (job.failures === undefined) return this.offer(job)
-    const { delay, lastAt } = job.failures
-    this.offerAfter(job, Math.min(delay, lastAt + delay - job.epoch.age))
+    if (job.failures === undefined || job.failures.delay === 0) return this.offer(job)
+    this.offerAfter(job, restOf(job))
+  }
+
+  /** Like `start`, for a job that has run before. That of a `Task` goes to its shard, which knows when its turn is. */
+  restart(job: Job): void {
+    if (!this.shelf.offer(job)) this.start(job)
   }
 
   private offerAfter(job: Job, millis: number): void {
     this.delayed.add(job.epoch)
     job.isDelayed = true
-    whileWaiting(job, Durations.sleep(Math.max(0, millis)), () => {
+    whileWaiting(job, Durations.sleep(millis), () => {
       job.isDelayed = false
       this.offer(job)
     })
@@ -171,7 +178,7 @@ export class JobRunner extends JobTable implements Runnable {
   private awaitRelease(job: Job, reason: string): void {
     this.env.tasks.warn(`job ${job.className}`, `${subjectOf(job)} waits: ${reason}`)
     noteObstacle(job, reason)
-    this.offerAfter(job, unreadableMillis)
+    if (!this.shelf.offer(job)) this.offerAfter(job, unreadableMillis)
   }
 
   /** Runs one attempt. `release` frees its concurrency slot. */
@@ -197,7 +204,9 @@ export class JobRunner extends JobTable implements Runnable {
     if (job.status !== "running") return
     job.status = "waiting"
     job.fiber = undefined
-    if (outcome._tag === "Success" || !(Cause.squash(outcome.cause) instanceof Unreadable)) job.obstacle = undefined
+    const error = outcome._tag === "Failure" ? Cause.squash(outcome.cause) : undefined
+    const isBlocked = error instanceof Unreadable || (error instanceof Parked && error.obstacle !== undefined)
+    if (!isBlocked) job.obstacle = undefined
     if (outcome._tag === "Success") {
       return this.endings.end(job, {
         sends: outcome.value,
@@ -207,7 +216,6 @@ export class JobRunner extends JobTable implements Runnable {
     }
     if (attempt.isPreempted) return this.offer(job)
     const { cause } = outcome
-    const error = Cause.squash(cause)
     if (error instanceof Parked) return this.park(job, error)
     job.lastError = briefOf(cause)
     if (error instanceof Unreadable && error.isLost) return this.endings.giveUp(job, error.message)
@@ -226,7 +234,7 @@ export class JobRunner extends JobTable implements Runnable {
     // each host may park it while it starts or stops. If that cleared the suspicion, the losses would never add up
     this.suspects.putBack(job.suspect)
     if (obstacle !== undefined) noteObstacle(job, obstacle)
-    whileWaiting(job, until, () => this.offer(job))
+    if (obstacle === undefined || !this.shelf.offer(job)) whileWaiting(job, until, () => this.offer(job))
   }
 
   /** Counts a failed attempt. The next one follows after `delay`. Without a delay the job is given up. */
@@ -238,6 +246,6 @@ export class JobRunner extends JobTable implements Runnable {
     job.streak = streakAfter(job.streak, failure)
     job.epoch.storeClock(1_000)
     storeNotes(job)
-    this.offerAfter(job, delay)
+    if (!this.shelf.offer(job)) this.offerAfter(job, delay)
   }
 }

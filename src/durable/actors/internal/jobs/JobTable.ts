@@ -118,18 +118,23 @@ export class JobTable implements BacklogSource {
     const all = this.all(epoch)
     for (const { attempt } of all) attempt?.disown("was interrupted when its partition moved")
     const stops = all.map((job) => this.remove(job))
-    for (const job of new Map(all.map((job) => [job.actorKey + job.className, job])).values()) this.dequeue(job)
+    for (const job of new Map(all.map((job) => [job.line + job.className, job])).values()) this.dequeue(job)
     for (const stop of stops) stop()
     this.epochs.delete(epoch)
   }
 
   /** Adds a job whose row has been submitted. `note` is what is stored beside that. */
   insert(epoch: Epoch, [key, row]: readonly [string, records.JobRow], note?: records.JobNote, isEarly = false): Job {
+    const owner = actorKey(row.type, row.id)
+    const isContinued = note !== undefined && isTaskType(this.env, row.type)
     const job: Job = {
       epoch,
       key,
       row,
-      actorKey: actorKey(row.type, row.id),
+      actorKey: owner,
+      isContinued,
+      // retries that hang must not keep the first attempts of their shard from a place
+      line: isContinued && note.failures !== undefined ? `${owner}/retries` : owner,
       className: classOf(row.type, row.job.tag),
       options: this.env.types.get(row.type)?.type.declared.jobOptions?.[row.job.tag],
       failures: note?.failures,

@@ -23,13 +23,14 @@ import { readable } from "../stores/listings.js"
 import { assertKnown } from "../stores/options.js"
 import { newJobKey } from "./callKeys.js"
 import { ElementItem } from "./Intake.js"
-import { chargeOf, nameIn, rowKeyOf } from "./Job.js"
-import { JobChanges } from "./JobChanges.js"
+import { chargeOf, type Job, nameIn, rowKeyOf } from "./Job.js"
+import { type Addition, JobChanges } from "./JobChanges.js"
 import { JobRunner } from "./JobRunner.js"
 import { Leases } from "./Leases.js"
 import { acceptMigrations, migrationSince } from "./migrations.js"
 import { MovedAttempts } from "./MovedAttempts.js"
 import { blankNote, noteRow, notesOf } from "./notes.js"
+import { type Earlier, markOf, removalOfMark } from "./Shelf.js"
 import { troublesOf } from "./troubles.js"
 
 /** A job of an earlier release is compared in the present format, so that a deploy alone does not make it another job. */
@@ -46,7 +47,9 @@ class JobsPart implements StepPart {
   cancelledNames: Array<string> = []
   /** Those among them that the handler has cancelled, and not only replaced. */
   readonly withdrawnNames: Array<string> = []
-  private added: Array<readonly [key: string, row: records.JobRow]> = []
+  private added: Array<Addition> = []
+  /** The writes to the marks of the jobs that are rows of a shard. */
+  private readonly marks: Array<Row> = []
   /** Set in the stage `write`. */
   private changes: JobChanges | undefined = undefined
 
@@ -63,7 +66,27 @@ class JobsPart implements StepPart {
     const key = newJobKey(epoch)
     const row = { type: type.name, id, key, job: encodeMessage(epoch, type, job), ...storedTrace(draft) }
     if (name !== undefined) this.replace(name)
-    this.added.push([rowKeyOf(epoch.epoch, row, name === undefined ? undefined : part(name)), row])
+    this.added.push({ key: rowKeyOf(epoch.epoch, row, name === undefined ? undefined : part(name)), row })
+  }
+
+  /** Returns what a shard must store of a job that its step cancels, in order to `resume` it. */
+  shelve(job: Job): Earlier {
+    this.marks.push(markOf(job))
+    return this.runner.shelf.pack(job)
+  }
+
+  /** Like `run`, for a job that has been shelved. */
+  resume(job: records.Value, name: string, earlier: Earlier): void {
+    const { epoch, id, type } = this.draft.actor
+    const row = { type: type.name, id, key: earlier.job, job, ...earlier.trace && { trace: earlier.trace } }
+    const note = this.runner.shelf.unpack(epoch, earlier)
+    this.replace(name)
+    this.added.push({ key: rowKeyOf(epoch.epoch, row, part(name)), row, earlier, note })
+  }
+
+  /** Ends a job that has been shelved. */
+  abandon(earlier: Earlier): void {
+    this.marks.push(removalOfMark(earlier))
   }
 
   cancel(name: string): void {
@@ -74,7 +97,7 @@ class JobsPart implements StepPart {
   private replace(name: string): void {
     assertName("the name of a job", name)
     this.cancelledNames.push(part(name))
-    this.added = this.added.filter(([key]) => nameIn(key) !== part(name))
+    this.added = this.added.filter(({ key }) => nameIn(key) !== part(name))
   }
 
   /**
@@ -83,7 +106,7 @@ class JobsPart implements StepPart {
    */
   keepEarlier(hasWaitingResult: (name: string) => boolean): void {
     const { draft: { actor }, runner } = this
-    for (const [key, { job }] of this.added) {
+    for (const { key, row: { job } } of this.added) {
       const name = nameIn(key)
       if (name === undefined || this.withdrawnNames.includes(name)) continue
       const earlier = runner.named(actor.key, name)?.row.job
@@ -97,7 +120,7 @@ class JobsPart implements StepPart {
           ? migration === undefined && !hasWaitingResult(name)
           : !isSameJob(actor, earlier, job)
       ) continue
-      this.added = this.added.filter(([other]) => other !== key)
+      this.added = this.added.filter((other) => other.key !== key)
       this.cancelledNames = this.cancelledNames.filter((other) => other !== name)
     }
   }
@@ -113,12 +136,19 @@ class JobsPart implements StepPart {
   /** The names are looked up only now, because a job may have ended while the handler ran. */
   write(): void {
     const { added, cancelledNames, draft, runner } = this
-    for (const [key, row] of added) {
-      draft.rows.push({ table: "jobs", key, value: records.jobRow.encode(row) })
+    const rows = [...this.marks]
+    for (const { key, note, row } of added) {
+      rows.push({ table: "jobs", key, value: records.jobRow.encode(row) })
+      if (note !== undefined) rows.push(noteRow(row.key, note))
       draft.charge(chargeOf(draft.actor.key, row))
     }
     const changes = this.changes = new JobChanges(runner, draft.actor, added, cancelledNames)
-    for (const row of changes.removals) draft.rows.push(row)
+    const { removals } = changes
+    // one step can shelve a job and resume it, so the last write of a row counts
+    const all = removals.length === 0
+      ? rows
+      : new Map([...removals, ...rows].map((row) => [rowIdOf(row), row])).values()
+    for (const row of all) draft.rows.push(row)
     for (const job of changes.cancelled) draft.recording?.cancelJob(job.key)
   }
 
@@ -157,8 +187,9 @@ export class Jobs implements Feature {
 
   open(partition: Partition): void {
     for (const job of this.runner.inherit(partition)) {
-      if (job.lease === undefined) this.runner.start(job)
-      else this.leases.watch(job)
+      if (job.lease !== undefined) this.leases.watch(job)
+      else if (job.lastError !== undefined) this.runner.restart(job)
+      else this.runner.start(job)
     }
   }
 
@@ -214,7 +245,7 @@ export class Jobs implements Feature {
     }
     const job = runner.insert(epoch, [rowKeyOf(epoch.epoch, row, letter?.name), row], note)
     const stored: Row = { table: "jobs", key: job.key, value: records.jobRow.encode(row) }
-    return { writes: [stored, ...notesOf(job)], start: () => runner.start(job) }
+    return { writes: [stored, ...notesOf(job)], start: () => runner.restart(job) }
   }
 
   needsAge(epoch: Epoch): boolean {
@@ -275,7 +306,7 @@ export class Jobs implements Feature {
   /** While the actor was locked, a job that the step cancels may have ended, or an operator may have retried its dead letter. */
   restore({ actor, rows, step: { intents: { cancelledJobs } } }: Restored): RestoredPart | undefined {
     const added = rows.flatMap(({ key, table, value }) =>
-      table === "jobs" && value !== undefined ? [[key, records.jobRow.decode(value)] as const] : []
+      table === "jobs" && value !== undefined ? [{ key, row: records.jobRow.decode(value) }] : []
     )
     if (added.length + cancelledJobs.length === 0) return undefined
     const changes = new JobChanges(this.runner, actor, added, cancelledJobs)

@@ -9,7 +9,8 @@ import type { Environment } from "../partition/Environment.js"
 import { isTaskType } from "../schemas/taskNames.js"
 
 export interface Placed {
-  readonly actorKey: string
+  /** The jobs of one line wait in their order. It is the key of their actor, and the retries of a shard have a second one. */
+  readonly line: string
   /** The name of its class, from `classOf`. */
   readonly className: string
 }
@@ -20,8 +21,8 @@ interface JobClass<A extends Placed> {
   /** The number of places that other classes leave free for it. */
   readonly reserved: number
   running: number
-  readonly runningByActor: Map<string, number>
-  /** The actors in the order of their turns. */
+  readonly runningByLine: Map<string, number>
+  /** The lines in the order of their turns. */
   readonly waiting: Map<string, Ring<A>>
 }
 
@@ -35,7 +36,8 @@ export class Places<A extends Placed> {
     const declared = [...env.types.values()].filter(({ pool }) => pool === undefined).flatMap((
       { type: { declared: { jobOptions, jobs = [] }, name } }
     ) =>
-      jobs.map((Class) => String(tagOf(Class))).map((tag) =>
+      // each task has a class for its `onGiveUp`, which seldom runs
+      jobs.map((Class) => String(tagOf(Class))).filter((tag) => tag !== `${name}.GiveUp`).map((tag) =>
         [classOf(name, tag), jobOptions?.[tag]?.concurrency ?? Infinity] as const
       )
     )
@@ -63,7 +65,7 @@ export class Places<A extends Placed> {
 
   private classOf(name: string, concurrency = Infinity, reserved = 0): JobClass<A> {
     const found = this.classes.get(name) ??
-      { name, concurrency, reserved, running: 0, runningByActor: new Map(), waiting: new Map() }
+      { name, concurrency, reserved, running: 0, runningByLine: new Map(), waiting: new Map() }
     this.classes.set(name, found)
     return found
   }
@@ -72,20 +74,20 @@ export class Places<A extends Placed> {
     const jobClass = this.classOf(job.className)
     // the end of a delay is no step, so a node that rests would not see the backlog
     if (jobClass.waiting.size === 0) this.env.ticker.rouse()
-    const ring = jobClass.waiting.get(job.actorKey) ?? new Ring<A>()
+    const ring = jobClass.waiting.get(job.line) ?? new Ring<A>()
     ring.push(job)
-    jobClass.waiting.set(job.actorKey, ring)
+    jobClass.waiting.set(job.line, ring)
   }
 
-  /** Removes the waiting jobs of an actor that are not wanted. */
-  retain({ actorKey, className }: Placed, isWanted: (job: A) => boolean): void {
+  /** Removes the waiting jobs of a line that are not wanted. */
+  retain({ line, className }: Placed, isWanted: (job: A) => boolean): void {
     const jobClass = this.classOf(className)
-    const ring = jobClass.waiting.get(actorKey)
+    const ring = jobClass.waiting.get(line)
     ring?.retain(isWanted)
-    if (ring?.length === 0) jobClass.waiting.delete(actorKey)
+    if (ring?.length === 0) jobClass.waiting.delete(line)
   }
 
-  private next(): readonly [JobClass<A>, actorKey: string] | undefined {
+  private next(): readonly [JobClass<A>, line: string] | undefined {
     const { maxRunningJobs } = this.env.settings
     const free = maxRunningJobs - this.running
     if (free < 1) return undefined
@@ -96,8 +98,8 @@ export class Places<A extends Placed> {
       const open = free === Infinity ? free : free - Math.min(reserved, Math.floor(maxRunningJobs / 2))
       if (jobClass.running + 1 > jobClass.concurrency || (open < 1 && unused(jobClass) === 0)) continue
       const isScarce = open < Infinity && open <= Math.floor(maxRunningJobs / 8) && unused(jobClass) === 0
-      for (const actorKey of jobClass.waiting.keys()) {
-        if (!isScarce || !jobClass.runningByActor.has(actorKey)) return [jobClass, actorKey]
+      for (const line of jobClass.waiting.keys()) {
+        if (!isScarce || !jobClass.runningByLine.has(line)) return [jobClass, line]
       }
     }
     return undefined
@@ -120,11 +122,11 @@ export class Places<A extends Placed> {
 
   /** Gives a place to the next job. It requires `hasNext`. */
   take(): A {
-    const [jobClass, actorKey] = this.next()!
-    const ring = jobClass.waiting.get(actorKey)!
+    const [jobClass, line] = this.next()!
+    const ring = jobClass.waiting.get(line)!
     const job = ring.shift()!
-    jobClass.waiting.delete(actorKey)
-    if (ring.length > 0) jobClass.waiting.set(actorKey, ring)
+    jobClass.waiting.delete(line)
+    if (ring.length > 0) jobClass.waiting.set(line, ring)
     this.count(job, 1)
     return job
   }
@@ -133,12 +135,12 @@ export class Places<A extends Placed> {
     this.count(job, -1)
   }
 
-  private count({ actorKey, className }: A, change: 1 | -1): void {
+  private count({ line, className }: A, change: 1 | -1): void {
     const jobClass = this.classOf(className)
-    const count = (jobClass.runningByActor.get(actorKey) ?? 0) + change
+    const count = (jobClass.runningByLine.get(line) ?? 0) + change
     this.running += change
     jobClass.running += change
-    if (count === 0) jobClass.runningByActor.delete(actorKey)
-    else jobClass.runningByActor.set(actorKey, count)
+    if (count === 0) jobClass.runningByLine.delete(line)
+    else jobClass.runningByLine.set(line, count)
   }
 }

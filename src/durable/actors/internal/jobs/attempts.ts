@@ -71,7 +71,11 @@ export class Hopeless extends Data.TaggedError("Hopeless")<{ readonly message: s
 
 export const isHopeless = (cause: Cause.Cause<unknown>): boolean => Cause.squash(cause) instanceof Hopeless
 
-const read = ({ epoch: { env: { formats, store, types, unknown } }, row }: Attempted) =>
+/** Decodes the message of a job. */
+export const read = (
+  { env: { formats, store, types, unknown } }: Epoch,
+  row: Pick<records.JobRow, "job" | "type">
+) =>
   Effect.gen(function*() {
     const type = unknown.typeOf(row.type)
     const format = yield* formats.fetch(type, row.job)
@@ -183,7 +187,7 @@ export const attempt = (
   const { actorKey, epoch, row } = attempted
   const run = (trace?: records.Trace) =>
     Effect.gen(function*() {
-      const { code, job, type } = yield* read(attempted)
+      const { code, job, type } = yield* read(epoch, row)
       const handler = code?.jobs[job._tag] ?? (yield* Effect.fail(`${row.type} has no job ${job._tag}`))
       const work = lifted(handler(job, { id: row.id, key: row.key }))
       refusePromise(work, `the job ${job._tag}`)
@@ -256,13 +260,22 @@ export const nextDelay = (
     return undefined
   })
 
+export const noticeOf = ({ epoch, row }: Attempted) => epoch.env.types.get(row.type)?.code?.notices?.[row.job.tag]
+
 /** Returns the send of the message of `onGiveUp`. It fails if the class has none. */
 export const lastMessage = (attempted: Attempted, cause: string): Effect.Effect<ReadonlyArray<Send>, unknown> => {
-  const onGiveUp = attempted.options?.onGiveUp
+  const { epoch, options, row } = attempted
+  const onGiveUp = options?.onGiveUp
+  const notice = noticeOf(attempted)
+  if (notice !== undefined) {
+    return Effect.suspend(() =>
+      sendsOf(attempted, epoch.env.unknown.typeOf(row.type), notice(row.job, cause), row.trace)
+    )
+  }
   return onGiveUp === undefined
     ? Effect.fail("none")
     : Effect.flatMap(
-      read(attempted),
-      ({ job, type }) => sendsOf(attempted, type, onGiveUp(job, cause), attempted.row.trace)
+      read(epoch, row),
+      ({ job, type }) => sendsOf(attempted, type, onGiveUp(job, cause), row.trace)
     )
 }

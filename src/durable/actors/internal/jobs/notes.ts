@@ -2,6 +2,7 @@
 import { type Epoch, removal, type Row } from "../partition/Epoch.js"
 import { jobNotePrefix as prefix } from "../rows/jobNotes.js"
 import * as records from "../rows/records.js"
+import { shelfKey } from "../rows/rowKeys.js"
 import { readable } from "../stores/listings.js"
 import type { Job } from "./Job.js"
 
@@ -35,10 +36,11 @@ export const inheritedNotes = ({ inheritance: { notes } }: Epoch): Map<string, r
     )
   )
 
-export const notesOf = (job: Job): ReadonlyArray<Row> => {
-  const { failures, formats, generation, lastError, lease, ownKeys, row: { key }, streak } = job
-  return [noteRow(key, { failures, lastError, streak, formats, generation, ownKeys, lease, letter: undefined })]
-}
+export const noteOf = ({ failures, formats, generation, lastError, lease, ownKeys, streak }: Job): records.JobNote => (
+  { failures, lastError, streak, formats, generation, ownKeys, lease, letter: undefined }
+)
+
+export const notesOf = (job: Job): ReadonlyArray<Row> => [noteRow(job.row.key, noteOf(job))]
 
 /** Submits the notes of a job. */
 export const storeNotes = (job: Job): void => {
@@ -46,9 +48,10 @@ export const storeNotes = (job: Job): void => {
 }
 
 /** Returns the writes that delete a job. */
-export const removalOf = ({ hasPosition, key, notedAt, row }: Job): ReadonlyArray<Row> => {
+export const removalOf = ({ hasPosition, isContinued, key, notedAt, row }: Job): ReadonlyArray<Row> => {
   const rows = [removal("jobs", key)]
   if (notedAt !== undefined) rows.push(noteRow(row.key, undefined))
+  if (isContinued) rows.push(removal("actors", shelfKey(row.key)))
   if (hasPosition === true) rows.push(removal("counters", positionKey(row.key)))
   return rows
 }

@@ -1,7 +1,7 @@
 /**
  * Runs the `retry` Schedule of a job across owners. The state of a Schedule cannot be stored, and neither can the errors that
- * are objects. So the next owner replays the earlier failures, but only those for which it knows what the Schedule would do.
- * Leaving a failure out gives the job more attempts, whereas a wrong guess could give it up too early.
+ * are objects. So the next owner replays the earlier failures. If the Schedule looks into their errors, it gets the latest error
+ * for each of them. If it does not allow that error so often, only the latest failures with equal texts count.
  */
 import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
@@ -96,6 +96,6 @@ export const resume = (policy: Policy, earlier: Earlier, error: unknown): Effect
     const ofAll = alike >= count
       ? yield* replay(count, () => error, firstAt)
       : yield* replay(count, earlierError, firstAt, () => !isRead)
-    const ofStreak = ofAll === undefined && alike < count ? yield* replay(alike, () => error, lastAt) : undefined
-    return ofAll ?? ofStreak ?? (yield* Schedule.driver(policy))
+    const guessed = ofAll ?? (yield* replay(count, () => error, firstAt)) ?? (yield* replay(alike, () => error, lastAt))
+    return guessed ?? (yield* Schedule.driver(policy))
   })

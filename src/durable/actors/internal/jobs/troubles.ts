@@ -10,6 +10,8 @@ import type { JobRunner } from "./JobRunner.js"
 /** A job that has failed this often is reported, however young it is. */
 export const stuckFailures = 3
 
+export const failedTimes = (count: number): string => `has failed ${count === 1 ? "once" : `${count} times`}`
+
 /** The note of a job has the time of its first failure, so a job that another owner has begun counts at least from there. */
 const firstAttemptOf = ({ epoch, failures, firstStartedAt }: Job, now: number): number => {
   const failingFor = failures === undefined ? 0 : epoch.age - failures.firstAt
@@ -36,14 +38,13 @@ const troubleOf = (job: Job): Trouble | undefined => {
   }
   const isOld = now - since >= settings.warnAfter
   if (failures !== undefined && (isOld || failures.count >= stuckFailures)) {
-    const times = failures.count === 1 ? "once" : `${failures.count} times`
     return {
       type,
       id,
       since,
       topic,
       isRunning,
-      reason: `${title()} has failed ${times}${lastError ? `: ${lastError}` : ""}`
+      reason: `${title()} ${failedTimes(failures.count)}${lastError ? `: ${lastError}` : ""}`
     }
   }
   if (isRunning && job.attempt?.diagnose !== undefined) {

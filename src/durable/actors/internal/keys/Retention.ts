@@ -7,9 +7,10 @@
  */
 import * as Effect from "effect/Effect"
 import type { Epoch } from "../partition/Epoch.js"
+import { jobNotePrefix } from "../rows/jobNotes.js"
 import { senderIn, workIn } from "../rows/origins.js"
 import * as records from "../rows/records.js"
-import { isCountsKey, ordered, prefixOfReminder } from "../rows/rowKeys.js"
+import { isCountsKey, ordered, prefixOfReminder, shelfKey } from "../rows/rowKeys.js"
 import { cached } from "../schemas/manifests.js"
 import { jobKeyLifetimeMillis, maxKeptLifetime } from "../step/Origin.js"
 import { readable } from "../stores/listings.js"
@@ -61,12 +62,15 @@ export class Retention {
       return this.read("actors", partition, actor, (value) => onVerdict(hasState(value) ? terms : undefined))
     }
     if (job !== undefined) {
-      return this.read(
-        "counters",
-        partition,
-        job,
-        (note) => onVerdict(note !== undefined && (isCountsKey(row) || this.isKeptBy(job)) ? terms : undefined)
+      const { reads, store } = this.epoch.env
+      const mark = shelfKey(job.slice(jobNotePrefix.length))
+      const traces = Effect.suspend(() =>
+        store.get([{ table: "counters", partition, key: job }, { table: "actors", partition, key: mark }])
       )
+      return reads.insist(this.epoch, traces, (values) => {
+        const isOpen = values.some((value) => value !== undefined)
+        onVerdict(isOpen && (isCountsKey(row) || this.isKeptBy(job)) ? terms : undefined)
+      })
     }
     // a message that has left its row may be a dead letter, whose retry relies on the key for one more lifetime
     const decide = (isPresent: boolean): void =>
@@ -78,7 +82,7 @@ export class Retention {
   }
 
   private read(
-    table: "actors" | "counters" | "outbox",
+    table: "actors" | "outbox",
     partition: number,
     key: string,
     onValue: (row?: Uint8Array) => void

@@ -1,6 +1,5 @@
 /** The work of all kinds that waits for a slot or a worker: its entries in the report of a host, its gauges and its warnings. */
 import * as Effect from "effect/Effect"
-import { heldBackBy } from "../../../../cluster/contract/actors/groups.js"
 import type { Feature } from "../Feature.js"
 import { type Backlog, backlogReporter } from "../metrics.js"
 import type { Environment } from "../partition/Environment.js"
@@ -15,7 +14,6 @@ interface Sum {
   readonly kind: WorkKind
   readonly name: string
   waiting: number
-  failing: number
   since: number
   /** Like `since`, without the intended waits. Infinity if there are no others. */
   unintendedSince: number
@@ -24,8 +22,6 @@ interface Sum {
 /** A backlog, from its first survey until it has drained. */
 interface Episode {
   hasWarned: boolean
-  /** Failing tasks get their own warning, also after one about slots. */
-  hasNamedFailing?: boolean
   /** The time before this does not count for the warning. It is Infinity while all waits are intended. */
   countsFrom: number
 }
@@ -94,11 +90,10 @@ export class Backlogs implements Feature {
 
     const backlogs = Array.from(
       sums.values(),
-      ({ failing, kind, name, since, waiting }): Backlog => ({
+      ({ kind, name, since, waiting }): Backlog => ({
         ...kind === "task" ? { kind: "job", task: {} } : { kind },
         name,
         waiting,
-        ...failing > 0 && { failing },
         oldestSeconds: (now - since) / 1_000
       })
     ).sort((a, b) => b.oldestSeconds - a.oldestSeconds)
@@ -110,14 +105,13 @@ export class Backlogs implements Feature {
   private sums(): ReadonlyMap<string, Sum> {
     const sums = new Map<string, Sum>()
     for (const source of this.sources) {
-      for (const { count, failing = 0, isIntended, kind, name, since } of source.backlog()) {
+      for (const { count, isIntended, kind, name, since } of source.backlog()) {
         const sum = cached(
           sums,
           `${kind} ${name}`,
-          () => ({ kind, name, waiting: 0, failing: 0, since, unintendedSince: Infinity })
+          () => ({ kind, name, waiting: 0, since, unintendedSince: Infinity })
         )
         sum.waiting += count
-        sum.failing += failing
         sum.since = Math.min(sum.since, since)
         if (!isIntended) sum.unintendedSince = Math.min(sum.unintendedSince, since)
       }
@@ -126,10 +120,10 @@ export class Backlogs implements Feature {
   }
 
   /** After a pause the work is old at once, so it first gets `warnAfter` to drain. */
-  private follow(episode: Episode, { failing, kind, name, since, unintendedSince, waiting }: Sum, now: number): void {
+  private follow(episode: Episode, { kind, name, since, unintendedSince, waiting }: Sum, now: number): void {
     const { settings, tasks } = this.env
     episode.countsFrom = unintendedSince === Infinity ? Infinity : Math.min(episode.countsFrom, now)
-    if (failing > 0 ? episode.hasNamedFailing : episode.hasWarned) return
+    if (episode.hasWarned) return
 
     const dueAt = Math.max(unintendedSince, episode.countsFrom) + settings.warnAfter
     if (now < dueAt) {
@@ -138,8 +132,6 @@ export class Backlogs implements Feature {
     }
     episode.hasWarned = true
     const figures = `${waiting} waiting, the oldest for ${secondsOf(now - since)}`
-    if (failing === 0) return tasks.log(warnings[kind](name, figures))
-    episode.hasNamedFailing = true
-    tasks.log(`the tasks ${JSON.stringify(name)} are held back (${figures}): ${heldBackBy(failing)}`)
+    tasks.log(warnings[kind](name, figures))
   }
 }

@@ -68,8 +68,12 @@ export class Discards implements Feature {
       return offer({ load, onEnd, edit: (draft) => draft.part(reminders).discard(key, name) })
     }
     const job = runner.all(epoch).find((one) => one.key === key)
-    if (job === undefined) epoch.answer(delivery, { _tag: "Absent" })
-    else epoch.step({ delivery, writes: runner.removalOf(job), onCommitted: runner.cancel(job) })
+    if (job === undefined) return epoch.answer(delivery, { _tag: "Absent" })
+    // the step that stores it may be running
+    if (!epoch.pauses.has(job.actorKey) && runner.shelf.offeredTo(epoch, job.actorKey).includes(job)) {
+      return epoch.decline(delivery, "Overloaded", "the job is becoming a row of its task")
+    }
+    epoch.step({ delivery, writes: runner.removalOf(job), onCommitted: runner.cancel(job) })
   }
 
   /** A send cannot leave its place at once: later sends of its sender would pass earlier ones. */

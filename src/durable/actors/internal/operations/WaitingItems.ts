@@ -32,8 +32,6 @@ export interface ItemChanges {
   readonly added: ReadonlyArray<number>
   /** True if the program has asked for the wait, by a serial key or a `concurrency`. */
   readonly isIntended?: boolean
-  /** As in `Waiting`. */
-  readonly failing?: number
 }
 
 /** The ready items of one queue. Times are monotonic. */
@@ -42,7 +40,6 @@ interface Line {
   readonly name: string
   readonly count: number
   readonly isIntended: boolean
-  readonly failing?: number | undefined
   /** The time of the oldest. */
   readonly since: number
   /** Since when each item is ready, the oldest first. It lacks those of earlier owners, which are older still. */
@@ -63,7 +60,7 @@ class ItemsPart implements StepPart {
 
   write(): void {
     const {
-      changes: { added, failing, found, isIntended = false, name, removed },
+      changes: { added, found, isIntended = false, name, removed },
       draft: { actor: { epoch, id, key, type }, rows }
     } = this
     const { tasks, time } = epoch.env
@@ -76,7 +73,7 @@ class ItemsPart implements StepPart {
 
     this.now = tasks.now()
     const since = (line && this.oldestLeftOf(line)) ?? this.now
-    this.next = { kind: kindOf(type.name), name, count, isIntended, failing, since, times: line?.times ?? new Map() }
+    this.next = { kind: kindOf(type.name), name, count, isIntended, since, times: line?.times ?? new Map() }
     const note = { type: type.name, id, name, count, firstAt: time.now() - (this.now - since) }
     rows.push({ table: "counters", key: noteKeyOf(key), value: backlogRow.encode(note) })
   }
@@ -143,8 +140,7 @@ export class WaitingItems implements Feature, BacklogSource {
     const line = this.lines.of(epoch).get(key)
     const isKnown = line === undefined
       ? changes.found === 0
-      : changes.found === line.count && line.isIntended === (changes.isIntended ?? false) &&
-        line.failing === changes.failing
+      : changes.found === line.count && line.isIntended === (changes.isIntended ?? false)
     if (isKnown && changes.added.length + changes.removed.length === 0) return
     draft.part(this).changes = changes
   }
@@ -164,8 +160,8 @@ export class WaitingItems implements Feature, BacklogSource {
 
   *backlog(): Iterable<Waiting> {
     for (const { epoch } of this.host.partitions.values()) {
-      for (const [key, { count, failing, isIntended, kind, name, since }] of this.lines.of(epoch)) {
-        yield { kind, name, count, failing, since, isIntended: isIntended || epoch.pauses.holdsJobsOf(key) }
+      for (const [key, { count, isIntended, kind, name, since }] of this.lines.of(epoch)) {
+        yield { kind, name, count, since, isIntended: isIntended || epoch.pauses.holdsJobsOf(key) }
       }
     }
   }

@@ -12,8 +12,8 @@ import { keyPrefixesOf } from "../keys/KeyTable.js"
 import type { Order } from "../order/Order.js"
 import { type Epoch, removal } from "../partition/Epoch.js"
 import { purgesKey } from "../partition/Pauses.js"
-import { deadLetterRow, markRow } from "../rows/records.js"
-import { actorKey, type Address, keptKey } from "../rows/rowKeys.js"
+import { deadLetterRow, markRow, shelfRow } from "../rows/records.js"
+import { actorKey, type Address, keptKey, shelfKey } from "../rows/rowKeys.js"
 import { nameOf } from "../runtime/Waits.js"
 import { readable } from "../stores/listings.js"
 import { afterAllKeys, type Page } from "../stores/types.js"
@@ -95,6 +95,7 @@ export const erase = (eraser: Eraser, epoch: Epoch, actor: Address): void => {
     const keys = eraser.keys.tables.of(epoch)
     for (const prefix of keyPrefixesOf(key)) yield* eachRow(epoch, "keys", prefix, keys.eraseAnswer.bind(keys, key))
     yield* removeAll(epoch, "actors", keptKey(key, ""), () => true)
+    yield* removeAll(epoch, "actors", shelfKey(""), (value) => shelfRow.decode(value) === key)
     eraser.keptStates.censuses.of(epoch).invalidate()
     yield* removeAll(epoch, "dead_letters", "", (value) => {
       const { id, type } = deadLetterRow.decode(value)

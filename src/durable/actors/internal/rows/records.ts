@@ -275,6 +275,9 @@ const JobNote = Struct({
 export type JobNote = typeof JobNote.Type
 export const jobNoteRow = layoutOf(JobNote, 2)
 
+/** A row `%j/key` of `actors`: the key of the shard that has this job. */
+export const shelfRow = layoutOf(Text, 2)
+
 export const eventRow = layoutOf(Value)
 
 export const stored: Layout<Stored<Uint8Array>> = layoutOf(Union(

@@ -150,6 +150,11 @@ export const entryKey = (entry: string, id: string): string => `${entry}/${part(
 /** The row of `actors` in which a deleted or purged actor leaves the numbers of its events, so that they never repeat. */
 export const purgedKey = (actorKey: string): string => `%p/${hashed(actorKey)}`
 
+export const shelfPrefix = "%j"
+
+/** The row of `actors` that marks a job which has been a row of its shard, until the job ends: see `jobs/Shelf.ts`. */
+export const shelfKey = (jobKey: string): string => `${shelfPrefix}/${jobKey}`
+
 /** The row of `counters` that holds all jobs and reminders of its partition. A restore can write it. */
 export const pauseKey = "~paused"
 

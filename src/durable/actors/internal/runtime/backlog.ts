@@ -12,8 +12,6 @@ export interface Waiting {
   readonly since: number
   /** True if the program or an operator has asked for this wait. It is then counted, but never logged. */
   readonly isIntended: boolean
-  /** The number of the tasks that await a retry, if those fill the shard and hold these back. */
-  readonly failing?: number | undefined
 }
 
 export interface BacklogSource {
