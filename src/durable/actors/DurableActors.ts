@@ -14,6 +14,7 @@ import type { NetworkJoinError } from "../../network/NetworkError.js"
 import type { OutcomeUnknown } from "../../services/consensus/ReplicatedStateMachine.js"
 import type { Ref } from "./DurableActor.js"
 import { attachedServices, listedOf, type Provided } from "./internal/attachments.js"
+import type { SteeringError } from "./internal/attachments.js"
 import { inboxOf } from "./internal/calls/Inbox.js"
 import * as inspection from "./internal/calls/inspection.js"
 import * as deploys from "./internal/deploys/operations.js"
@@ -22,7 +23,8 @@ import { type Health, healthOf } from "./internal/health.js"
 import * as queries from "./internal/indexes/find.js"
 import { DurableActors, make, type Node } from "./internal/node.js"
 import { guardRepair } from "./internal/operations/guards.js"
-import { operatorOf } from "./internal/operations/operator.js"
+import { discardRow, operatorOf } from "./internal/operations/operator.js"
+import { rowNamedBy } from "./internal/operations/taskHandles.js"
 import { assertListed, type Environment } from "./internal/partition/Environment.js"
 import type { Mode } from "./internal/runtime/Mode.js"
 import { type ActorType, typeOf } from "./internal/schemas/ActorType.js"
@@ -203,7 +205,7 @@ export const resend: {
 const application = "the application"
 
 /**
- * Deletes the dead letter, the send, job or reminder, or the kept state with this `key`. Returns false for an unknown key. A send
+ * Deletes the dead letter, the send, job, task or reminder, or the kept state with this `key`. Returns false for an unknown key. A send
  * leaves the store when the earlier sends of its sender to that actor have. What an execution of a workflow needs is refused with
  * the reason `Unsupported`.
  *
@@ -211,13 +213,17 @@ const application = "the application"
  * @category inspection
  */
 export const discard = (key: string): Effect.Effect<boolean, Refused | OutcomeUnknown, DurableActors> =>
-  Effect.flatMap(DurableActors, (node) =>
-    guardRepair(node, application, { action: "discard", key }).pipe(
-      Effect.mapError(({ _tag, message }) =>
-        new Refused({ reason: _tag === "OperationRefused" ? "Unsupported" : "Unreachable", detail: message })
-      ),
-      Effect.zipRight(deploys.discard(node, key))
-    ))
+  Effect.flatMap(DurableActors, (node) => {
+    const task = rowNamedBy(key)
+    const removal: Effect.Effect<boolean, SteeringError> = task === undefined
+      ? Effect.zipRight(guardRepair(node, application, { action: "discard", key }), deploys.discard(node, key))
+      : discardRow(node, task)
+    return Effect.mapError(removal, (error) => {
+      if (error._tag === "Refused" || error._tag === "OutcomeUnknown") return error
+      const reason = error._tag === "ActorStoreError" ? "Unreachable" : "Unsupported"
+      return new Refused({ reason, detail: error.message })
+    })
+  })
 
 const listed = ({ env }: Node, { declared }: Type<never>): ActorType => {
   const type = typeOf(declared)

@@ -3,6 +3,7 @@ import { Effect, Schedule } from "effect"
 import { DurableActors } from "synod"
 import { dueRow } from "synod/cli/internal/actors/dueRow"
 import { troublesOf } from "synod/cluster/contract/actors/troubles"
+import { shardOf } from "synod/durable/tasks/internal/names"
 import { describe, expect } from "vitest"
 import { operator } from "../actors/cronTasks.js"
 import { puppet, range, story, together } from "../actors/stage.js"
@@ -137,13 +138,11 @@ story("a paused store lists its due tasks, and none of their timers", function*(
   }
   const like = (pattern) => expect.stringMatching(pattern)
   expect(rows.sort((x, y) => x[1] < y[1] ? -1 : 1)).toEqual([
-    [like(/^purge Probe \d+ --yes$/), "task Probe", null, like(/^2 waiting/)],
     [like(/^job\//), "task Probe 1 (serial key ann)", null, like(/"text":"1"/)],
-    [like(/^ask Probe \d+ Probe.Cancel .*"soon"/), "task Probe soon", like(/Z$/), like(/"text":"soon"/)]
+    [like(/^task\/Probe\//), "task Probe soon", like(/Z$/), like(/"text":"soon"/)]
   ])
-  const [, type, id, tag, json] = rows[2][0].split(" ")
-  const answer = yield* b.run(Effect.flatMap(operator, (one) => one.ask({ type, id, tag, json: json.slice(1, -1) })))
-  expect(answer.json).toBe("true")
+  expect(yield* b.run(DurableActors.discard(rows[1][0]))).toBe(true)
+  expect(yield* b.run(p.status("soon"))).toBe("Cancelled")
 })
 
 story("the reminders of a shard cannot be discarded, and `due` shows what stops a task", function*(stage) {
@@ -158,13 +157,12 @@ story("the reminders of a shard cannot be discarded, and `due` shows what stops 
   const one = yield* b.run(operator)
   const jobs = yield* b.run(one.due({}))
   const reminders = yield* b.run(one.due({ cursor: jobs.cursor }))
-  expect(reminders.items).toHaveLength(3)
-  for (const item of reminders.items) {
-    expect((yield* b.run(Effect.flip(DurableActors.discard(item.key)))).detail).toMatch(/To stop a task, cancel it/)
-    if (item.waiting !== undefined) continue
-    const [, type, id, tag, json] = dueRow(item)[0].split(" ")
-    expect((yield* b.run(one.ask({ type, id, tag, json: json.slice(1, -1) }))).json).toBe("true")
+  const own = (yield* b.run(one.describe({ type: "Probe", id: shardOf(serialKey) }))).reminders.items
+  expect([reminders.items.length, own.length]).toEqual([2, 3])
+  for (const { key } of own) {
+    expect((yield* b.run(Effect.flip(DurableActors.discard(key)))).detail).toMatch(/To stop a task, cancel it/)
   }
+  for (const item of reminders.items) expect(yield* b.run(one.discard({ key: dueRow(item)[0] }))).toBe(true)
   yield* b.run(DurableActors.discard(jobs.items[0].key))
   yield* b.run(one.resumeStore())
   yield* sleep(10_000)

@@ -105,7 +105,7 @@ describe("lists and counts", () => {
     yield* a.run(p.add("small", { serialKey: small, after: hour }))
 
     const pages = yield* pagesOf(operatorAt(a).tasks, { type, limit: 1_000 })
-    expect(pages.map(({ items }) => items.length)).toEqual([140, 140, 21])
+    expect(pages.map(({ items }) => items.length)).toEqual([140, 141, 20])
     expect(new Set(pages.flatMap(({ items }) => items.map(({ key }) => key))).size).toBe(301)
     const counts = yield* pagesOf(operatorAt(a).taskCounts, { type, serialKey: small })
     expect(counts.map(({ items }) => items[0].counts.Delayed).sort()).toEqual([0, 0, 1])
@@ -115,7 +115,7 @@ describe("lists and counts", () => {
   story("hide Redacted values from a reader, also in a pending onGiveUp", function*({ host }) {
     const Login = Task.make("Login", {
       payload: { secret: Schema.Redacted(Schema.String) },
-      retry: Schedule.recurs(1).pipe(Schedule.addDelay(() => hour))
+      retry: Schedule.recurs(1).pipe(Schedule.addDelay(() => 30_000))
     })
     const fail = () => Effect.fail("down")
     const a = yield* host("a", [Login.on(fail, { onGiveUp: fail })])
@@ -124,14 +124,16 @@ describe("lists and counts", () => {
       a.run(Effect.flatMap(operator, (one) =>
         Effect.all([
           one.tasks({ type: "Login" }),
-          one.rows({ type: "Login", id: shardOf(serialKey), collection: "tasks" })
+          one.rows({ type: "Login", id: shardOf(serialKey), collection: "tasks" }),
+          one.describe({ type: "Login", id: shardOf(serialKey) })
         ]).pipe(Effect.provideService(IsMasked, isMasked))))
-    for (const [millis, isGiveUp] of [[5_000, false], [hour, true]]) {
+    for (const [millis, isGiveUp] of [[5_000, false], [30_000, true]]) {
       yield* sleep(millis)
-      const [tasks, rows] = yield* read(true)
+      const [tasks, rows, shard] = yield* read(true)
       expect(tasks.items[0]).toMatchObject({ state: "Retrying", isGiveUp, json: `{"secret":"<redacted>"}` })
       expect(JSON.parse(rows.items[0].value).payload).toEqual({ secret: "<redacted>" })
       expect(rows.items[0].value).not.toMatch(/bytes|note/)
+      expect(JSON.stringify(shard.jobs)).not.toMatch(/bytes|hunter2/)
       expect((yield* read(false))[0].items[0].json).toMatch(/hunter2/)
     }
   })
@@ -217,22 +219,27 @@ describe("the repairs of a serial key", () => {
   })
 })
 
-story("`describe` and `due` show a task that awaits a retry, with a key for `retry` and `discard`", function*({ host }) {
-  const p = probe(hourly, (_, attempt) => attempt === 1 ? Effect.fail("down") : Effect.void)
-  const a = yield* host("a", p.types)
-  const one = operatorAt(a)
-  const serialKeys = keysOfOneShard(4)
-  yield* a.run(Effect.forEach(serialKeys, (serialKey, i) => p.add(`${i}`, { serialKey, key: i < 2 ? "k" : undefined })))
-  yield* sleep(2_000)
+story(
+  "`describe` and `due` show a task that awaits a retry, with a key for `retry` and `discard`",
+  function*({ host }) {
+    const p = probe(hourly, (_, attempt) => attempt === 1 ? Effect.fail("down") : Effect.void)
+    const a = yield* host("a", p.types)
+    const one = operatorAt(a)
+    const serialKeys = keysOfOneShard(4)
+    yield* a.run(
+      Effect.forEach(serialKeys, (serialKey, i) => p.add(`${i}`, { serialKey, key: i < 2 ? "k" : undefined }))
+    )
+    yield* sleep(2_000)
 
-  const { activity, jobs } = yield* one.describe({ type, id: "0" })
-  expect(activity.jobs).toMatchObject(range(4).map(() => ({ status: "delayed", failures: 1, lastError: "down" })))
-  const keys = range(4).map((i) => jobs.items.find(({ json }) => json.includes(`"text":"${i}"`)).key)
-  const due = (yield* pagesOf(one.due, {})).flatMap(({ items }) => items)
-  expect(due.map(({ key }) => key).sort()).toEqual(keys.toSorted())
+    const { activity, jobs } = yield* one.describe({ type, id: "0" })
+    expect(activity.jobs).toMatchObject(range(4).map(() => ({ status: "delayed", failures: 1, lastError: "down" })))
+    const keys = range(4).map((i) => jobs.items.find(({ json }) => json.includes(`"text":"${i}"`)).key)
+    const due = (yield* pagesOf(one.due, {})).flatMap(({ items }) => items)
+    expect(due.map(({ key }) => key).sort()).toEqual(keys.toSorted())
 
-  for (const [i, key] of keys.entries()) expect(yield* one[i % 2 ? "discard" : "retry"]({ key })).toBe(true)
-  yield* sleep(2_000)
-  expect([p.ended, yield* counted(a)]).toEqual([["0", "2"], noTasks])
-  for (const key of keys) expect([yield* one.retry({ key }), yield* one.discard({ key })]).toEqual([false, false])
-})
+    for (const [i, key] of keys.entries()) expect(yield* one[i % 2 ? "discard" : "retry"]({ key })).toBe(true)
+    yield* sleep(2_000)
+    expect([p.ended, yield* counted(a)]).toEqual([["0", "2"], noTasks])
+    for (const key of keys) expect([yield* one.retry({ key }), yield* one.discard({ key })]).toEqual([false, false])
+  }
+)

@@ -36,12 +36,12 @@ describe("the costs of tasks", () => {
     expect([p.ended.length, (yield* a.run(figures)).steps]).toEqual([50, 50])
   })
 
-  story("a shard polls ever more seldom for a failing task behind which nothing waits", function*({ host }) {
+  story("a shard does not poll for a task that awaits a retry", function*({ host }) {
     const p = probe({ retry: Schedule.spaced("1 hour") }, (text) => text === "bad" ? Effect.fail("no") : Effect.void)
     const a = yield* host("a", p.types)
     yield* a.run(Effect.forEach(keysOfOneShard(2), (key, n) => Effect.delay(p.add(n ? "good" : "bad", { key }), 100)))
     yield* sleep(120_000)
-    expect((yield* a.run(figures)).reminders).toBe(6)
+    expect((yield* a.run(figures)).reminders).toBe(0)
   })
 
   story("a backlog stays in the store, and drains without waiting for polls", function*({ host }) {
@@ -60,9 +60,7 @@ describe("the costs of tasks", () => {
       const a = yield* host("a", p.types, limit)
       yield* a.run(Effect.forEach(range(150), () => p.add("equal")))
       yield* sleep(15_000)
-      const { jobs } = yield* a.run(figures)
-      expect(jobs).toBeGreaterThan(32)
-      expect(jobs).toBeLessThanOrEqual(40 + 32)
+      expect((yield* a.run(figures)).jobs).toBe(0)
       isDown = false
       yield* sleep(20_000)
       expect(p.ended).toHaveLength(150)

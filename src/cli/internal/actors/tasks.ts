@@ -56,12 +56,13 @@ const askShard = (api: Api, { key, name, serialKey = "" }: Given, tag: "Cancel" 
 
 const whyUnknown = "It has ended, or was never added. A task with a serial key is found only with that --serial-key."
 
-/** The status as JSON has its time as text. */
-const nextOf = ({ key, name, serialKey = "" }: Given, status: { readonly nextAt?: Date | undefined }) => {
+const retryCommand = (key: string): string => `synod actors retry ${shellWord(key)}`
+
+const nextOf = ({ key, name, serialKey = "" }: Given, { dueAt }: { readonly dueAt?: number | undefined }) => {
   const shard = { type: name, id: shardOfKeys({ key, serialKey }) }
   return [
-    ["Next attempt", status.nextAt && time(new Date(status.nextAt).getTime())],
-    ["Hurry", `synod actors retry ${shellWord(handleOfRow(shard, { key, serialKey, seq: 0 }))}`]
+    ["Next attempt", dueAt && time(dueAt)],
+    ["Hurry", retryCommand(handleOfRow(shard, { key, serialKey, seq: 0 }))]
   ]
 }
 
@@ -74,7 +75,7 @@ const detailsOf = (given: Given, status: Status): ReadonlyArray<ReadonlyArray<Ce
     case "Retrying":
       return [["Failures", status.failures], ["Cause", status.cause], ...nextOf(given, status)]
     case "Failed":
-      return [["Retry", `synod actors retry ${shellWord(status.deadLetter)}`]]
+      return [["Retry", retryCommand(status.deadLetter)]]
     case "Unknown":
       return [["Note", whyUnknown]]
     default:
@@ -88,9 +89,19 @@ const describe = remote(
   (api, given) =>
     Effect.map(askShard(api, given, "Describe"), (json) => {
       const status: Status = JSON.parse(json)
-      report(given.json, status, table([], [["Name", titleOf(given)], ["Status", status._tag], ...detailsOf(given, status)]))
+      report(
+        given.json,
+        status,
+        table([], [["Name", titleOf(given)], ["Status", status._tag], ...detailsOf(given, status)])
+      )
     })
 )
+
+/** A table shows only the beginning of a cause or a payload. JSON has the whole text. */
+const maxCellLength = 120
+
+const cut = (text: string | null | undefined): Cell =>
+  text && text.length > maxCellLength ? `${text.slice(0, maxCellLength)}…` : text
 
 const rowOf = (one: ListedTask): ReadonlyArray<Cell> => [
   one.key,
@@ -100,13 +111,9 @@ const rowOf = (one: ListedTask): ReadonlyArray<Cell> => [
   one.isGiveUp ? `${one.state} (onGiveUp)` : one.state,
   one.nextAt === null ? null : time(one.nextAt),
   one.failures,
-  one.cause?.split("\n")[0]!.slice(0, maxCauseLength),
-  one.json !== null && one.json.length > maxPayloadLength ? `${one.json.slice(0, maxPayloadLength)}…` : one.json
+  cut(one.cause?.split("\n")[0]),
+  cut(one.json)
 ]
-
-/** A table shows only the beginnings. JSON has the whole texts. */
-const maxCauseLength = 120
-const maxPayloadLength = 120
 
 const list = remote(
   "list the tasks of one kind, with their states and the times of their next attempts",
@@ -135,11 +142,13 @@ const count = remote(
 
       const headings = ["TASK", ...taskStates.map((one) => one.toUpperCase())]
       const rows = sums.map(({ counts, type }) => [word(type), ...taskStates.map((one) => counts[one])])
-      if (given.json) for (const sum of sums) report(true, sum, [])
+      if (given.json) { for (const sum of sums) report(true, sum, []) }
       else report(false, sums, table(headings, rows))
       const partial = sums.find(({ problem }) => problem !== null)
       if (partial === undefined) return
-      return yield* new CheckFailed({ message: safe(`the counts of ${word(partial.type)} are too low: ${partial.problem}`) })
+      return yield* new CheckFailed({
+        message: safe(`the counts of ${word(partial.type)} are too low: ${partial.problem}`)
+      })
     })
 )
 
@@ -193,7 +202,8 @@ const cancel = remote(
 
 /** Tells the shard of a task that no node has any more from an actor whose id is a number. */
 const isShard = ({ id, state }: { readonly id: string; readonly state: string | null }): boolean =>
-  shardIds.includes(id) && /^\{"seq":\d+,"window":\[.*\],"pollMillis":\d+,"lastPriority":-?\d+\}$/s.test(state ?? "")
+  shardIds.includes(id) &&
+  /^\{"seq":\d+,"window":\[.*\],"pollMillis":\d+,"(causes":\[.*\]|lastPriority":-?\d+)\}$/s.test(state ?? "")
 
 const purge = remote(
   "erase all tasks of one kind and their dead letters, also if no node has that kind any more",
@@ -220,4 +230,7 @@ const purge = remote(
     })
 )
 
-export const task = { summary: "list, count, hurry, retry, cancel and erase tasks", actions: { list, count, describe, hurry, retry, cancel, purge } }
+export const task = {
+  summary: "list, count, hurry, retry, cancel and erase tasks",
+  actions: { list, count, describe, hurry, retry, cancel, purge }
+}

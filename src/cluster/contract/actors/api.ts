@@ -125,7 +125,12 @@ export const routes = {
   resume: write("/api/resume", "Resumes an actor", actor, Changed),
   resumeStore: write("/api/resume-store", "Starts the background work of a restored store", {}, Changed),
   discard: write("/api/discard", "Deletes a send, a job, a task, a reminder or a dead letter", { key: Text }, Changed),
-  retry: write("/api/retry", "Tries a dead letter, a job or a task again", { key: Text, force: optional(Flag) }, Changed),
+  retry: write(
+    "/api/retry",
+    "Tries a dead letter, a job or a task again",
+    { key: Text, force: optional(Flag) },
+    Changed
+  ),
   interruptExecution: write("/api/interrupt-execution", "Ends an execution with its compensations", execution, Changed),
   terminateExecution: write("/api/terminate-execution", "Ends an execution without them", execution, Changed),
   resumeExecution: write(

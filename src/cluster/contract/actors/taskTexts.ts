@@ -1,8 +1,15 @@
 /** What the command and the inspector share about tasks. It imports only types, so the page needs no Effect. */
 import type { Overview } from "./data.js"
-import type { TaskCount, TaskState } from "./tasks.js"
 
 export const taskStates = ["Delayed", "Waiting", "Running", "Retrying", "Failed"] as const
+export type TaskState = typeof taskStates[number]
+
+export interface TaskCount {
+  readonly type: string
+  readonly counts: Readonly<Record<TaskState, number>>
+  /** Why the counts may be too low. */
+  readonly problem: string | null
+}
 
 export const noTasks: TaskCount["counts"] = { Delayed: 0, Waiting: 0, Running: 0, Retrying: 0, Failed: 0 }
 

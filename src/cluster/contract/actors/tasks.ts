@@ -4,10 +4,11 @@ import { taskStates } from "./taskTexts.js"
 
 const { Array: List, Boolean: Flag, Literal, NullOr, Number: Num, optional, String: Text, Struct } = Schema
 
-export const TaskState = Literal(...taskStates)
-export type TaskState = typeof TaskState.Type
+export type { TaskCount, TaskState } from "./taskTexts.js"
 
-export const taskFilters = { type: Text, state: optional(TaskState), serialKey: optional(Text) }
+const State = Literal(...taskStates)
+
+export const taskFilters = { type: Text, state: optional(State), serialKey: optional(Text) }
 
 const ListedTask = Struct({
   /** It names the task for `retry` and `discard`. */
@@ -19,7 +20,7 @@ const ListedTask = Struct({
   /** It grows with each addition to the shard. The tasks of a serial key run by `priority`, and then by this number. */
   number: Num,
   priority: Num,
-  state: TaskState,
+  state: State,
   /** True if the task was given up, and this entry is its `onGiveUp`. */
   isGiveUp: Flag,
   /** When a delayed task or the next attempt is due. */
@@ -36,14 +37,12 @@ export type ListedTask = typeof ListedTask.Type
 export const TaskPage = Struct({ items: List(ListedTask), cursor: NullOr(Text) })
 export type TaskPage = typeof TaskPage.Type
 
-const TaskCount = Struct({
+const Count = Struct({
   type: Text,
   counts: Struct({ Delayed: Num, Waiting: Num, Running: Num, Retrying: Num, Failed: Num }),
-  /** Why the counts may be too low. */
   problem: NullOr(Text)
 })
-export type TaskCount = typeof TaskCount.Type
 
 /** The counts of a serial key can take several pages, which the client adds up. */
-export const TaskCountPage = Struct({ items: List(TaskCount), cursor: NullOr(Text) })
+export const TaskCountPage = Struct({ items: List(Count), cursor: NullOr(Text) })
 export type TaskCountPage = typeof TaskCountPage.Type

@@ -20,11 +20,9 @@ export const TasksView = ({ kinds, params }: { kinds: ReadonlyArray<string>; par
   const filters = { type, serialKey, state: params["state"] as TaskState | undefined } // the node refuses any other
   return (
     <>
-      <Heading title="Tasks" text="Choose a number to list its tasks, or a serial key to see only those of that key.">
-        <TaskRepairs filters={filters} />
-      </Heading>
+      <Heading title="Tasks" text="Choose a number to list its tasks, or a serial key to see only those of that key." />
       <Counts query={serialKey === undefined ? {} : { type, serialKey }} />
-      <Card title="List" aside={visible(type)}>
+      <Card title="List" aside={<TaskRepairs filters={filters} />}>
         <Search kinds={kinds} params={filters} />
         <List query={{ ...filters, cursor }} />
       </Card>
@@ -48,7 +46,9 @@ const Counts = ({ query }: { query: Input<"taskCounts"> }) => {
         {(sums) => (
           <>
             {sums.map(({ problem, type }) =>
-              problem !== null && <Notice tone="warn" title={`The counts of ${visible(type)} are too low`}>{problem}</Notice>
+              problem !== null && (
+                <Notice tone="warn" title={`The counts of ${visible(type)} are too low`}>{problem}</Notice>
+              )
             )}
             <Table
               rows={sums}
@@ -119,8 +119,10 @@ const List = ({ query }: { query: Input<"tasks"> }) => (
         keyOf={({ key }) => key}
         columns={[
           ["Serial key", SerialKey],
-          ["Key", ({ task: { key } }) => key && <bdi class="id">{idText(key)}</bdi>],
-          ["Number", (task) => task.number, "number"],
+          ["Key", ({ task: { key } }) =>
+            key && <bdi class="id">{idText(key)}</bdi>],
+          ["Number", (task) =>
+            task.number, "number"],
           ["State", State, "tight"],
           ["Next attempt", ({ nextAt }) => nextAt !== null && <Time millis={nextAt} />, "tight"],
           ["Failures", ({ failures }) => failures || null, "number"],

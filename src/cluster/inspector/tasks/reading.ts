@@ -12,7 +12,11 @@ export const useTasks = (query: Input<"tasks">): Reading<TaskPage> =>
   useFollowed(query, async (api, signal) => {
     let page = await api.read("tasks", { ...query, limit: pageSize }, signal)
     while (page.cursor !== null && page.items.length < pageSize) {
-      const next = await api.read("tasks", { ...query, cursor: page.cursor, limit: pageSize - page.items.length }, signal)
+      const next = await api.read(
+        "tasks",
+        { ...query, cursor: page.cursor, limit: pageSize - page.items.length },
+        signal
+      )
       page = { items: [...page.items, ...next.items], cursor: next.cursor }
     }
     return page

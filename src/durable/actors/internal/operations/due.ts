@@ -83,7 +83,8 @@ export const due = (node: Node, paging: Paging): Effect.Effect<DuePage, ReadErro
       const [, key, value] = row
       const [stored] = messageIn(kind, value)
       const task = stored && (yield* storedTaskOf(env, stored))
-      const isDue = kind === "job" || retryOf(key) !== undefined || !(timeOfReminder(key) > now || isHousekeeping(value))
+      const isDue = kind === "job" || retryOf(key) !== undefined ||
+        !(timeOfReminder(key) > now || isHousekeeping(value))
       if (!isDue && task === undefined) continue
       const item = yield* itemOf(env, kind, row)
       if (task !== undefined) {

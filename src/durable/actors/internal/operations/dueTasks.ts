@@ -1,9 +1,9 @@
 /** Shows the tasks that await their time or their next attempt where operators look for jobs: in `due`, and in `describe`. */
 import * as Effect from "effect/Effect"
 import type { Description, DuePage } from "../../../../cluster/contract/actors/data.js"
-import type { Node } from "../node.js"
 import type { Environment } from "../partition/Environment.js"
 import { keysIn } from "../schemas/taskNames.js"
+import { inTime } from "./overview.js"
 import { foundInRow, rowSection, search } from "./tasks.js"
 import { readShard, rowCountsOf, type Shard, stateOfRow, taskRowAt } from "./taskShards.js"
 import { listLength, storedJson } from "./values.js"
@@ -27,15 +27,28 @@ export const dueTasksOf = (env: Environment, now: number) => {
     const task = yield* taskRowAt(env, shard, JSON.parse(json).id)
     if (task === undefined || !(isDue || stateOfRow(task) === "Retrying")) return undefined
     const { key, message } = foundInRow(env, shard, task)
-    const item: Item = { ...reminder, key, task: keysIn(task), json: yield* storedJson(env, "message", (yield* message)!) }
+    const item: Item = {
+      ...reminder,
+      key,
+      task: keysIn(task),
+      json: yield* storedJson(env, "message", (yield* message)!)
+    }
     return item
   })
 }
 
 /** Adds the first tasks that await their next attempt to the jobs in the description of a shard. */
-export const withRetries = Effect.fnUntraced(function*({ env }: Node, description: Description) {
+export const withRetries = (env: Environment, description: Description): Effect.Effect<Description> =>
+  description.isStored !== true ? Effect.succeed(description) : Effect.catchAll(
+    inTime(addRetries(env, description), Math.max(env.settings.timeout, 10_000)),
+    ({ message }) => {
+      const problems = [...description.problems, `its tasks that await a retry are missing: ${message}`]
+      return Effect.succeed({ ...description, problems })
+    }
+  )
+
+const addRetries = Effect.fnUntraced(function*(env: Environment, description: Description) {
   const { activity, jobs, type } = description
-  if (description.isStored !== true) return description
   const filter = { type, state: "Retrying" } as const
   const { cursor, found } = yield* search(env, [rowSection(env, description, filter)], filter, listLength)
 

@@ -22,8 +22,8 @@ import { messagesOf, overview } from "./overview.js"
 import { change, type Request } from "./owners.js"
 import * as pages from "./pages.js"
 import { purge } from "./purge.js"
-import { countTasks, listTasks } from "./tasks.js"
 import { type NamedRow, rowNamedBy } from "./taskHandles.js"
+import { countTasks, listTasks } from "./tasks.js"
 import { readShard, taskRowAt } from "./taskShards.js"
 import { converted, invalid, isExpressible, oneOf, ownJson, parsed, typeNamed } from "./values.js"
 
@@ -86,7 +86,7 @@ const cancelTask = (node: Node, shard: Address, { key, seq, serialKey }: Numbere
   key === "" ? askShard(node, shard, "Drop", { seq }) : askShard(node, shard, "Cancel", { key, serialKey })
 
 /** The id of a row has only a hash of the keys of its task, which may have become a job since it was listed. */
-const discardRow = Effect.fnUntraced(function*(node: Node, named: NamedRow) {
+export const discardRow = Effect.fnUntraced(function*(node: Node, named: NamedRow) {
   const { env } = node
   if (named.seq !== undefined) return yield* cancelTask(node, named, { key: "", serialKey: "", seq: named.seq })
   yield* env.store.coordinate([], [])
@@ -119,7 +119,9 @@ const retry = (node: Node, key: string, isForced: boolean) =>
     const [kind, digits, ...rest] = key.split("/")
     const partition = Number(digits)
     if (kind !== "job") {
-      return yield* invalid("only a dead letter, a job or a task can be retried. Sends and reminders come again by themselves")
+      return yield* invalid(
+        "only a dead letter, a job or a task can be retried. Sends and reminders come again by themselves"
+      )
     }
     return partition < node.env.store.partitions &&
       (yield* change(node, { action: "retry", partition, target: rest.join("/") }))
@@ -152,7 +154,7 @@ export const operatorOf = (node: Node, by: string) => {
     describe: (query: Parameters<typeof describe>[1]) =>
       Effect.flatMap(
         Effect.zipRight(checkShard(node, query), describe(node, query)),
-        (actor) => isTaskType(env, query.type) ? withRetries(node, actor) : Effect.succeed(actor)
+        (actor) => isTaskType(env, query.type) ? withRetries(node.env, actor) : Effect.succeed(actor)
       ),
     tasks: listTasks.bind(undefined, node),
     taskCounts: countTasks.bind(undefined, node),

@@ -54,7 +54,13 @@ export const cursorOf = (key: string): string => Buffer.from(key, "latin1").toSt
 export const keyAt = (cursor: string): string => Buffer.from(cursor, "base64url").toString("latin1")
 
 /** Merges the rows of some partitions in the order of their keys. A page may be shorter than its limit. */
-export const pageOf = (env: Environment, table: Table, prefix: string, paging: Paging, partitions = allPartitions(env)) =>
+export const pageOf = (
+  env: Environment,
+  table: Table,
+  prefix: string,
+  paging: Paging,
+  partitions = allPartitions(env)
+) =>
   Effect.gen(function*() {
     const { cursor } = paging
     const limit = yield* limitOf(paging)

@@ -13,8 +13,8 @@ import { boundsOf, orSkipped, verdictOf } from "./many.js"
 import { catchUp, operatorOf } from "./operator.js"
 import { deadLetterIn } from "./pages.js"
 import { repairLetter } from "./repairLetters.js"
-import * as Tasks from "./tasks.js"
 import { handleOfRow } from "./taskHandles.js"
+import * as Tasks from "./tasks.js"
 import { holderOf, readShard, taskRowAt } from "./taskShards.js"
 import { invalid } from "./values.js"
 
@@ -45,7 +45,8 @@ export const repairTasks = Effect.fnUntraced(function*(node: Node, by: string, r
   }
   const items = yield* Effect.forEach(
     yield* Effect.filter(page.found, isIncluded),
-    (task) => Effect.map(repair(node, by, request, task), (verdict): RepairItem => ({ ...itemOf(type, task), ...verdict })),
+    (task) =>
+      Effect.map(repair(node, by, request, task), (verdict): RepairItem => ({ ...itemOf(type, task), ...verdict })),
     // a retry and a cancellation have an order
     { concurrency: action === "hurry" ? 16 : 1 }
   )
@@ -118,13 +119,9 @@ const repair = (node: Node, by: string, request: Request, { head, id, key, lette
     // an error ends the repair, so that no later task of the serial key passes this one
     return head.serialKey === "" ? orSkipped(request, verdict) : verdict
   }
-  const change = action === "hurry"
-    ? operator.retry({ key })
-    : letter === undefined
-    ? operator.cancelTask({ type, id }, head)
-    : operator.discard({ key })
-  // likewise, the holder of the serial key must stay while another task may wait for it
-  return action === "cancel" ? verdictOf(request, change) : orSkipped(request, verdictOf(request, change))
+  if (action === "hurry") return orSkipped(request, verdictOf(request, operator.retry({ key })))
+  // here too, because the holder of the serial key must stay while another task may wait for it
+  return verdictOf(request, letter === undefined ? operator.cancelTask({ type, id }, head) : operator.discard({ key }))
 }
 
 const itemOf = (type: string, { cause, head, key, state }: Tasks.Found) => {

@@ -1,4 +1,4 @@
-/** The keys by which operators name the tasks that are rows of their shards: `task/KIND/SHARD/ID`. */
+/** The keys by which operators name the tasks that are no dead letters: `task/KIND/SHARD/ID`. */
 import { type Address, part, unescaped } from "../rows/rowKeys.js"
 import { idOf, type Numbered } from "../schemas/taskKeys.js"
 
@@ -8,7 +8,7 @@ export interface NamedRow extends Address {
   readonly seq: number | undefined
 }
 
-/** Returns the key by which `retry` and `discard` name a row. It stays the same through the attempts of its task. */
+/** Returns the key by which `retry` and `discard` name a task. It stays the same while that changes between a row and a job. */
 export const handleOfRow = ({ id, type }: Address, task: Numbered): string =>
   `task/${part(type)}/${id}/${idOf(task).replace("#", "")}`
 

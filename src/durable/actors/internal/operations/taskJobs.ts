@@ -1,16 +1,11 @@
 /** What only the owner of a shard of tasks knows: how far its jobs have come, and how many dead letters it has. */
 import type { TaskCount, TaskState } from "../../../../cluster/contract/actors/tasks.js"
 import { noTasks } from "../../../../cluster/contract/actors/taskTexts.js"
-import * as Codec from "../../../../network/Codec.js"
-import { Reader } from "../../../../network/codec/bytes.js"
-import type { Job } from "../jobs/Job.js"
+import { type Job, restOf } from "../jobs/Job.js"
 import type { JobRunner } from "../jobs/JobRunner.js"
 import type { Epoch } from "../partition/Epoch.js"
-import type { Value } from "../rows/records.js"
-import { RunHead } from "../schemas/taskMessages.js"
+import { type Head, headOf } from "../schemas/taskKeys.js"
 import { readable } from "../stores/listings.js"
-
-export type Head = typeof RunHead.Type
 
 export interface JobQuery {
   /** The key of the last job of the previous page. */
@@ -37,20 +32,10 @@ export interface JobReport {
   readonly hasMore: boolean
 }
 
-const headCodec = Codec.fromSchema(RunHead)
-
-/** Reads the fields before the payload in the job of a task. Returns undefined if they are damaged. */
-export const headOf = ({ bytes }: Value): Head | undefined => readable(() => headCodec.decode(new Reader(bytes)))[0]
-
 const stateOf = ({ failures, lease, status }: Job): TaskState => {
   if (status === "running" || lease !== undefined) return "Running"
   return failures === undefined ? "Waiting" : "Retrying"
 }
-
-const nextAttemptOf = ({ epoch, failures, isDelayed }: Job): number | null =>
-  isDelayed === true && failures !== undefined
-    ? Math.ceil(epoch.env.time.now() + failures.lastAt + failures.delay - epoch.age)
-    : null
 
 export const jobReportOf = (
   runner: JobRunner,
@@ -66,7 +51,7 @@ export const jobReportOf = (
     counts[state]++
 
     const message = job.row.job
-    const head = job.key > after ? headOf(message) : undefined
+    const head = job.key > after ? readable(() => headOf(message))[0] : undefined
     if (head === undefined || (serialKey !== undefined && head.serialKey !== serialKey)) continue
     jobs.push({
       key: job.key,
@@ -76,7 +61,7 @@ export const jobReportOf = (
       state,
       failures: job.failures?.count ?? 0,
       cause: job.lastError ?? null,
-      nextAt: nextAttemptOf(job)
+      nextAt: state === "Retrying" && restOf(job) > 0 ? epoch.env.time.now() + restOf(job) : null
     })
   }
   jobs.sort((a, b) => a.key < b.key ? -1 : 1)

@@ -16,9 +16,8 @@ import {
 import { sortKeyOf } from "../rows/sortKeys.js"
 import { entryOf } from "../schemas/ActorType.js"
 import { jsonIn } from "../schemas/manifests.js"
-import { idOf, laneOf } from "../schemas/taskKeys.js"
+import { type Head, idOf, laneOf } from "../schemas/taskKeys.js"
 import { readable } from "../stores/listings.js"
-import type { Head } from "./taskJobs.js"
 
 /** The parts of the shard's state and rows that operators see. `durable/tasks` declares them. */
 interface Slot extends Head {
@@ -35,6 +34,8 @@ export interface TaskRow extends Head {
   readonly isDelayed: boolean
   readonly dueAt?: number | undefined
   readonly earlier?: { readonly failures: number; readonly cause: string } | undefined
+  /** Set if it awaits another attempt, after a failure or an obstacle. `causes` counts those. */
+  readonly group?: string | undefined
   /** The bytes are an array if the row was read as JSON. */
   readonly run: Omit<records.Value, "bytes"> & { readonly bytes: Uint8Array | ReadonlyArray<number> }
 }
@@ -73,8 +74,8 @@ export const rowCountsOf = (shard: Shard): TaskCount["counts"] => {
   return { ...noTasks, Waiting, Retrying, Delayed: sizeOf("tasks") - Waiting - Retrying }
 }
 
-export const stateOfRow = ({ earlier, isDelayed }: TaskRow): TaskState => {
-  if (earlier !== undefined && earlier.failures > 0) return "Retrying"
+export const stateOfRow = ({ group, isDelayed }: TaskRow): TaskState => {
+  if (group !== undefined) return "Retrying"
   return isDelayed ? "Delayed" : "Waiting"
 }
 

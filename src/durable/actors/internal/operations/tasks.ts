@@ -14,7 +14,7 @@ import type { Node } from "../node.js"
 import type { Environment } from "../partition/Environment.js"
 import { jobRow, type Value } from "../rows/records.js"
 import { actorKey, type Address, partitionOf } from "../rows/rowKeys.js"
-import { shardOf } from "../schemas/taskKeys.js"
+import { type Head, headOf, shardOf } from "../schemas/taskKeys.js"
 import { isTaskType, keysIn, shardIds } from "../schemas/taskNames.js"
 import { readable, type Row } from "../stores/listings.js"
 import { afterAllKeys } from "../stores/types.js"
@@ -23,13 +23,11 @@ import { letterIn } from "./letters.js"
 import * as owners from "./owners.js"
 import { cursorOf, keyAt, limitOf, pageOf, type Paging } from "./pages.js"
 import { handleOfRow } from "./taskHandles.js"
-import { type Head, headOf, type JobQuery, type JobReport } from "./taskJobs.js"
+import type { JobQuery, JobReport } from "./taskJobs.js"
 import * as Shards from "./taskShards.js"
 import { invalid, maxListedBytes, oneOf, payloadJson } from "./values.js"
 
 export type TaskFilter = Pick<Input<"tasks">, "serialKey" | "state" | "type">
-
-type Problem = ReadError | Refused
 
 /** A task without the fields that need further reads. */
 export interface Found extends Omit<ListedTask, "json" | "nextAt" | "number" | "priority" | "task" | "type"> {
@@ -50,7 +48,7 @@ interface Examined {
 /** Reads the next part of a section. `next` is the position of the part after that, or null at the end. */
 export type Section = (
   position: string | undefined
-) => Effect.Effect<{ readonly examined: ReadonlyArray<Examined>; readonly next: string | null }, Problem>
+) => Effect.Effect<{ readonly examined: ReadonlyArray<Examined>; readonly next: string | null }, ReadError | Refused>
 
 /** A request ends after it has read about this much, even if it has found nothing. */
 const maxExaminedBytes = 8 * 1_048_576
@@ -93,7 +91,7 @@ export const jobSection = (node: Node, address: Address, { serialKey, state }: T
         Effect.suspend(() => isShown ? store.get([{ table: "jobs", partition, key }]) : Effect.succeed([])),
         ([value]) => readable(() => value && jobRow.decode(value).job)[0]
       )
-      const names = { key: `job/${partition}/${key}`, id: address.id, isGiveUp: isGiveUp(tag) }
+      const names = { key: handleOfRow(address, job.head), id: address.id, isGiveUp: isGiveUp(tag) }
       const found = { ...job, ...names, nextAt: Effect.succeed(nextAt), message }
       return { position: cursorOf(key), bytes: isShown ? bytes : 0, found }
     })
@@ -136,7 +134,7 @@ export const rowSection = (env: Environment, address: Address, { state }: TaskFi
 const foundInLetter = (type: string, row: Row): Found | undefined => {
   const [partition, key, value] = row
   const letter = letterIn(value)
-  const head = letter.type === type && letter.isJob ? headOf(letter.message) : undefined
+  const head = letter.type === type && letter.isJob ? readable(() => headOf(letter.message))[0] : undefined
   return head && {
     key: `${partition}/${key}`,
     id: letter.id,
@@ -209,12 +207,13 @@ export const sectionsOf = (node: Node, shards: ReadonlyArray<Address>, filter: T
   letterSection(node.env, shards, filter)
 ]
 
-export const listedOf = Effect.fnUntraced(function*(env: Environment, type: string, found: Found) {
+const listedOf = Effect.fnUntraced(function*(env: Environment, type: string, found: Found) {
   const { cause, failures, head, id, isGiveUp, key, state } = found
   const message = yield* found.message
   const json = message === undefined ? null : yield* payloadJson(env, message)
   const names = { key, type, id, task: keysIn(head), number: head.seq, priority: head.priority }
-  const listed: ListedTask = { ...names, state, isGiveUp, nextAt: yield* found.nextAt, failures, cause, json }
+  const nextAt = yield* found.nextAt
+  const listed: ListedTask = { ...names, state, isGiveUp, nextAt: nextAt && Math.round(nextAt), failures, cause, json }
   return listed
 })
 
@@ -247,7 +246,12 @@ export const countTasks = Effect.fnUntraced(function*(node: Node, { cursor, seri
 
   if (type === undefined) return yield* invalid("a serial key belongs to one kind of task, so name that too")
   const filter = { type, serialKey }
-  const page = yield* search(env, sectionsOf(node, yield* shardsFor(env, filter), filter), { ...filter, cursor }, Infinity)
+  const page = yield* search(
+    env,
+    sectionsOf(node, yield* shardsFor(env, filter), filter),
+    { ...filter, cursor },
+    Infinity
+  )
   const counts = { ...noTasks }
   for (const { state } of page.found) counts[state]++
   return { items: [{ type, counts, problem: null }], cursor: page.cursor } satisfies TaskCountPage

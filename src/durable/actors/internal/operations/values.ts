@@ -59,6 +59,18 @@ export const revisionOf = (state: Value | undefined): string =>
 
 /** Returns a value of a list as its writer has stored it. */
 export const storedJson = (env: Environment, kind: Kind, value: Value): Effect.Effect<string | null, ActorStoreError> =>
+  Effect.flatMap(writtenJson(env, kind, value), (json) => {
+    // these messages of a task hold its encoded job, whose bytes would give away its `Redacted` values
+    const holdsJob = kind === "message" && /\.Given?Up$/.test(value.tag) && json !== null
+    const { run, ...fields }: TaskRow = holdsJob ? JSON.parse(json) : {}
+    if (!Array.isArray(run?.bytes)) return Effect.succeed(json)
+    return Effect.map(
+      payloadJson(env, { ...run, bytes: Uint8Array.from(run.bytes) }),
+      (payload) => payload && `${JSON.stringify(fields).slice(0, -1)},"payload":${payload}}`
+    )
+  })
+
+const writtenJson = (env: Environment, kind: Kind, value: Value): Effect.Effect<string | null, ActorStoreError> =>
   value.format === "" || value.bytes.length > maxListedBytes ? Effect.succeed(null) : Effect.catchAllDefect(
     Effect.gen(function*() {
       const written = yield* env.formats.manifestOf(value.format)
@@ -83,7 +95,7 @@ const maskedJson = (manifest: Manifest, kind: Kind, { bytes, tag }: Value): stri
     : readable(() => jsonOf(storedSideOf(manifest, partOf(kind, tag))!.node, bytes, true))[0] ?? null
 
 /** Returns the payload in the job of a task. It is the last field, and is cut from the text, because parsing would round large numbers. */
-export const payloadJson = (env: Environment, job: Value) =>
+export const payloadJson = (env: Environment, job: Value): Effect.Effect<string | null, ActorStoreError> =>
   Effect.map(storedJson(env, "message", job), (json) => /"payload":(.*)\}$/s.exec(json ?? "")?.[1] ?? null)
 
 /** The row of a task that is no job. It holds an encoded message, and the encoded note of its earlier attempts. */

@@ -1,6 +1,9 @@
 /** How the keys of a task choose its shard, its job and its rows. All of this is a stored format, and must never change. */
 import { hash as digest } from "node:crypto"
+import { Reader } from "../../../../network/codec/bytes.js"
 import { hash } from "../../../../protocols/durable-actors/Placement.js"
+import { lazy, type Value } from "../rows/layouts.js"
+import { RunHead } from "./taskMessages.js"
 
 /** An absent key is empty. */
 export interface Keys {
@@ -31,3 +34,10 @@ export const jobNameOf = ({ key, seq, serialKey }: Numbered): string =>
 
 /** The key of a task's row, and the name of its reminder. */
 export const idOf = (task: Numbered): string => task.key === "" ? jobNameOf(task) : shortened(jobNameOf(task))
+
+export type Head = typeof RunHead.Type
+
+const headCodec = lazy(RunHead)
+
+/** Reads the fields with which the message of each job of a shard begins. */
+export const headOf = ({ bytes }: Value): Head => headCodec().decode(new Reader(bytes))
