@@ -93,6 +93,21 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
     await until(async () => expect(await counter()).toBe(2))
   })
 
+  it("lasts while its task awaits a retry as a row, and goes with the task", async () => {
+    const { counter, host, rows } = await open()
+    const Count = Task.make("Count", { payload: {}, retry: Schedule.spaced("1 hour") })
+    const run = host([Count.on(() => Effect.zipRight(count, Effect.fail("down"))), ...all])
+    await run(Task.add(Count, {}, { key: "k" }))
+    const jobs = Effect.map(DurableActors.DurableActors, (node) => node.figures().jobs)
+    await until(async () => expect([await counter(), await run(jobs)]).toEqual([1, 0]))
+    await run(Task.describe(Count, { key: "k" }))
+    await run(review)
+    expect(await rows("receipts")).toBe(1)
+    await run(Task.cancel(Count, { key: "k" }))
+    await run(review)
+    expect(await rows("receipts")).toBe(0)
+  })
+
   it("stops an attempt that continues after its job has ended and its receipt is deleted", async () => {
     const { counter, host, rows } = await open()
     const late = gate()
