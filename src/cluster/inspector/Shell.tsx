@@ -3,6 +3,7 @@ import { useLayoutEffect, useRef } from "preact/hooks"
 import type { Output } from "../contract/actors/api.js"
 import type { Overview } from "../contract/actors/data.js"
 import { hasDurableActors } from "../contract/actors/services.js"
+import { kindsOfTasks } from "../contract/actors/taskTexts.js"
 import { ActorView } from "./actor/ActorView.js"
 import { ActorsView } from "./actors/ActorsView.js"
 import * as changes from "./changes.js"
@@ -17,11 +18,12 @@ import { OverviewView } from "./overview/OverviewView.js"
 import { ChangeButton } from "./parts/Change.js"
 import { Badge, Brand, Empty, Notice } from "./parts/layout.js"
 import { Shortcuts, useShortcuts } from "./Shortcuts.js"
+import { TasksView } from "./tasks/TasksView.js"
 import { ExecutionsView } from "./workflows/ExecutionsView.js"
 import { ExecutionView } from "./workflows/ExecutionView.js"
 import { executionIn, ExecutionLink, executionType } from "./workflows/values.js"
 
-const views = [["", "Overview"], ["actors", "Actors"], ["workflows", "Workflows"], [
+const views = [["", "Overview"], ["actors", "Actors"], ["tasks", "Tasks"], ["workflows", "Workflows"], [
   "dead-letters",
   "Dead letters"
 ]] as const
@@ -40,6 +42,7 @@ export const Shell = ({ session, signOut }: { session: Output<"session"> | undef
     : idText(route.params[route.view === "actor" ? "id" : "executionId"] ?? "")
   const tabs = overview === undefined || hasDurableActors(overview)
     ? views.filter(([view]) => view !== "workflows" || overview?.hasWorkflows)
+      .filter(([view]) => view !== "tasks" || (overview !== undefined && kindsOfTasks(overview).length > 0))
     : views.slice(0, 1)
   useShortcuts()
   useLayoutEffect(() => {
@@ -109,6 +112,8 @@ const View = ({ overview, params, samples, view }: Route & { overview: Overview;
           <ActorView types={overview.types} params={params} />
         </>
       )
+    case "tasks":
+      return <TasksView kinds={kindsOfTasks(overview)} params={params} />
     case "workflows":
       return <ExecutionsView params={params} />
     case "execution":

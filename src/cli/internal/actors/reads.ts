@@ -219,6 +219,12 @@ export const due = remote(
       Effect.zipRight(api.call("overview", {})),
       Effect.map(({ hosts }) => {
         for (const line of inboxLines(hosts, 0)) Output.printNote(`${line}. ${inboxAdvice}`)
+        const backlogs = hosts.flatMap((host) => host.report?.backlogs ?? []).filter(({ task }) => task !== undefined)
+        for (const name of new Set(backlogs.map((one) => one.name))) {
+          Output.printNote(
+            `The tasks that wait for a slot or a serial key run too: synod actors task list ${word(name)}`
+          )
+        }
       })
     )
 )

@@ -278,8 +278,6 @@ export const DuePage = Struct({
       kind: Literal("job", "reminder"),
       due: NullOr(Num),
       ...ofTask,
-      /** Set if the entry stands for this many tasks that wait for a slot or for their serial key. */
-      waiting: Schema.optional(Num),
       execution: Schema.optional(DueExecution)
     })
   ).fields,

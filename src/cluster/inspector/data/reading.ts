@@ -10,23 +10,24 @@ export interface Reading<A> {
   readonly error?: string
 }
 
-export const usePolling = <K extends Name>(
+/** `subject` names what `request` asks for. `pauseAfter` gets the duration of the last request. */
+export const useRepeated = <A>(
   { api, changes }: Pick<Inspector, "api" | "changes">,
-  route: K,
-  query: Input<K>,
-  pauseMillis: number
-): Reading<Output<K>> => {
-  const subject = JSON.stringify([route, query])
-  const [reading, setReading] = useState<Reading<Output<K>> & { readonly subject?: string }>({})
+  subject: string,
+  request: (signal: AbortSignal) => Promise<A>,
+  pauseAfter: (millis: number) => number
+): Reading<A> => {
+  const [reading, setReading] = useState<Reading<A> & { readonly subject?: string }>({})
   useEffect(() => {
     const ended = new AbortController()
     let timer: ReturnType<typeof setTimeout> | undefined
     const read = async () => {
-      const next = await api.read(route, query, ended.signal)
+      const began = performance.now()
+      const next = await request(ended.signal)
         .then((value) => ({ value }), (error: unknown) => ({ error: messageOf(error) }))
       if (ended.signal.aborted) return
       setReading((last) => ({ ..."error" in next && last.subject === subject ? last : {}, ...next, subject }))
-      timer = setTimeout(whenVisible, pauseMillis)
+      timer = setTimeout(whenVisible, pauseAfter(performance.now() - began))
     }
     // a forgotten tab puts no load on the store
     const whenVisible = () =>
@@ -40,6 +41,16 @@ export const usePolling = <K extends Name>(
     }
   }, [api, changes, subject])
   return reading.subject === subject ? reading : {}
+}
+
+export const usePolling = <K extends Name>(
+  inspector: Pick<Inspector, "api" | "changes">,
+  route: K,
+  query: Input<K>,
+  pauseMillis: number
+): Reading<Output<K>> => {
+  const request = (signal: AbortSignal) => inspector.api.read(route, query, signal)
+  return useRepeated(inspector, JSON.stringify([route, query]), request, () => pauseMillis)
 }
 
 export const useReading = <K extends Name>(route: K, query: Input<K>, pauseMillis = 5_000) =>

@@ -14,7 +14,7 @@ type Call = (request: RepairPass["request"] & { readonly again: number | undefin
 
 interface Props {
   readonly action: keyof typeof participles
-  readonly noun: "dead letter" | "execution"
+  readonly noun: "dead letter" | "execution" | "task"
   readonly text: string
   /** If it cannot be undone, the operator must type the action first. */
   readonly isFinal?: boolean | undefined

@@ -34,6 +34,12 @@ export class JobLetters {
     return this.byName.get(`${actorKey}/${name}`)
   }
 
+  countOf(actorKey: string): number {
+    let count = 0
+    for (const letter of this.byKey.values()) if (letter.actorKey === actorKey) count++
+    return count
+  }
+
   isVoided(key: string): boolean {
     return this.voided.has(key)
   }

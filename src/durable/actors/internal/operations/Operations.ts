@@ -20,6 +20,7 @@ import { erase, type Eraser } from "./erase.js"
 import { explanationOf } from "./receivers.js"
 import { activityOf, stepOf, troubledOf } from "./reports.js"
 import { causesAt } from "./tallies.js"
+import { jobReportOf } from "./taskJobs.js"
 import { listOf } from "./troubleLists.js"
 import { listLength, revisionOf } from "./values.js"
 import type { WaitingSends } from "./WaitingSends.js"
@@ -151,6 +152,8 @@ export class Operations implements Feature {
           : this.show(call, (limit) => explanationOf(partition, JSON.parse(body.target), limit), maxPauses)
       case "describe":
         return this.show(call, (limit) => activityOf(this.parts, call, call.key, limit))
+      case "tasks":
+        return this.show(call, (limit) => jobReportOf(this.parts.jobs, call, JSON.parse(body.target), limit))
       case "deliver":
         return answerDelivery(call.epoch, delivery, body)
       default:
