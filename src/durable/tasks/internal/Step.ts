@@ -183,10 +183,9 @@ export class Step {
     const phase = this.phaseOf(task)
     if (slot !== undefined && this.isRunning(slot)) return { _tag: "Running", isFollowed: stored !== undefined }
     if (stored !== undefined) {
-      const { dueAt, earlier, isDelayed } = stored
-      if (earlier === undefined) return isDelayed ? { _tag: "Delayed", dueAt } : { _tag: "Waiting" }
-      const { cause, failures } = earlier
-      return failures > 0 ? { _tag: "Retrying", failures, cause, dueAt } : { _tag: "Waiting" }
+      const { dueAt, earlier, group, isDelayed } = stored
+      if (group !== undefined) return { _tag: "Retrying", failures: earlier!.failures, cause: earlier!.cause, dueAt }
+      return isDelayed ? { _tag: "Delayed", dueAt } : { _tag: "Waiting" }
     }
     if (phase._tag === "given up") return { _tag: "Failed", deadLetter: phase.deadLetter }
     if (phase.job?.failures !== undefined) {

@@ -36,9 +36,10 @@ export const counted = (
 const added = (causes: Causes, one: CauseCount) => {
   const { group } = one
   const others = causes.filter((other) => other.group !== group)
-  const { count = 0, reportAt = Infinity, since = Infinity } = causes.find((other) => other.group === group) ?? {}
+  const known = causes.find((other) => other.group === group)
+  const { count = 0, reportAt = Infinity, since = Infinity } = known ?? {}
   const joined = {
-    ...one,
+    ...known?.task !== undefined && known.since <= one.since ? known : one,
     count: count + 1,
     since: Math.min(since, one.since),
     ...one.reportAt !== undefined && { reportAt: Math.min(reportAt, one.reportAt) }

@@ -23,7 +23,7 @@ export const CauseCount = Schema.Struct({
   since: Num,
   /** From when on an operator should see them. It is absent for tasks whose next attempt comes before that. */
   reportAt: optional(Num),
-  /** These describe the latest of them. `task` goes when its row does. */
+  /** These describe one of them. `task` goes when its row does. */
   failures: Int,
   cause: Text,
   task: optional(Schema.Struct({ key: Text, serialKey: Text, seq: Int }))
