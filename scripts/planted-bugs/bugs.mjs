@@ -1131,7 +1131,7 @@ export const bugs = [
   {
     name: "failing-task-frees-its-serial-key",
     file: "src/durable/tasks/internal/Step.ts",
-    at: "if (this.leaveWindow(slot) && «hasLane(slot)»)",
+    at: "if («hasLane(head)») this.rows.held.set",
     bug: "false",
     scenario: "tasks",
     law: "a serial key keeps its order"
@@ -1183,6 +1183,33 @@ export const bugs = [
     bug: "false",
     scenario: "tasks",
     law: "at most once begins once"
+  },
+  {
+    name: "waiting-task-has-no-mark",
+    file: "src/durable/actors/internal/jobs/Jobs.ts",
+    at: "«this.marks.push(markOf(job))»",
+    bug: "undefined",
+    scenario: "tasks",
+    law: "each call of a task takes effect once"
+  },
+  {
+    name: "retries-take-the-whole-window",
+    file: "src/durable/tasks/internal/Step.ts",
+    at: "if («running.length < most && fits»)",
+    bug: "true",
+    scenario: "tasks",
+    law: "healthy work is not held up"
+  },
+  {
+    name: "retried-letter-gets-a-new-number",
+    file: "src/durable/tasks/internal/Step.ts",
+    at: "const task = «{ ...head, run: job.row.job }»",
+    bug: `job.lastError === undefined || isHeldUp(job) ? { ...head, run: job.row.job } : (({ type }, seq) => {
+      const run = new this.task.messages.Run({ ...type.read("message", job.row.job, undefined), seq })
+      return { ...head, seq, run: encodeMessage(job.epoch, type, run) }
+    })(this.draft.actor, ++this.seq)`,
+    scenario: "tasks",
+    law: "a retried dead letter keeps its place"
   },
   {
     name: "cron-replaces-a-running-attempt",

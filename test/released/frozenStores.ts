@@ -12,13 +12,15 @@ interface Frozen {
   readonly partitions: ReadonlyArray<{ readonly owner: string; readonly epoch: number }>
   /** A value is in base 64. */
   readonly rows: ReadonlyArray<readonly [table: string, partition: number, key: string, value: string]>
+  /** What the code of tasks has seen at those hosts. */
+  readonly attempts?: ReadonlyArray<{ readonly text: string; readonly key: string; readonly at: number }>
 }
 
 /** Fills the empty store of a stage from the file `COMMIT/NAME`, and waits until the time at which it was frozen. */
 export const thaw = ({ store }, name: string) =>
   Effect.gen(function*() {
     const bytes = brotliDecompressSync(readFileSync(new URL(`${name}.json.br`, import.meta.url)))
-    const { partitions, rows, time }: Frozen = JSON.parse(bytes.toString())
+    const { attempts, partitions, rows, time }: Frozen = JSON.parse(bytes.toString())
     const writes = rows.map(([table, partition, key, value]) => ({
       table,
       partition,
@@ -35,4 +37,5 @@ export const thaw = ({ store }, name: string) =>
     }
 
     yield* Effect.sleep(Math.max(0, time - (yield* Clock.currentTimeMillis)))
+    return attempts
   })

@@ -5,6 +5,8 @@ import { shardOf } from "synod/durable/tasks/internal/names"
 import { describe, expect } from "vitest"
 import { operator } from "../actors/cronTasks.js"
 import { call, deadLetters, notes, puppet, range, story, together } from "../actors/stage.js"
+import { relayOf } from "../inbox/relay.js"
+import { makeTable } from "../inbox/table.js"
 import { keysOfOneShard, probe } from "./world.js"
 
 const { sleep } = Effect
@@ -152,4 +154,58 @@ story("the keys of its calls last while it waits", function*({ host }) {
   yield* a.run(p.add("pay"))
   yield* sleep("51 hours")
   expect([p.ended, yield* a.run(notes(Bank, "ann"))]).toEqual([["pay"], ["paid"]])
+})
+
+describe("an at-most-once task that was cut off does not begin again", () => {
+  const cutOff = [expect.objectContaining({ cause: expect.stringContaining("its attempt was cut off") })]
+
+  story("if the next owner cannot read the inbox", function*({ host, launch }) {
+    const p = probe({ atMostOnce: true }, () => Effect.never)
+    const database = makeTable()
+    const types = [...p.types, relayOf(database, 3_600_000)]
+    const a = yield* host("a", types)
+    yield* a.run(p.add("charge", { key: "a" }))
+    yield* sleep(1_000)
+    yield* a.kill
+    const b = yield* launch("b", DurableActors.layer(types))
+    database.faults.rate = 1
+    yield* sleep(30_000)
+    database.faults.rate = 0
+    yield* sleep(20_000)
+    expect([p.begun, yield* b.run(deadLetters)]).toEqual([["charge"], cutOff])
+  })
+
+  story("if the next owner cannot read its payload", function*({ host }) {
+    const earlier = Task.make("Probe", { payload: { text: Schema.Literal("other") }, atMostOnce: true })
+    const rolledBack = [earlier.on(() => Effect.void)]
+    const p = probe({ payload: { text: Schema.Literal("other", "charge") }, atMostOnce: true }, () => Effect.never)
+    yield* (yield* host("o", rolledBack)).stop
+    const a = yield* host("a", p.types)
+    yield* a.run(p.add("charge"))
+    yield* sleep(1_000)
+    yield* a.kill
+    const b = yield* host("b", rolledBack)
+    yield* sleep(30_000)
+    yield* b.stop
+    const c = yield* host("c", p.types)
+    yield* sleep(20_000)
+    expect([p.begun, yield* c.run(deadLetters)]).toEqual([["charge"], cutOff])
+  })
+})
+
+describe("retries that hang leave room to a first attempt", () => {
+  const limits = [["outboxCapacity", 8, 0], ["maxOutboxBytes", 800_000, 10_000]] as const
+  for (const [option, limit, length] of limits) {
+    story(`if ${option} narrows the window`, function*({ host }) {
+      const work = (text, attempt) => text === "healthy" ? Effect.void : attempt === 1 ? Effect.fail("down") : Effect.never
+      const p = probe({ retry: Schedule.spaced(10_000) }, work)
+      const a = yield* host("a", p.types, { [option]: limit })
+      const [key, ...others] = keysOfOneShard(21)
+      for (const other of others) yield* a.run(p.add(other + "x".repeat(length), { key: other }))
+      yield* sleep(15_000)
+      yield* a.run(p.add("healthy", { key }))
+      yield* sleep(3_000)
+      expect(p.ended).toEqual(["healthy"])
+    })
+  }
 })

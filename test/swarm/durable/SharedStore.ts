@@ -238,11 +238,16 @@ export class SharedStore {
 
   /** Returns the rows of a table, in all partitions. */
   rowsOf(table: Table): ReadonlyArray<readonly [key: string, value: Uint8Array]> {
+    return this.partitionsOf(table).flat()
+  }
+
+  /** Returns the rows of a table, for each partition. */
+  partitionsOf(table: Table): ReadonlyArray<ReadonlyArray<readonly [key: string, value: Uint8Array]>> {
     const ranges = Array.from(
       { length: this.stage.setting.partitions },
       (_, partition) => ({ table, partition, after: "", before: undefined, limit: 10_000 })
     )
-    return this.look((memory) => memory.scan(ranges))?.flatMap(({ rows }) => rows) ?? []
+    return this.look((memory) => memory.scan(ranges))?.map(({ rows }) => rows) ?? []
   }
 
   /** The rows of the hosts, and their shared numbers. */

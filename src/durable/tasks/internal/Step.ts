@@ -14,6 +14,7 @@ import { UnreadPayload } from "../../actors/internal/schemas/taskMessages.js"
 import type { Draft } from "../../actors/internal/step/Draft.js"
 import { EncodedMessage, encodeMessage } from "../../actors/internal/step/messages.js"
 import { draftOf } from "../../actors/internal/step/self.js"
+import { cutOff } from "./attempt.js"
 import { blockedIn, type Causes, counted, uncounted } from "./causes.js"
 import type { Definition, Of, Outcome, Self, Slot, State, Status, Stored, Ticket } from "./declaration.js"
 import {
@@ -75,6 +76,8 @@ export class Step {
   private readonly dequeued: Array<number> = []
   /** How many more jobs it may start. */
   private room: number
+  /** The same for the part of the outbox that retries may have to themselves. */
+  private retryRoom: number
   /** The size of the payloads that it has handled. */
   private bytes: number
 
@@ -92,7 +95,9 @@ export class Step {
     this.rows = self.collections
     const { actor: { epoch, key, type }, input } = this.draft
     const className = classOf(type.name, task.messages.Run._tag)
-    this.room = jobTableOf(node) === undefined ? windowSize : roomFor(node, epoch, key, className)
+    const roomIn = (part: number) => jobTableOf(node) === undefined ? windowSize : roomFor(node, epoch, key, className, part)
+    this.room = roomIn(1)
+    this.retryRoom = roomIn(maxRetries / windowSize)
     this.bytes = input.message?.bytes.length ?? 0
   }
 
@@ -459,6 +464,7 @@ export class Step {
     const name = jobNameOf(task)
     this.window = [...this.window, { ...slotOf(task), ...group !== undefined && { isRetry: true } }]
     this.room--
+    this.retryRoom--
     if (earlier === undefined) this.self.run(new EncodedMessage(run), { name })
     else this.jobs.resume(run, name, earlier)
   }
@@ -496,12 +502,17 @@ export class Step {
       const head = headOf(job.row.job)
       if (this.phaseOf(head).job !== job) continue
       if (moves === maxMoves || (moves > 0 && this.isFull)) return false
+      const slot = this.slotOf(head)
       // its attempt may have ended the last owner, or may run at most once. As a new job, it would hide that
       const mayHaveBegun = isInherited(job) && job.firstStartedAt === undefined && job.obstacle === undefined &&
-        restOf(job) === 0 && this.slotOf(head) !== undefined
-      if (mayHaveBegun && !(yield* this.isFollowed(head))) {
+        restOf(job) === 0 && slot !== undefined
+      // an obstacle has kept it from asking whether it may begin, and a row would forget the answer
+      const isCutOff = slot?.hasBegun === true && job.obstacle !== undefined && !isUntouched(job) &&
+        job.row.job.tag === this.task.messages.Run._tag
+      if ((mayHaveBegun || isCutOff) && !(yield* this.isFollowed(head))) {
         table.shelf.decline(job)
-        table.start(job)
+        if (isCutOff) table.endings.giveUp(job, cutOff)
+        else table.start(job)
       } else {
         yield* this.shelve(job)
       }
@@ -546,7 +557,9 @@ export class Step {
     if (retry !== undefined && retry.priority <= (first?.priority ?? Infinity)) {
       const running = this.window.filter(({ isRetry, priority }) => isRetry === true && priority <= retry.priority)
       const most = retry.priority === first?.priority ? windowSize / 2 : maxRetries
-      if (running.length < most) return { ticket: retry, isRetry: true }
+      // large payloads narrow the window, and retries must not fill the rest of it either
+      const fits = this.retryRoom > 0 || 2 * running.length <= this.window.length
+      if (running.length < most && fits) return { ticket: retry, isRetry: true }
     }
     return first && { ticket: first, isRetry: false }
   }

@@ -33,7 +33,7 @@ type Head = Omit<Of<"Run">, "_tag" | "payload">
 /** An attempt that may not begin asks again after this time, unless its shard removes it. */
 const askAgainMillis = 5_000
 
-const cutOff = "it runs at most once, and its attempt was cut off, so it may or may not have had its effect. " +
+export const cutOff = "it runs at most once, and its attempt was cut off, so it may or may not have had its effect. " +
   "Retry the dead letter to run it again"
 
 /** Ends the attempt without a failure, and frees its concurrency slot. */

@@ -68,12 +68,13 @@ export const calmShardsOf = (epoch: Epoch): Set<string> => cached(calm, epoch, (
 /**
  * Returns how many more jobs a shard may start. A step that overfilled the outbox would be refused, so large payloads narrow the
  * window: a shard takes between a 64th and an eighth of the outbox, and leaves as much of its first half as it takes.
+ * With a `part` below 1, it counts only that part of both limits.
  */
-export const roomFor = ({ hosting: { outbox } }: Node, epoch: Epoch, actorKey: string, className: string): number => {
+export const roomFor = ({ hosting: { outbox } }: Node, epoch: Epoch, actorKey: string, className: string, part = 1): number => {
   if (outbox.shortage(() => [chargeOfJob(actorKey, className, 0)]) !== undefined) return 0
   const { maxOutboxBytes, outboxCapacity } = epoch.env.settings
   const usedShare = outbox.usedBy(`f${actorKey}`) / maxOutboxBytes
   const othersShare = outbox.bytes / maxOutboxBytes - usedShare
   const share = Math.max(1 / 64, Math.min(1 / 8, (1 / 2 - othersShare) / 2))
-  return usedShare > share ? 0 : outboxCapacity - outbox.countOf(epoch, actorKey)
+  return usedShare > part * share ? 0 : Math.floor(part * outboxCapacity) - outbox.countOf(epoch, actorKey)
 }

@@ -5,11 +5,13 @@
 import type { Address } from "../../../../src/durable/tasks/Task.js"
 import type { Finding } from "../Finding.js"
 import type { Stage } from "../Setting.js"
-import { type Kind, names } from "./application.js"
+import { type Context, type Kind, maxAttempts, names } from "./application.js"
 import type { Hosts, Place } from "./Hosts.js"
 
 export interface Target extends Partial<Address> {
   readonly kind: Kind
+  /** Names a task without a key, for the operator's `Drop`. */
+  readonly id?: number
 }
 
 export interface Call extends Target {
@@ -43,6 +45,14 @@ interface Task extends Script {
   /** The operator's calls that may have retried its dead letter, or discarded that or its job. */
   retries: number
   discards: number
+  /** The ticks of the operator's last call that has certainly retried its dead letter. */
+  retry?: { readonly from: number; readonly to: number }
+  /** True if the operator has seen its dead letter. */
+  wasDead?: boolean
+  /** Its shard and its number there, from its first attempt on. */
+  address?: { readonly shard: string; readonly seq: number }
+  /** The attempts of its `onGiveUp`. */
+  readonly notices: Array<Attempt>
 }
 
 export type Addition = Call & { readonly task: Task }
@@ -51,6 +61,8 @@ export interface Attempt extends Place {
   readonly text: string
   readonly lane: string | undefined
   readonly task: Task | undefined
+  /** What the code of a task has got. */
+  readonly context?: Context
   readonly from: number
   /** When its finalizer has ended. */
   to: number
@@ -64,13 +76,17 @@ const laws = {
   last: "the last addition of a key runs last",
   replaced: "a replaced task does not begin",
   cancelled: "a cancelled task does not begin",
-  interrupted: "a cancellation interrupts its task"
+  interrupted: "a cancellation interrupts its task",
+  retried: "a retried dead letter keeps its place",
+  givenUp: "onGiveUp runs only for a task that is given up",
+  notice: "onGiveUp precedes the next task of its serial key"
 }
 
 const laneOf = ({ key, kind, serialKey }: Target): string | undefined =>
   (serialKey ?? key) && `${kind.name}/${serialKey ?? key}`
 
-const hasSameKey = (a: Target, b: Target): boolean => a.key !== undefined && a.key === b.key && laneOf(a) === laneOf(b)
+const hasSameKey = (a: Target, b: Target): boolean =>
+  a.key === undefined ? a.id !== undefined && a.id === b.id : a.key === b.key && laneOf(a) === laneOf(b)
 
 const precedes = (a: Call, b: Pick<Call, "from">): boolean => a.to < b.from
 
@@ -118,21 +134,53 @@ export class History {
     }
   }
 
-  /** Notes and judges the beginning of an attempt. One of the cron task has no addition. */
-  begin(place: Place, text: string, addition: Addition | undefined): Attempt {
-    const [lane, task] = addition === undefined ? [names.cron] : [laneOf(addition), addition.task]
-    const attempt: Attempt = { ...place, text, lane, task, from: this.tick(), to: Infinity, outcome: undefined }
-    const earlier = this.attempts.filter((other) => lane !== undefined && other.lane === lane)
+  /** Notes and judges the beginning of an attempt of a task. */
+  begin(place: Place, text: string, addition: Addition, context: Context): Attempt {
+    const { attempt, earlier } = this.enter({ ...place, text, lane: laneOf(addition), task: addition.task, context })
+    this.judgeBeginning(addition)
+    this.judgeContext(addition, attempt, context)
+    this.judgeRemovals(addition, attempt, earlier)
+    for (const finding of this.overtakers(addition, earlier)) this.report(finding, attempt)
+    for (const finding of this.overtakersOfRetry(addition, earlier)) this.report(finding, attempt)
+    addition.task.attempts.push(attempt)
+    return attempt
+  }
+
+  beginCron(place: Place, text: string): Attempt {
+    return this.enter({ ...place, text, lane: names.cron, task: undefined }).attempt
+  }
+
+  /** Notes and judges the beginning of an attempt of `onGiveUp`. */
+  beginNotice(place: Place, text: string, addition: Addition): Attempt {
+    const { hosts, stage: { count, violation } } = this
+    const { kind, serialKey, task: { attempts, notices, retries } } = addition
+    const lane = serialKey === undefined ? undefined : laneOf(addition)
+    const { attempt, earlier } = this.enter({ ...place, text, lane, task: undefined })
+    notices.push(attempt)
+    count("tasks: onGiveUp runs")
+
+    // a task that runs at most once is also given up if its host was lost just before its code began
+    const last = attempts.at(-1)
+    const mayBeDead = last === undefined ? kind.name === names.once : hosts.mayHaveGivenUp(last.context!.key)
+    if (!mayBeDead) violation(laws.givenUp, text)
+    if (last === undefined || retries > 0) return attempt
+
+    const remover = this.laterThan(addition).find(({ appliedBy }) => appliedBy < last.to && last.outcome === "failure")
+    if (remover !== undefined) this.report([laws.givenUp, `${text} begins after ${remover.text}`], attempt, last)
+    for (const other of earlier.filter(({ from, task }) => task !== undefined && from > last.from)) {
+      this.report([laws.notice, `${other.text} has overtaken ${text}`], attempt, other)
+    }
+    return attempt
+  }
+
+  /** Notes an attempt, and returns it with the earlier ones of its lane. */
+  private enter(fields: Omit<Attempt, "from" | "outcome" | "to">) {
+    const attempt: Attempt = { ...fields, from: this.tick(), to: Infinity, outcome: undefined }
+    const earlier = this.attempts.filter(({ lane }) => lane !== undefined && lane === attempt.lane)
     if (earlier.length > 0) this.stage.count("tasks: an attempt follows another in its lane")
     this.judgeExclusion(attempt, earlier)
-    if (addition !== undefined) {
-      this.judgeBeginning(addition)
-      this.judgeRemovals(addition, attempt, earlier)
-      for (const finding of this.overtakers(addition, earlier)) this.report(finding, attempt)
-    }
     this.attempts.push(attempt)
-    task?.attempts.push(attempt)
-    return attempt
+    return { attempt, earlier }
   }
 
   /** Call it while an attempt is in its code, and not yet in its finalizer. `wasHealed` is about the tick `longAgo`. */
@@ -157,6 +205,16 @@ export class History {
       if (this.about(addition).some((other) => !precedes(other, addition) && hasEnded(other))) continue
       const law = task.attempts.length === 0 ? "an accepted task runs" : "a task succeeds or becomes a dead letter"
       yield [law, `${text} has made ${task.attempts.length} attempts`]
+    }
+  }
+
+  /** Returns the tasks that were given up, and whose `onGiveUp` has not succeeded. */
+  *unnoticed(dead: ReadonlySet<number>): Iterable<Finding> {
+    for (const addition of this.additions) {
+      const { task: { id, notices, wasDead = false }, text } = addition
+      const mayBeReplaced = this.about(addition).some((other) => !precedes(other, addition))
+      if (!(wasDead || dead.has(id)) || mayBeReplaced || notices.some(({ outcome }) => outcome === "success")) continue
+      yield ["onGiveUp runs for each task that is given up", `that of ${text} has made ${notices.length} attempts`]
     }
   }
 
@@ -188,9 +246,22 @@ export class History {
     if (kind.name === names.once && task.attempts.length > task.retries) violation("at most once begins once", text)
   }
 
+  /** These laws hold at all hosts too. A former owner may begin an old attempt late, so later epochs do not count. */
+  private judgeContext({ task: { attempts, retries } }: Addition, { epoch, text }: Attempt, context: Context): void {
+    const { violation } = this.stage
+    const numbers = [...attempts.filter((other) => other.epoch <= epoch).toSorted((a, b) => a.epoch - b.epoch), { context }]
+      .map((one) => one.context!.attempt)
+    const detail = `${text} has the numbers ${numbers.join(", ")}`
+    if (numbers.filter((number, i) => number < (numbers[i - 1] ?? 0)).length > retries) {
+      violation("the number of an attempt never goes back", detail)
+    }
+    if (context.attempt > maxAttempts) violation("a Schedule does not begin again", detail)
+    if (attempts.some((other) => other.context!.key !== context.key)) violation("a task keeps its idempotency key", text)
+  }
+
   private judgeExclusion(attempt: Attempt, earlier: ReadonlyArray<Attempt>): void {
     const { hosts, stage: { count, violation } } = this
-    const law = attempt.task === undefined ? laws.cron : laws.exclusion
+    const law = attempt.lane === names.cron ? laws.cron : laws.exclusion
     for (const other of earlier.filter(({ process, to }) => to === Infinity && process.state !== "ended")) {
       const finding: Finding = [law, `${attempt.text} begins beside ${other.text}`]
       if (other.process === attempt.process) violation(...finding)
@@ -241,6 +312,24 @@ export class History {
       const isMoreUrgent = dueAt === undefined && priority < task.priority && holder?.outcome === "success" &&
         holder.epoch === earlier[i]!.epoch && holder.task?.discards === 0 && addition.appliedBy < holder.to
       if (isOlder || hasBegun || isMoreUrgent) yield [laws.order, detail]
+    }
+  }
+
+  /** Finds the later tasks that have begun while the retry of a dead letter was waiting. */
+  private *overtakersOfRetry(addition: Addition, earlier: ReadonlyArray<Attempt>): Iterable<Finding> {
+    const { serialKey, task: { attempts, priority, retry } } = addition
+    if (serialKey === undefined || retry === undefined || attempts.some(({ from }) => from > retry.from)) return
+    this.stage.count("tasks: a retried dead letter of a serial key begins")
+    for (const [i, { epoch, from, task, text }] of earlier.entries()) {
+      if (task === undefined || task.priority < priority || !precedes(addition, this.additions[task.id]!)) continue
+      // any other attempt is that of a task which has its lane already
+      const isFirst = task.attempts.find((one) => one.from > (task.retry?.from ?? -1))?.from === from &&
+        task.retries === (task.retry === undefined ? 0 : 1)
+      const isRetriedLater = (task.retry?.from ?? -1) > retry.to
+      const holder = earlier[i - 1]
+      const wasWaiting = holder?.outcome === "success" && holder.epoch === epoch && holder.task?.discards === 0 &&
+        retry.to < holder.to && holder.to < from && this.about(this.additions[holder.task.id]!).length === 0
+      if (isFirst && (isRetriedLater || wasWaiting)) yield [laws.retried, `${text} has overtaken ${addition.text}`]
     }
   }
 }

@@ -5,6 +5,7 @@
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
+import { deadLetterRow } from "../../../../src/durable/actors/internal/rows/records.js"
 import { ActorStore } from "../../../../src/durable/actors/internal/stores/types.js"
 import type { Process } from "../../../../src/lab/testing/internal/Process.js"
 import type { Cluster } from "../Cluster.js"
@@ -23,6 +24,8 @@ export class Hosts {
   /** The latest time at which a process was paused, or a call of its store had failed or was slow. */
   private readonly troubledAt = new Map<Process, number>()
   private readonly calls = new Set<{ readonly process: Process; readonly since: number }>()
+  /** The idempotency keys of the jobs that a host has tried to store as dead letters. */
+  private readonly givenUp = new Set<string>()
   /** Whether a host has lost touch with an attempt at a former owner. It does not log each further case. */
   private hasLostLease = false
 
@@ -48,7 +51,12 @@ export class Hosts {
       ActorStore,
       Effect.map(ActorStore, (store) => ({
         ...store,
-        commit: (batches) => watched(store.commit(batches)),
+        commit: (batches) => {
+          for (const { table, value } of batches.flatMap(({ writes }) => writes)) {
+            if (table === "dead_letters" && value !== undefined) this.givenUp.add(deadLetterRow.decode(value).origin)
+          }
+          return watched(store.commit(batches))
+        },
         coordinate: (...given) => watched(store.coordinate(...given))
       }))
     )
@@ -61,6 +69,10 @@ export class Hosts {
       if (process?.state === "paused") troubledAt.set(process, now())
     }
     for (const { process, since } of calls) if (now() - since > tempo) troubledAt.set(process, now())
+  }
+
+  mayHaveGivenUp(key: string): boolean {
+    return this.givenUp.has(key)
   }
 
   hasMoved({ epoch, partition }: Place): boolean {

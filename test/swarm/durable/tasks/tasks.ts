@@ -8,7 +8,12 @@
  * - A task that runs at most once begins again only if the operator retries it.
  * - `describe` and `cancel` see each committed addition and cancellation.
  * - A cron task runs no time early, its runs do not overlap, and it goes on after the faults.
- * - At the end the tasks have no rows but their dead letters.
+ * - A task keeps its idempotency key, the number of its attempt and the progress of its Schedule. The retry of its dead letter
+ *   keeps its place in its serial key.
+ * - `onGiveUp` runs for each task that is given up and not replaced, before the next one of its serial key, and for no other.
+ * - The state of a shard agrees with its rows, and at the end the tasks have no rows but their dead letters.
+ *
+ * Some seeds run `Outage.ts` instead.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -21,6 +26,7 @@ import * as DurableActors from "../../../../src/durable/actors/DurableActors.js"
 import type { Attempt as JobAttempt } from "../../../../src/durable/actors/internal/jobs/Attempt.js"
 import { CurrentOrigin } from "../../../../src/durable/actors/internal/step/Origin.js"
 import { addTaskBody, cancelTaskBody } from "../../../../src/durable/inbox/internal/tasks.js"
+import { headOf, idOf } from "../../../../src/durable/tasks/internal/names.js"
 import * as Task from "../../../../src/durable/tasks/Task.js"
 import type { Process } from "../../../../src/lab/testing/internal/Process.js"
 import type { Draws } from "../../Draws.js"
@@ -36,9 +42,11 @@ import { operator } from "../Operator.js"
 import type { Stage } from "../Setting.js"
 import type { SharedStore } from "../SharedStore.js"
 import { type Load, underFaults } from "../underFaults.js"
-import { applicationOf, names } from "./application.js"
+import { applicationOf, type Context, Failure, names } from "./application.js"
 import { type Addition, type Attempt, type Call, History, type Script, type Target } from "./History.js"
-import { Hosts } from "./Hosts.js"
+import { Hosts, type Place } from "./Hosts.js"
+import { Outage, rareEvents as ofOutage, slowTempo } from "./Outage.js"
+import { askShard, judgeOfStore, leftovers } from "./shards.js"
 
 export const rareEvents = [
   "tasks: a call follows a committed row",
@@ -46,6 +54,11 @@ export const rareEvents = [
   "tasks: a dead letter is retried",
   "tasks: a dead letter is discarded",
   "tasks: a job is discarded",
+  "tasks: a task is dropped",
+  "tasks: a shard is hurried",
+  "tasks: onGiveUp runs",
+  "tasks: a retried dead letter of a serial key begins",
+  ...ofOutage,
   ...["Delayed", "Waiting", "Running", "Retrying", "Failed", "Succeeded", "Cancelled"].map((tag) =>
     `tasks: a key is ${tag}`
   )
@@ -54,10 +67,15 @@ export const rareEvents = [
 export const tasks = (draws: Draws, observations: Observations): Effect.Effect<void, never, Scope.Scope> => {
   // the judges compare times of day with the virtual time
   observations.exclude(["clock jumps"])
-  return underFaults("tasks", draws, observations, (...given) => new Trial(...given))
+  const variant = draws.fork("variant of tasks")
+  if (variant.chance(0.7)) return underFaults("tasks", draws, observations, (...given) => new Trial(...given))
+  return underFaults("tasks", draws, observations, (...given) => new Outage(...given), { tempos: [250, 500, slowTempo] })
 }
 
 type AtNode<A> = Effect.Effect<A, { readonly _tag: string }, DurableActors.DurableActors>
+
+/** Notes the beginning of an attempt in the history. */
+type Begin = (place: Place, text: string, running: JobAttempt) => Attempt
 
 const idIn = ({ json }: { readonly json?: string | null | undefined }): number => JSON.parse(json!).payload.id // it is small
 
@@ -72,6 +90,7 @@ class Trial implements Load {
   private readonly connections: Connections
   private readonly hosts: Hosts
   private readonly history: History
+  private readonly judgeStore: () => void
   /** Most calls are about these few keys and serial keys. */
   private readonly targets: ReadonlyArray<Target>
   /** The latest time for which the cron task has begun, as a virtual time. */
@@ -88,6 +107,7 @@ class Trial implements Load {
     this.connections = new Connections(stage)
     this.hosts = new Hosts(stage, cluster, store)
     this.history = new History(stage, this.hosts)
+    this.judgeStore = judgeOfStore(stage, store, this.kinds)
     this.targets = Array.from({ length: draws.between(3, 8) }, () => ({
       kind: draws.pick([retried, retried, once]),
       ...draws.chance(0.7) && { key: draws.pick(["k", "l", "m"]) },
@@ -100,12 +120,23 @@ class Trial implements Load {
   layerOf(process: Process) {
     const { application, connections, history, hosts, messages } = this
     const table = messages.tableOn((run) => connections.send(process, "a statement", () => Exit.succeed(run())))
-    const onTask = (id: number) => {
+    const onTask = (id: number, context: Context) => {
       const addition = history.additions[id]! // each payload is that of an addition
-      return this.attempt(process, `task ${id}`, addition.task, addition)
+      const begin: Begin = (place, text, { job: { row } }) => {
+        addition.task.address = { shard: row.id, seq: headOf(row.job).seq }
+        return history.begin(place, text, addition, context)
+      }
+      return this.attempt(process, `task ${id}`, addition.task, begin, addition)
+    }
+    const onGiveUp = (id: number) => {
+      const addition = history.additions[id]! // likewise
+      const failures = id % 3 === 0 && addition.task.notices.length === 0 ? 1 : 0
+      const script = { millis: addition.task.finalizerMillis, finalizerMillis: 0, failures }
+      const begin: Begin = (place, text) => history.beginNotice(place, text, addition)
+      return this.attempt(process, `onGiveUp of task ${id}`, script, begin)
     }
     const layer = application.layerOf(
-      { table, onTask, onTime: (time) => this.run(process, time) },
+      { table, onTask, onGiveUp, onTime: (time) => this.run(process, time) },
       process.name === caller
     )
     return Layer.provide(layer, hosts.storeOf(process))
@@ -118,6 +149,7 @@ class Trial implements Load {
     const pace = draws.pick([2, 4, 8])
     const client = every(pace, () => draws.chance(0.6) ? this.add() : this.ask())
     const sampler = () => Effect.delay(Effect.sync(() => this.hosts.sample()), tempo / 2)
+    const inspector = () => Effect.delay(Effect.sync(() => this.judgeStore()), tempo)
     return [
       client,
       client,
@@ -126,9 +158,16 @@ class Trial implements Load {
       client,
       client,
       sampler,
-      ...allows("operator") ? [every(6, () => this.repair())] : []
+      inspector,
+      ...allows("operator") ? [every(6, () => this.repair()), every(6, () => this.steer())] : [],
+      ...allows("replays") ? [every(12, () => this.replay())] : []
     ]
   }
+
+  private get kinds() {
+    return [this.application.retried.definition, this.application.once.definition]
+  }
+
 
   private drawScript(): Script {
     const { draws, setting: { tempo } } = this.stage
@@ -139,23 +178,23 @@ class Trial implements Load {
     }
   }
 
-  private run(process: Process, time: Date): Effect.Effect<void, string> {
+  private run(process: Process, time: Date): Effect.Effect<void, Failure> {
     const { now, setting: { beginning }, violation } = this.stage
     const dueAt = time.getTime() - beginning
     if (now() < dueAt) violation("no time of a cron task runs early", `that of ${dueAt}`)
     this.cronTime = Math.max(this.cronTime, dueAt)
-    return this.attempt(process, `the run of ${dueAt}`, this.drawScript())
+    return this.attempt(process, `the run of ${dueAt}`, this.drawScript(), (place, text) => this.history.beginCron(place, text))
   }
 
-  private attempt(process: Process, name: string, script: Script, addition?: Addition): Effect.Effect<void, string> {
+  private attempt(process: Process, name: string, script: Script, note: Begin, addition?: Addition): Effect.Effect<void, Failure> {
     const { faults, history, stage: { isHealed, now, setting: { options: { lostAfter } }, tell } } = this
     const text = `${name} at ${process.name}`
     const begin = Effect.map(CurrentOrigin, ({ epoch: { env, epoch, partition }, job }) => {
       tell(`${text} begins, in the epoch ${epoch} of partition ${partition}`)
       faults.onStep(process.name)
       // it may have waited for its shard, and that time counts towards `handoverTimeout`
-      const waited = env.tasks.now() - (job as JobAttempt).since // a task runs as a job
-      return history.begin({ process, partition, epoch, since: now() - waited }, text, addition)
+      const running = job as JobAttempt // a task runs as a job
+      return note({ process, partition, epoch, since: now() - (env.tasks.now() - running.since) }, text, running)
     })
     return Effect.acquireUseRelease(
       begin as Effect.Effect<Attempt>, // the runtime gives each job its origin
@@ -166,7 +205,9 @@ class Trial implements Load {
           const [longAgo, wasHealed] = [history.tick(), isHealed()]
           yield* Effect.sleep(rest)
           if (addition !== undefined && rest === lostAfter) history.judgeRunning(addition, attempt, longAgo, wasHealed)
-          if ((addition?.task.attempts.length ?? 1) <= script.failures) return yield* Effect.fail("a planted failure")
+          const number = addition?.task.attempts.length ?? 1
+          const status = 502 + number % 2
+          if (number <= script.failures) return yield* new Failure({ message: `a planted failure ${status}`, status })
         }),
       (attempt, exit) =>
         Effect.gen(function*() {
@@ -195,8 +236,8 @@ class Trial implements Load {
     const dueAt = delay && now() + delay
     const time = dueAt === undefined ? {} : draws.pick([{ after: delay }, { at: new Date(beginning + dueAt) }])
     const options = { key, serialKey, priority, ...time }
-    const task = { ...this.drawScript(), id, priority, dueAt, attempts: [], retries: 0, discards: 0 }
-    const addition = { ...this.callOf(`task ${id}`, target, { priority, dueAt }), task }
+    const task = { ...this.drawScript(), id, priority, dueAt, attempts: [], notices: [], retries: 0, discards: 0 }
+    const addition = { ...this.callOf(`task ${id}`, target, { priority, dueAt }), id, task }
     history.additions.push(addition)
     if (draws.chance(0.3)) return this.insert(addition, addTaskBody(kind.definition, { id }, options))
     return this.call(addition, Task.add(kind, { id }, options), () => {})
@@ -264,24 +305,77 @@ class Trial implements Load {
   private repair(): Effect.Effect<unknown> {
     const { cluster, history, stage: { count, draws, tell } } = this
     const what = draws.pick(["a dead letter is retried", "a dead letter is discarded", "a job is discarded"])
-    const repair = Effect.gen(function*() {
+    const repair = Effect.gen(this, function*() {
       const calls = yield* operator
       const listed = what === "a job is discarded"
-        ? (yield* calls.due({})).items.filter(({ kind, type }) => kind === "job" && type !== names.cron)
-        : yield* deadLetters
+        ? (yield* calls.due({})).items.filter(({ kind, tag }) => kind === "job" && tag.endsWith(".Run"))
+          .filter(({ type }) => type !== names.cron)
+        : yield* this.letters
       if (listed.length === 0) return
       const item = draws.pick<typeof listed[number]>(listed)
       const { task } = history.additions[idIn(item)]!
-      const counter = what === "a dead letter is retried" ? "retries" : "discards"
+      if (what === "a dead letter is retried") return yield* this.retry(item)
       tell(`${what}: that of task ${task.id}`)
-      task[counter]++
-      const isDone = yield* counter === "retries"
-        ? DurableActors.resend(item.key, { force: true })
-        : DurableActors.discard(item.key)
+      task.discards++
+      const isDone = yield* DurableActors.discard(item.key)
       tell(`the repair of task ${task.id} returns ${isDone}`)
       if (isDone) count(`tasks: ${what}`)
     })
     return cluster.at(caller, Effect.ignore(repair))
+  }
+
+  private readonly letters = Effect.tap(deadLetters, (letters) => {
+    for (const letter of letters) this.history.additions[idIn(letter)]!.task.wasDead = true
+  })
+
+  private retry(letter: Pick<DurableActors.DeadLetter, "json" | "key">) {
+    return Effect.gen(this, function*() {
+      const { history, stage: { count, tell } } = this
+      const { task } = history.additions[idIn(letter)]!
+      const from = history.tick()
+      tell(`a dead letter is retried: that of task ${task.id}`)
+      task.retries++
+      const isDone = yield* DurableActors.resend(letter.key, { force: true })
+      tell(`the retry of task ${task.id} returns ${isDone}`)
+      if (!isDone) return
+      task.retry = { from, to: history.tick() }
+      count("tasks: a dead letter is retried")
+    })
+  }
+
+  /** Retries all dead letters, from the oldest task or in any order. */
+  private replay(): Effect.Effect<unknown> {
+    const { cluster, stage: { draws } } = this
+    const replay = Effect.flatMap(this.letters, (letters) =>
+      Effect.forEach(
+        draws.chance(0.5) ? draws.shuffled(letters) : letters.toSorted((a, b) => idIn(a) - idIn(b)),
+        (letter) => this.retry(letter)
+      ))
+    return cluster.at(caller, Effect.ignore(replay))
+  }
+
+  /** Hurries the retries of a shard, or hurries or drops a recent task without a key that has begun. */
+  private steer(): Effect.Effect<unknown> {
+    const { cluster, history, stage: { count, draws, tell } } = this
+    const begun = history.additions.filter(({ task }) => task.address !== undefined)
+    if (begun.length === 0) return Effect.void
+    const addition = draws.pick(begun.toSorted((a, b) => b.task.attempts.at(-1)!.from - a.task.attempts.at(-1)!.from).slice(0, 4))
+    const { key, kind, kind: { definition }, task: { address, id } } = addition
+    const { seq, shard } = address!
+    if (key === undefined && draws.chance(0.4)) {
+      // it takes no rows from the inbox, so it has no serial key here
+      const call = this.callOf(`the drop of task ${id}`, { kind, id })
+      history.cancellations.push(call)
+      return this.call(call, askShard(definition, shard, new definition.messages.Drop({ seq })), (isFound) => {
+        if (isFound) count("tasks: a task is dropped")
+        history.judgeAnswer(call, isFound)
+      })
+    }
+    // the id of a key may be that of a later task, which must not run early
+    const row = key === undefined && draws.chance(0.5) ? idOf({ key: "", serialKey: "", seq }) : ""
+    tell(`the shard ${shard} of ${kind.name} is hurried: "${row}"`)
+    const hurry = askShard(definition, shard, new definition.messages.Hurry({ id: row }))
+    return cluster.at(caller, Effect.ignore(Effect.tap(hurry, (isDone) => isDone && count("tasks: a shard is hurried"))))
   }
 
   readonly finish: Effect.Effect<void> = Effect.gen(this, function*() {
@@ -291,6 +385,7 @@ class Trial implements Load {
     const obstacle = Effect.map(cluster.at(caller, Effect.option(deadLetters)), (answer) => {
       const letters = Option.getOrUndefined(Option.flatten(answer))
       if (letters === undefined) return "the dead letters cannot be listed"
+      this.judgeStore()
       const [finding] = this.findings(letters, healedAt)
       law = finding?.[0] ?? law
       return finding?.[1]
@@ -306,7 +401,10 @@ class Trial implements Load {
     if (cronTime < healedAt) yield ["a cron task runs after the faults", `its last time is ${cronTime}`]
     const other = letters.find(({ tag }) => !tag.endsWith(".Run"))
     if (other !== undefined) yield ["only tasks become dead letters", `${other.tag}: ${other.cause}`]
-    yield* history.unfinished(new Set(letters.map(idIn)))
+    const dead = new Set(letters.map(idIn))
+    yield* history.unfinished(dead)
+    if (this.application.hasOnGiveUp) yield* history.unnoticed(dead)
+    yield* leftovers(store, this.kinds)
     const isOfTask = (text: string) => text.includes(names.retried) || text.includes(names.once)
     for (const table of ["actors", "jobs", "outbox", "reminders"] as const) {
       for (const [key, value] of store.rowsOf(table)) {

@@ -1,0 +1,89 @@
+// Writes test/released/5a818f3/tasks.json.br: the store of a host of 0.8.0 that was killed while tasks were in each state.
+// usage: node scripts/release-tasks.mjs FOLDER    which has a build of the commit 5a818f3
+import { createRequire } from "node:module"
+import { join, resolve } from "node:path"
+import process from "node:process"
+import { pathToFileURL } from "node:url"
+import { hooks } from "../test/released/frozenTasks.mjs"
+import { pack } from "./released/fixtures.mjs"
+
+const folder = resolve(process.argv[2])
+const load = (name) => import(pathToFileURL(join(folder, "dist", "modules", `${name}.js`)).href)
+const effectFolder = join(createRequire(join(folder, "package.json")).resolve("effect/package.json"), "..")
+const effect = await import(pathToFileURL(join(effectFolder, "dist", "esm", "index.js")).href)
+const synod = await load("index")
+const Deterministic = await load("lab/testing/Deterministic")
+const Nodes = await load("lab/testing/Nodes")
+const { makeMemory } = await load("durable/internal/stores/memory")
+const { allRows } = await load("durable/internal/runtime/Reads")
+const { shardOf } = await load("durable/internal/tasks/names")
+const { ownedTables, sharedTables } = await load("protocols/durable-actors/Rows")
+
+const { Clock, Effect, Layer, Stream } = effect
+const { ActorStore, DurableActors, Network, Task } = synod
+
+/** The number of jobs at which a shard of 0.8.0 is full. */
+const maxJobs = 512
+
+const attempts = []
+const work = (text, { key }, note) =>
+  Effect.gen(function*() {
+    attempts.push({ text, key, at: yield* Clock.currentTimeMillis })
+    if (text === "caller") yield* note("before")
+    yield* text.startsWith("running") ? Effect.never : Effect.fail("down")
+  })
+const { Hook, layer, Once } = hooks({ ...effect, ...synod }, work)
+
+const add = (text, options = {}, kind = Hook) => Task.add(kind, { text }, options)
+const keysOf = (isInFullShard) =>
+  Array.from({ length: 40 * maxJobs }, (_, i) => `k${i}`).filter((key) => (shardOf(key) === "0") === isInFullShard)
+
+const fill = Effect.gen(function*() {
+  const [serial, keyed, retried, running] = keysOf(false)
+  yield* add("letter 1", { serialKey: retried })
+  yield* add("letter 2", { serialKey: retried })
+  yield* Effect.sleep("41 minutes")
+  yield* add("twice")
+  yield* add("holder", { serialKey: retried })
+  yield* add("behind the letters", { serialKey: retried })
+  yield* Effect.sleep("11 minutes")
+  for (const { key } of yield* Stream.runCollect(DurableActors.deadLetters)) {
+    yield* DurableActors.resend(key)
+    yield* Effect.sleep("1 second")
+  }
+
+  yield* add("caller")
+  yield* add("keyed", { key: keyed })
+  for (const n of [1, 2, 3]) yield* add(`serial ${n}`, { serialKey: serial })
+  yield* add("after", { after: "15 minutes" })
+  yield* add("at", { key: "at", at: new Date((yield* Clock.currentTimeMillis) + 3_600_000) })
+  yield* add("running", { key: running })
+  yield* add("running once", { serialKey: running }, Once)
+  yield* Effect.sleep("1 second")
+  yield* add("follower", { key: running })
+  yield* add("behind once", { serialKey: running }, Once)
+  for (const serialKey of keysOf(true).slice(0, maxJobs + 8)) yield* add(`full ${serialKey}`, { serialKey })
+  yield* Effect.sleep("30 seconds")
+})
+
+const freeze = Effect.gen(function*() {
+  const store = yield* makeMemory({ node: "store", network: {}, partitions: 4 })
+  const own = Effect.map(Network.Network, (network) => ({ ...store, node: "old", network }))
+  const host = yield* (yield* Nodes.make()).start("old", Layer.provide(layer, Layer.effect(ActorStore.ActorStore, own)))
+  yield* host.run(fill)
+  yield* host.kill
+
+  const { partitions } = yield* store.coordinate([], [])
+  const rows = []
+  for (const table of [...sharedTables, ...ownedTables]) {
+    for (const partition of sharedTables.includes(table) ? [0] : partitions.keys()) {
+      for (const [key, value] of yield* allRows(store, table, partition)) {
+        rows.push([table, partition, key, Buffer.from(value).toString("base64")])
+      }
+    }
+  }
+  return { time: yield* Clock.currentTimeMillis, partitions, rows, attempts }
+})
+
+const { exit } = await Effect.runPromise(Deterministic.run(Effect.scoped(freeze), { seed: 1, maxTurns: 50_000_000 }))
+pack("5a818f3", "tasks.json.br", JSON.stringify(await Effect.runPromise(exit)))

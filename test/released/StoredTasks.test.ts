@@ -1,0 +1,61 @@
+/** The tasks that a killed host of 0.8.0 has left. `scripts/release-tasks.mjs` shows how it came to each of them. */
+import { Clock, Effect, Schedule, Schema } from "effect"
+import { Actor, DurableActor, DurableActors, Task } from "synod"
+import { expect } from "vitest"
+import { deadLetters, story } from "../durable/actors/stage.js"
+import { thaw } from "./frozenStores.js"
+import { hooks } from "./frozenTasks.mjs"
+
+const minute = 60_000
+
+story("stored tasks of 0.8.0 keep their attempts, keys and order", function*(stage) {
+  const earlier = yield* thaw(stage, "5a818f3/tasks")
+  const frozenAt = yield* Clock.currentTimeMillis
+  const attempts = []
+  // these fail once more, so they also wait as rows that this release has written
+  const failing = ["caller", "keyed", "serial 1", "letter 1"]
+  const work = (text, { attempt, key }, note) =>
+    Effect.gen(function*() {
+      const isFirst = !attempts.some((one) => one.text === text)
+      attempts.push({ text, key, attempt, at: yield* Clock.currentTimeMillis })
+      if (text === "caller") yield* note("before")
+      if (text === "twice" || (isFirst && failing.includes(text))) yield* Effect.fail("down")
+      if (text === "caller") yield* note("after")
+    })
+  const { layer, notes } = hooks({ Actor, DurableActor, DurableActors, Effect, Schedule, Schema, Task }, work)
+  const host = yield* stage.start("new", layer)
+  const matching = (pattern, list = attempts) => list.filter(({ text }) => pattern.test(text))
+  const numbered = (pattern) => matching(pattern).map(({ attempt, text }) => `${text}: ${attempt}`)
+
+  // the shard is no longer full, and no retry is due yet
+  yield* Effect.sleep(minute)
+  expect(matching(/^full/, earlier)).toHaveLength(512)
+  expect(matching(/^full/).map(({ attempt }) => attempt)).toEqual(Array(8).fill(1))
+  expect(numbered(/^running$|follower/)).toEqual(["running: 1", "follower: 1"])
+  expect(numbered(/once/)).toEqual(["behind once: 1"])
+  expect(attempts).toHaveLength(11)
+
+  yield* Effect.sleep(60 * minute)
+  expect(numbered(/twice/)).toEqual(["twice: 3"])
+  expect(numbered(/caller/)).toEqual(["caller: 2", "caller: 3"])
+  expect(numbered(/keyed/)).toEqual(["keyed: 2", "keyed: 3"])
+  expect(numbered(/serial/)).toEqual(["serial 1: 2", "serial 1: 3", "serial 2: 1", "serial 3: 1"])
+  expect(numbered(/holder|letter/)).toEqual([
+    "holder: 3",
+    "letter 1: 1",
+    "letter 1: 2",
+    "letter 2: 1",
+    "behind the letters: 1"
+  ])
+  expect(matching(/^full/).slice(8).map(({ attempt }) => attempt)).toEqual(Array(512).fill(2))
+  expect(new Set(matching(/^full/).map(({ text }) => text)).size).toBe(520)
+  expect(matching(/^(after|at)$/).map(({ at }) => Math.ceil((at - frozenAt) / minute))).toEqual([15, 60])
+
+  const keys = new Map(earlier.map(({ key, text }) => [text, key]))
+  expect(attempts.filter(({ key, text }) => keys.has(text) && keys.get(text) !== key)).toEqual([])
+  expect(yield* host.run(notes)).toEqual(["before", "after"])
+  const letters = yield* host.run(deadLetters)
+  expect(letters.map(({ json }) => JSON.parse(json).payload.text).toSorted()).toEqual(["running once", "twice"])
+  expect([yield* stage.keys("jobs"), yield* stage.keys("reminders")]).toEqual([[], []])
+  expect((yield* stage.keys("actors")).filter((key) => key.startsWith("%"))).toEqual([])
+}, { maxTurns: 20_000_000 })
