@@ -39,8 +39,13 @@ export interface Payload {
 /** A reply has a size only once its codec has written or read it. Small ones are not noted. */
 const replyBytes = new WeakMap<object, number>()
 
+/** Who is told the size of a reply that is being sent. It may wait for the disk before it is encoded. */
+export const replyListeners = new WeakMap<object, (bytes: number) => void>()
+
 export const noteReplyBytes = (reply: object, bytes: number): void => {
-  if (bytes >= 1_024) replyBytes.set(reply, bytes)
+  if (bytes < 1_024) return
+  replyBytes.set(reply, bytes)
+  replyListeners.get(reply)?.(bytes)
 }
 
 /** Takes any message, and returns 0 for those of other kinds. */

@@ -3,7 +3,7 @@
  *
  * @internal
  */
-import { payloadBytesOf, slowestRate } from "../algorithms/payload.js"
+import { type Payload, payloadBytesOf, replyListeners, slowestRate } from "../algorithms/payload.js"
 
 /** The entries, results and parts of snapshots that may be queued between this node and a peer. */
 export class Link {
@@ -13,8 +13,6 @@ export class Link {
   /** The bytes before a position, which is a log index or a beat, and those after it. */
   private earlier = { bytes: 0, position: 0 }
   private laterBytes = 0
-  /** Replies that were sent since the last message of the peer. Their sizes are known once they have been encoded. */
-  private readonly replies: Array<object> = []
   private silence = { bytes: 0, until: -Infinity }
   /** The answers to the beats up to this one are late because of an outage. */
   outageBeat = 0
@@ -23,15 +21,14 @@ export class Link {
     return this.earlier.bytes + this.laterBytes
   }
 
-  sent(message: { readonly _tag: string }): void {
-    if (message._tag === "Forwarded") this.replies.push(message)
-    else this.laterBytes += payloadBytesOf(message)
+  sent(message: Pick<Payload, "_tag" | "reply">): void {
+    if (message.reply === undefined) this.count(payloadBytesOf(message))
+    else replyListeners.set(message.reply, this.count)
   }
 
-  /** Call it for each message of the peer, with those of its bytes that count. */
-  received(bytes: number): void {
+  /** Takes the bytes of a message to or from the peer. */
+  readonly count = (bytes: number): void => {
     this.laterBytes += bytes
-    while (this.replies.length > 0) this.laterBytes += payloadBytesOf(this.replies.pop())
   }
 
   /**

@@ -30,7 +30,6 @@ export const withRaftBackoff = <S, C, R>(
     },
     incoming: ({ durable, role }, from, message) => {
       const [time, bytes, link, { _tag }] = [port.now(), payloadBytesOf(message), backoff.linkTo(from), message]
-      link.received(0)
       if (bytes > 0) backoff.delayed(bytes, time - (link.heardAt ?? time))
       else if (_tag === "Appended" || _tag === "Rejected" || _tag === "Alive" || _tag === "SnapshotReceived") {
         const stillLeads = role._tag === "Leader" && link.asked?.term === durable.term
@@ -73,7 +72,7 @@ export const withMultiPaxosBackoff = <S, C, R>(
         settings.sourcePatience = Math.max(settings.sourcePatience ?? 0, millis / beatInterval)
         link.asked = undefined
       } else if (message._tag === "Alive" && source === undefined) settings.sourcePatience = 0
-      link.received(bytes)
+      link.count(bytes)
       if (link.endsOutage(time, bytes, beatInterval * patience) || link.outageBeat > election.beat) {
         link.outageBeat = election.beat
       }
