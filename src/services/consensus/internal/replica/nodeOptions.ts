@@ -24,6 +24,7 @@ import type { LiveMajority } from "./liveMajority.js"
 import { withProbes } from "./liveMajority.js"
 import type { Founding } from "./members/Founding.js"
 import { withOrigin } from "./origin.js"
+import { type DigestExchange, withDigests } from "./outcomes/DigestExchange.js"
 import { withRepairs } from "./repair/messages.js"
 import type { Repair } from "./repair/Repair.js"
 import type { RevisionSkip } from "./revisionSkip.js"
@@ -36,6 +37,7 @@ import type { ReleaseGate } from "./upgrade/ReleaseGate.js"
 
 interface Parts<S, C, R, P extends Replicating<S, C, R>> {
   readonly client: Pick<Client<S, C, R>, "recording">
+  readonly digests: DigestExchange<S, C, R, P> | undefined
   readonly feed: Feed<C, R>
   readonly founding: Founding<S, C, R, P> | undefined
   readonly gate: ReleaseGate<P>
@@ -76,7 +78,7 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
       codecs: {
         ...codecs,
         message: withProbes(
-          withRepairs(withPieces(withPages(withReports(codecs.message, machine.version ?? 1))))
+          withRepairs(withPieces(withPages(withReports(withDigests(codecs.message), machine.version ?? 1))))
         ),
         onRecovery: (frames) => {
           refuseCondemned(frames)
@@ -86,6 +88,7 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
       aside: (from, message) => {
         if (separation?.refuses(from, message) === true || gate.refuses(from)) return true
         if (liveMajority.received(from, message) || founding?.received(from, message) === true) return true
+        if (parts.digests?.received(from, message) === true) return true
         if (!(message instanceof Report)) {
           readiness.heard(message)
           return repair?.received(from, message) === true || keeper.received(from, message)

@@ -13,6 +13,7 @@
  * | `Founding` | begins a new machine in a running cluster |
  * | `Separation` | ignores the nodes of another cluster of the same name |
  * | `ReleaseGate` | stops a starting node whose release cannot run beside that of a member |
+ * | `DigestExchange` | gives a restarted node the digests of the results that others have confirmed |
  * | `RevisionSkip` | the first revision of a restored cluster |
  * | `StatusSource`, `StatusLog`, `Changes` | the status, also as log messages and as a stream |
  *
@@ -48,6 +49,7 @@ import { restOf } from "./logRest.js"
 import { tailReader } from "./logTail.js"
 import { make as makeFounding } from "./members/Founding.js"
 import { clusterOf, nodeOptionsOf } from "./nodeOptions.js"
+import { digestExchangeOf } from "./outcomes/DigestExchange.js"
 import type { Repair } from "./repair/Repair.js"
 import { make as makeRepair, refusingJournal, withScrubber } from "./repair/Repair.js"
 import { make as makeSkip } from "./revisionSkip.js"
@@ -120,9 +122,11 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     })
     const keeper = yield* makeKeeper(machine, algorithm, capacity, host, { ...port, status, client })
     const liveMajority = liveMajorityOf(algorithm, host, status, now)
+    const digests = digestExchangeOf<S, C, R, P>(settings.node, algorithm, host, now)
     const listeners = { client, divergence, feed, gate, keeper, liveMajority, readiness, repair, separation, skip }
     const options = nodeOptionsOf(settings, machine, algorithm, {
       ...listeners,
+      digests,
       founding,
       flowControl: yield* flowControlOf(port, host),
       onBatch: (state) => {
@@ -138,6 +142,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
         capacity.see(client.counters.largestCommandBytes, (text) => statusLog.warn(text), keeper.measure)
       },
       onIncarnationEnd: () => {
+        digests?.forget()
         keeper.forget()
         repair?.forget()
         changes.publish()
@@ -148,6 +153,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
       Effect.catchTag("StorageCorrupt", (error) => repair === undefined ? error : refusingJournal(error))
     )
     host.runs(node, now())
+    digests?.begin()
     yield* repair?.started ?? machine.disk?.check(node.unsafeState()?.machine.state) ?? Effect.void
     feed.begin((client.started() ?? node.unsafeState())?.machine.revision ?? 0)
     yield* warnOfStart(settings, machine, algorithm, status(), statusLog)

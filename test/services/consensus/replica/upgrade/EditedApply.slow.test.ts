@@ -1,5 +1,5 @@
 /** A confirmed command never changes its result, whatever a later release or one member makes of it. */
-import { Effect, Schema } from "effect"
+import { Effect, Option, Schema } from "effect"
 import { Codec, PersistentMap, ReplicatedStateMachine } from "synod"
 import { afterEach, expect, vi } from "vitest"
 import { foundations, storyOn } from "./mixedClusters.js"
@@ -28,6 +28,8 @@ const versioned = account((total, amount, version) => {
 
 /** All of these have one text of `apply`, as after an edit of a function that it calls. */
 const charging = (fee: () => number) => account((total, amount) => [total + amount - fee(), total + amount - fee()])
+
+const doubling = (factor) => account((total, amount) => [total + factor * amount, total + factor * amount])
 
 const silent = (fee) =>
   account((all, amount) => [all.set("x", { total: (all.get("x")?.total ?? 0) + amount - fee }), undefined], {
@@ -202,6 +204,49 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
       }
     )
   }
+
+  /** Confirms a command of which only the leader has the digest, and kills all nodes. One follower may even lack its entry. */
+  const killedAfterAnswer = (nodes, isOneLacking = false) =>
+    Effect.gen(function*() {
+      yield* each((node) => nodes.start(node, doubling(1)))
+      yield* Effect.zipRight(nodes.at("a").propose(0), Effect.sleep(2_000))
+      const { leader } = yield* nodes.at("a").status
+      const followers = members.filter((node) => node !== leader)
+      nodes.link.delay = (from, to, { entries }) =>
+        from === leader && (!entries?.length || (isOneLacking && to === followers[0])) ? Infinity : 0
+      expect(yield* nodes.at(leader).propose(100)).toBe(100)
+      yield* Effect.forEach(members, nodes.kill, { concurrency: "unbounded" })
+      nodes.link.delay = () => 0
+      return { leader, followers }
+    })
+
+  for (const [lateMillis, isOneLacking] of [[0, false], [0, true], [4_000, false], [4_000, true]] as const) {
+    const name = `no member changes a result that only the leader knows, which starts ${lateMillis} ms after them`
+    story(isOneLacking ? `${name}, if one lacks the command` : name, function*(nodes) {
+      const { followers, leader } = yield* killedAfterAnswer(nodes, isOneLacking)
+      for (const node of followers) yield* nodes.start(node, doubling(2))
+      const read = (node) => Effect.option(nodes.at(node).read((total) => total, { timeout: 15_000 }))
+      const reads = yield* Effect.fork(Effect.forEach(followers, read, { concurrency: "unbounded" }))
+      yield* Effect.delay(nodes.start(leader, doubling(2)), lateMillis)
+      expect(yield* reads).toEqual([Option.none(), Option.none()])
+      expect(Object.values(yield* nodes.stopped).join()).toContain("give other results than when they were confirmed")
+      expect(yield* restarted(nodes, doubling(1))).toEqual({})
+      expect(yield* each((node) => reading(nodes, node))).toEqual([100, 100, 100])
+    }, 3)
+  }
+
+  story("a majority serves after a kill although the leader stays away", function*(nodes) {
+    const { followers } = yield* killedAfterAnswer(nodes)
+    for (const node of followers) yield* nodes.start(node, doubling(1))
+    expect(yield* nodes.at(followers[0]).propose(1, { timeout: 8_000 })).toBe(101)
+  })
+
+  story("a majority that has all digests does not wait for the others", function*(nodes) {
+    yield* Effect.zipRight(deposited(nodes, () => first), Effect.sleep(200))
+    yield* Effect.forEach(members, nodes.kill, { concurrency: "unbounded" })
+    for (const node of ["a", "b"]) yield* nodes.start(node, first)
+    expect(yield* reading(nodes, "a")).toBe(200)
+  })
 
   story("the digest is durable when the caller gets its answer", function*(nodes) {
     yield* each((node) => nodes.start(node, first))

@@ -5,6 +5,7 @@
  * | the earlier digest is | it is written | a node with another digest |
  * |---|---|---|
  * | in the node's journal (`journalNotes.ts`) | before the answer leaves | halts in its replay |
+ * | in the journal of another member (`DigestExchange.ts`) | before the answer leaves | halts in its replay |
  * | in a shared log, at the start of the node | by the proposer, before it answers | halts in its replay |
  * | in an entry that a running node applies | by the proposer, within a second | adds its own digest to the log |
  *
@@ -23,6 +24,9 @@ import { Doubts } from "./Doubts.js"
 
 /** A node remembers between this many of its last batches and twice as many, for the digests of the others. */
 const maxRecent = 8_192
+
+/** A member tells one that has restarted at most this many digests. Those that only it has are its last ones. */
+const maxTold = 256
 
 /** A node that differs from the first digest halts if no majority has agreed with it after this time. */
 const disputeMillis = 10_000
@@ -58,12 +62,14 @@ export class Confirmations {
   readonly doubts = new Doubts()
   /** The digests in the journal, in the order of their indexes. */
   private noted = new Map<number, BatchDigest>()
-  private lastNoted = 0
+  lastNoted = 0
   /** The last index of those that an earlier start has written. */
   private lastRecovered = 0
   private unnoted: Array<BatchDigest> = []
   /** The digests in the log that the node has read before it executes their batches. */
   private readonly ahead = new Map<number, Reports>()
+  /** The digests that other members have told this node after its start. */
+  private readonly heard = new Map<number, Array<BatchDigest>>()
   private recent = new Map<number, Execution>()
   private older = new Map<number, Execution>()
   private readonly disputes = new Map<number, Dispute>()
@@ -74,7 +80,7 @@ export class Confirmations {
 
   /** Call it before the node reads its journal. */
   clear(): void {
-    for (const map of [this.noted, this.ahead, this.recent, this.older, this.disputes]) map.clear()
+    for (const map of [this.noted, this.ahead, this.heard, this.recent, this.older, this.disputes]) map.clear()
     this.doubts.endThrough(Infinity)
     this.unnoted = []
     this.lastNoted = this.lastRecovered = 0
@@ -131,6 +137,24 @@ export class Confirmations {
     }
   }
 
+  /** Returns the digests for a member whose journal has those up to an index. */
+  toTell(after: number): ReadonlyArray<BatchDigest> {
+    const passedOn = [...this.heard.values()].flat().filter(({ index }) => index > this.lastNoted)
+    const all = [...this.noted.values(), ...passedOn].filter(({ index }) => index > after)
+    return all.sort((one, other) => one.index - other.index).slice(-maxTold)
+  }
+
+  /** Takes the digests that a member has told. */
+  hear(digests: ReadonlyArray<BatchDigest>): void {
+    for (const one of digests) this.heard.set(one.index, [...this.heard.get(one.index) ?? [], one])
+  }
+
+  /** One member that agrees is enough, because another may have had wrong code. */
+  private heardOf(own: BatchDigest): BatchDigest | undefined {
+    const heard = this.heard.get(own.index)
+    return heard?.find((one) => differenceOf(own, one) === undefined) ?? heard?.[0]
+  }
+
   /** Takes the digest of a batch that the node has executed. Throws `NodeHalted` if another one was confirmed. */
   executed(own: BatchDigest, isVoted: boolean): void {
     const { index } = own
@@ -138,7 +162,8 @@ export class Confirmations {
     this.ahead.delete(index)
     this.firstExecuted = Math.min(this.firstExecuted, index)
     const noted = index <= this.lastRecovered ? this.noted.get(index) : undefined
-    const confirmed = this.port.isOnSharedLog ? reports && prevailing(reports) : noted
+    const heard = isVoted ? undefined : this.heardOf(own) // the votes in the log decide such a batch
+    const confirmed = this.port.isOnSharedLog ? reports && prevailing(reports) : noted ?? heard
     const difference = confirmed && differenceOf(own, confirmed)
     // the journal may have the digests of a wrong release, which the other members have stopped
     const isRestored = difference !== undefined && reports !== undefined && !this.port.isOnSharedLog &&
