@@ -19,13 +19,14 @@ import { PersistentMap } from "../../../core/PersistentMap.js"
 import { CodecError } from "../bytes.js"
 import { type Combination, combinations, derivations, originalOf } from "../derivations.js"
 import type { Values } from "../pages/mapEntries.js"
+import { constructorOf } from "../schema/effectTypes.js"
 import { stored } from "../schema/schemaCodec.js"
 import type { Codec } from "../types.js"
 import { filterRanksOf, hasClassFilter } from "./classKeys.js"
 import { countingSimple, countingValues, ValueCensus } from "./classValues.js"
 import { persistentMap } from "./collections.js"
 import { freeze } from "./freezing.js"
-import { hasKeyFilterIn } from "./keyLosses.js"
+import { allPartsOf, hasKeyFilterIn, schemasOf } from "./keyLosses.js"
 import { hasReferee, refereed } from "./keyReferee.js"
 import { roundTrip, shortRoundTrip } from "./roundTrip.js"
 import { censusOfSchema, conformerOfSchema, type OfCodec } from "./schemas.js"
@@ -54,6 +55,10 @@ export const conform = <A>(codec: Codec<A>, value: A, before: A | typeof nothing
 export const isData = <A>(codec: Codec<A>): boolean =>
   derivations.has(originalOf(codec)) || "values" in codec ||
   combinations.get(codec.encode)?.codecs.every(isData) === true
+
+/** Whether a Schema of the codec has byte arrays, which cannot be frozen. */
+export const hasBytes = <A>(codec: Codec<A>): boolean =>
+  [...allPartsOf(...schemasOf(codec))].some((ast) => ast._tag === "Declaration" && constructorOf(ast) === "Uint8Array")
 
 /** Freezes all of a state that is in memory, as `Walk.freezes` does with its changed parts. */
 export const freezeState = <A>(codec: Codec<A>, state: A): void => {
@@ -202,11 +207,12 @@ export const valueChangeOf = <A>(
   isWhole = false
 ): number => {
   const sum = (value: unknown, other: unknown): number => {
+    if (value === nothing || Object.is(value, other)) return 0
     const walk = new Walk("state").keepingKeys()
     const census = walk.census = new ValueCensus()
     census.isInside = isWhole
     const count = (isWhole ? wholeCensusOf : valueCensusOf)(codec)
-    if (value !== nothing && !Object.is(value, other)) count(value, other, walk)
+    count(value, other, walk)
     return census.values
   }
   try {

@@ -1,6 +1,7 @@
 /** A replica freezes its state, so a command that changes it in place fails at each replica alike. */
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Hash, HashMap, Option, Schema } from "effect"
+import { runInThisContext } from "node:vm"
 import { PersistentMap } from "synod/core/PersistentMap"
 import * as Codec from "synod/network/Codec"
 import { Batch } from "synod/services/consensus/internal/replica/batch"
@@ -91,6 +92,56 @@ it.scoped("so does a change of a value that is read from a page later", () =>
     const replica = yield* start("a", lists())
     for (const i of [0, 1, 2, 1_500, 2_999]) expect(yield* failureOf(replica.propose(i))).toContain("ApplyFailed")
   }))))
+
+/** Runs commands under the checks of this release, and returns the last state with the number of executed commands. */
+const afterCommands = (state, initial, apply, commands: ReadonlyArray<number>) => {
+  const replica = batched(machine("m", { command: Int, result: Schema.Void, state, initial, apply }))
+  return commands.reduce(
+    (before, n) => replica.apply(before, new Batch([n], new Uint8Array(1), () => [n]), 1, {}, 3 * 2 ** 44).state,
+    replica.initial
+  )
+}
+
+describe("code that is not in strict mode, whose writes to a frozen object do not throw", () => {
+  const sloppy = (body: string) => runInThisContext(`(state, n) => { ${body} }`)
+  const Totals = Struct({
+    sum: Int,
+    byName: Schema.Record({ key: Schema.String, value: Int }),
+    map: Schema.MapFromSelf({ key: Int, value: Struct({ n: Int }) })
+  })
+  const after = (body: string) =>
+    afterCommands(Totals, { sum: 0, byName: { old: 1 }, map: new Map([[0, { n: 0 }]]) }, sloppy(body), [1, 2])
+
+  it.each([
+    "state.sum += n; return [state]",
+    "const next = { ...state, sum: n }; next.byName.fresh = n; return [next]",
+    "delete state.byName.old; return [state]",
+    "state.map.get(0).n = n; return [state]",
+    "state.map.forEach((one) => one.n = n); return [state]",
+    "for (const [, one] of state.map) one.n = n; return [state]"
+  ])("fails for %s", (body) => expect(after(body).revision).toBe(0))
+
+  it("may change its own copies", () => {
+    const body =
+      "const next = { ...state, map: new Map(state.map) }; next.sum += n; next.map.set(n, { n }); return [next]"
+    expect(after(body)).toMatchObject({ revision: 2, state: { sum: 3, map: { size: 3 } } })
+  })
+})
+
+it("a write to a byte array of the state fails its command, and one to a copy does not", () => {
+  const Bytes = Schema.Uint8ArrayFromSelf
+  const { revision, state } = afterCommands(
+    Struct({ bits: Bytes, files: Schema.MapFromSelf({ key: Int, value: Bytes }) }),
+    { bits: new Uint8Array(2), files: new Map([[0, new Uint8Array(1)]]) },
+    (before, n) => {
+      if (n === 1) before.bits[0] = 1
+      if (n === 2) new DataView(before.files.get(0).buffer).setUint8(0, 1)
+      return [n < 3 ? before : { ...before, bits: before.bits.with(1, n) }, undefined]
+    },
+    [1, 2, 3, 1]
+  )
+  expect([revision, [...state.bits], [...state.files.get(0)]]).toEqual([1, [0, 3], [0]])
+})
 
 describe.each([0, 1, 2, 4, 5, 6])("a stored batch of kind %i that changes the state in place", (kind) => {
   const run = (replica: ReturnType<typeof batched<State, number, void>>, before, n: number, of: number) =>

@@ -13,6 +13,7 @@ import type { Codec } from "../../../../../network/Codec.js"
 import {
   conform,
   freezeState,
+  hasBytes,
   isChecked,
   isData,
   keyChangeOf,
@@ -27,6 +28,7 @@ import type { Machine } from "../machine.js"
 import { type Conformed, judged, noteKeyChange } from "../outcomes/verdicts.js"
 import { checkAt } from "../sequences.js"
 import { newBreachIn } from "./breaches.js"
+import { Rehearsals } from "./rehearsal.js"
 import { StoredKeys } from "./storedKeys.js"
 import { warningOf } from "./Warnings.js"
 
@@ -47,6 +49,20 @@ const frozenStates = new WeakSet<object>()
 
 /** The codecs of the states that this process has frozen. */
 const frozenCodecs = new WeakSet<object>()
+
+/** For each `apply` and `applyAll`, by the codec of the state. */
+const rehearsals = new WeakMap<object, WeakMap<object, Rehearsals>>()
+
+/** Returns a function like `apply` that also throws for the changes in place that freezing does not report. */
+const rehearsed = <S, Rest extends Array<unknown>, A>(state: Codec<S>, apply: (before: S, ...rest: Rest) => A) => {
+  const ofState = rehearsals.get(state) ?? new WeakMap<object, Rehearsals>()
+  const own = ofState.get(apply) ?? new Rehearsals(hasBytes(state))
+  rehearsals.set(state, ofState.set(apply, own))
+  return (before: S, ...rest: Rest): A => {
+    if (own.areNeeded && typeof before === "object") own.assertReadOnly(before, (standIn) => apply(standIn, ...rest))
+    return apply(before, ...rest)
+  }
+}
 
 type Applying<S, C, R> = Pick<Machine<S, C, R>, "apply" | "applyAll" | "name">
 
@@ -85,11 +101,12 @@ const checking = <S, C, R>(
   other: OtherTypes | undefined,
   { isStrict, refusesExcess }: Rules
 ): Applying<S, C, R> => {
-  const { applyAll, name, state } = machine
+  const { name, state } = machine
   const warn = warningOf(machine)
   const freezes = isStrict && isChecked(state)
   const freezesRoot = freezes && isData(state)
-  const apply = freezes ? machine.apply : replaying(machine)
+  const apply = freezes ? rehearsed(state, machine.apply) : replaying(machine)
+  const applyAll = freezes && machine.applyAll ? rehearsed(state, machine.applyAll) : machine.applyAll
   const stored = storedKeysOf(state)
   if (freezes) frozenCodecs.add(state)
   /** Freezes a state that no strict command has produced, such as that of a snapshot. */
