@@ -31,6 +31,13 @@ interface Moved {
 /** By the walk of an element, and by the place. */
 const movedSums = new WeakMap<Conform, Map<number, Moved>>()
 
+/** The indexes at which a list has another element than the other one. */
+const changedIn = (list: ReadonlyArray<unknown>, other: ReadonlyArray<unknown>): ReadonlyArray<number> => {
+  const changed: Array<number> = []
+  for (let i = 0; i < list.length; i++) if (i >= other.length || !Object.is(list[i], other[i])) changed.push(i)
+  return changed
+}
+
 const scrambled = (hash: number): number => {
   const product = Math.imul(hash ^ hash >>> 16, 0x85ebca6b)
   return Math.imul(product ^ product >>> 13, 0xc2b2ae35) >>> 1
@@ -68,8 +75,6 @@ export class ValueCensus extends KeyCensus {
 
   /** An element that replaces another one is compared with that. One that has only moved is not visited again. */
   list(item: Conform, list: ReadonlyArray<unknown>, earlier: ReadonlyArray<unknown>, walk: Walk): void {
-    const changedIn = (own: typeof list, other: typeof list) =>
-      [...own.keys()].filter((i) => i >= other.length || !Object.is(own[i], other[i]))
     const changed = changedIn(list, earlier)
     const [come, gone] = [
       new Set(changed.map((i) => list[i])),
