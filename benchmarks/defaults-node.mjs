@@ -81,7 +81,7 @@ const run = async (operation, isOver, callers = inFlight) => {
 const rateOf = async ({ millis, workload }) => {
   const start = performance.now()
   const count = await run(workloads[workload], () => performance.now() - start > millis)
-  return 1_000 * count / (performance.now() - start)
+  return { rate: 1_000 * count / (performance.now() - start) }
 }
 
 /** Uses keys, and lets two days pass, until the answers of the first and the last one have expired. */

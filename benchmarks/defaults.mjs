@@ -1,6 +1,7 @@
-// Measures what the safe defaults cost: keyed calls and workflows, also beside old keys, and three nodes with a secret.
-// This checkout and another one take turns in short rounds. It fails if a median ratio is below 0.7.
-// usage: node benchmarks/defaults.mjs OTHER_CHECKOUT [OLD_KEYS], after `npm run pack:effect4` in both, on Node.js 22
+// Measures what the safe defaults cost. This checkout and another one take turns in short rounds.
+// It fails if a median ratio is below 0.7 for durable actors, or below 0.8 for services and plain actors.
+// usage: node benchmarks/defaults.mjs OTHER_CHECKOUT [OLD_KEYS] [ROW...], after `npm run pack:effect4` in both, on Node.js 22
+// The rows are keyed, workflow, secret, old-keys, put, lock, messages, propose and propose-array. Without any, all run.
 import { fork } from "node:child_process"
 import { randomBytes } from "node:crypto"
 import { once } from "node:events"
@@ -16,7 +17,9 @@ const warmUpMillis = 3_000
 
 const root = fileURLToPath(new URL("..", import.meta.url))
 const other = resolve(process.argv[2])
-const oldKeys = Number(process.argv[3] ?? 1_000_000)
+const isCount = (text) => /^\d/.test(text)
+const oldKeys = Number(process.argv.slice(3).find(isCount) ?? 1_000_000)
+const chosen = process.argv.slice(3).filter((text) => !isCount(text))
 
 // the temporary folder may be in memory
 mkdirSync(join(root, "build"), { recursive: true })
@@ -30,8 +33,8 @@ const request = async (node, message) => {
   return answer
 }
 
-const start = async (checkout, options) => {
-  const node = fork(new URL("defaults-node.mjs", import.meta.url), [checkout, JSON.stringify(options)])
+const start = async (checkout, options, script = "defaults-node.mjs") => {
+  const node = fork(new URL(script, import.meta.url), [checkout, JSON.stringify(options)])
   node.on("exit", (code) => code === 0 || process.exit(2))
   await once(node, "message")
   return node
@@ -49,7 +52,7 @@ const threeNodes = async (checkout) => {
 
 const median = (numbers) => numbers.toSorted((a, b) => a - b)[numbers.length >> 1]
 
-const compare = async (name, workload, ours, theirs) => {
+const compare = async (name, workload, ours, theirs, floor = 0.7) => {
   for (const node of [ours, theirs]) await request(node, { workload, millis: warmUpMillis })
   const pairs = []
   for (let round = 0; round < rounds; round++) {
@@ -59,33 +62,63 @@ const compare = async (name, workload, ours, theirs) => {
     }
     pairs.push({ own: rates.get(ours), earlier: rates.get(theirs) })
   }
-  const ratio = median(pairs.map(({ earlier, own }) => own / earlier))
-  const rateOf = (side) => Math.round(median(pairs.map((pair) => pair[side])))
-  console.log(`${name}: ${rateOf("own")} beside ${rateOf("earlier")} per second, ratio ${ratio.toFixed(2)}`)
-  if (ratio < 0.7) process.exitCode = 1
+  const ratio = median(pairs.map(({ earlier, own }) => own.rate / earlier.rate))
+  const cpuRatio = median(pairs.map(({ earlier, own }) => earlier.cpuMicros / own.cpuMicros))
+  const rateOf = (side) => Math.round(median(pairs.map((pair) => pair[side].rate)))
+  console.log(
+    `${name}: ${rateOf("own")} beside ${rateOf("earlier")} per second, ratio ${ratio.toFixed(2)}` +
+      (Number.isNaN(cpuRatio) ? "" : ` (by processor time ${cpuRatio.toFixed(2)})`)
+  )
+  if (ratio < floor) process.exitCode = 1
 }
 
-const compareAlone = async (suffix, data) => {
+const durableRows = { keyed: "keyed calls", workflow: "workflows" }
+
+const compareAlone = async (workloads, suffix, data) => {
   const nodes = [await start(root, { data }), await start(other, { data: newStore() })]
-  await compare(`keyed calls${suffix}`, "keyed", ...nodes)
-  await compare(`workflows${suffix}`, "workflow", ...nodes)
+  for (const workload of workloads) await compare(durableRows[workload] + suffix, workload, ...nodes)
   await stop(nodes)
 }
 
-try {
-  await compareAlone("", newStore())
-
+const compareWithSecret = async () => {
   const ours = await threeNodes(root)
   const theirs = await threeNodes(other)
   await compare("calls on three nodes with a secret", "plain", ours[0], theirs[0])
   await stop([...ours, ...theirs])
+}
 
-  // the other checkout may forget old keys, so its store begins empty
+/** The other checkout may forget old keys, so its store begins empty. */
+const compareBesideOldKeys = async () => {
   const data = newStore()
   const filler = await start(root, { data, lostAfter: "1 hour" })
   console.log(await request(filler, { oldKeys }))
   await stop([filler])
-  await compareAlone(` beside ${oldKeys.toLocaleString("en")} old keys`, data)
+  await compareAlone(Object.keys(durableRows), ` beside ${oldKeys.toLocaleString("en")} old keys`, data)
+}
+
+const compareService = async (name, workload) => {
+  const startIn = (checkout) => start(checkout, { data: newStore(), workload }, "defaults-services.mjs")
+  const nodes = await Promise.all([root, other].map(startIn))
+  await compare(name, workload, ...nodes, 0.8)
+  await stop(nodes)
+}
+
+const rows = {
+  keyed: () => compareAlone(["keyed"], "", newStore()),
+  workflow: () => compareAlone(["workflow"], "", newStore()),
+  secret: compareWithSecret,
+  "old-keys": compareBesideOldKeys,
+  put: () => compareService("puts of KeyValue", "put"),
+  lock: () => compareService("uncontended locks with their releases", "lock"),
+  messages: () => compareService("messages between plain actors", "messages"),
+  propose: () => compareService("commands of a machine with a small state", "propose"),
+  "propose-array": () => compareService("commands of a machine with an array of 1,000 items", "propose-array")
+}
+
+try {
+  const unknown = chosen.find((row) => !Object.hasOwn(rows, row))
+  if (unknown !== undefined) throw new Error(`there is no row ${unknown}: choose from ${Object.keys(rows).join(", ")}`)
+  for (const row of chosen.length > 0 ? chosen : Object.keys(rows)) await rows[row]()
 } finally {
   rmSync(folder, { recursive: true, force: true })
 }

@@ -1,0 +1,105 @@
+// A node of defaults.mjs with one service, or with plain actors. It takes the same arguments as defaults-node.mjs.
+import { createRequire } from "node:module"
+import process from "node:process"
+
+const inFlight = 64
+const itemCount = 1_000
+const messagesPerRally = 1_000
+
+const require = createRequire(`${process.argv[2]}/effect4/build/`)
+const load = (name) => import(require.resolve(name))
+const { Deferred, Effect, Layer, Logger, ManagedRuntime, Schema } = await load("effect")
+const Synod = await load("./dist/index.js")
+const { Actor, ActorRef, ActorSystem, ClusterNode, DistributedLock, KeyValue, ReplicatedStateMachine } = Synod
+const { data, workload } = JSON.parse(process.argv[3])
+
+const onNode = (layer) => Layer.provideMerge(layer, ClusterNode.layer({ data }))
+
+const proposing = (definition) => {
+  class Machine extends ReplicatedStateMachine.Tag()("Machine", {
+    command: Schema.Struct({ n: Schema.Int }),
+    result: Schema.Int,
+    ...definition
+  }) {}
+  return { layer: onNode(Machine.layer), prepare: Effect.map(Machine, (machine) => (n) => machine.propose({ n })) }
+}
+
+class Ball extends Actor.Message("Ball", { left: Schema.Int }) {}
+
+/** Two actors that tell each other a ball until its count is used up. */
+const makeRally = Effect.gen(function*() {
+  const players = []
+  let done
+  for (const other of [1, 0]) {
+    const Player = Actor.make("Player", { messages: [Ball], initial: () => 0 }).on({
+      Ball: (hits, { left }) =>
+        Effect.as(
+          left === 1 ? Deferred.succeed(done, undefined) : ActorRef.tell(players[other], new Ball({ left: left - 1 })),
+          hits + 1
+        )
+    })
+    players.push(yield* ActorSystem.spawn(Player))
+  }
+  return Effect.gen(function*() {
+    done = yield* Deferred.make()
+    yield* ActorRef.tell(players[0], new Ball({ left: messagesPerRally }))
+    yield* Deferred.await(done)
+  })
+})
+
+/** `prepare` returns the operation of one caller, which counts `weight` times. */
+const workloads = {
+  put: () => ({
+    layer: onNode(KeyValue.layer),
+    prepare: Effect.succeed((n) => KeyValue.put(`key ${n % itemCount}`, `value ${n}`))
+  }),
+  lock: () => ({
+    layer: onNode(DistributedLock.layer()),
+    prepare: Effect.succeed((_, caller) => DistributedLock.withLock(`lock ${caller}`)(() => Effect.void))
+  }),
+  messages: () => ({
+    layer: ActorSystem.layerLocal(),
+    prepare: Effect.map(makeRally, (rally) => () => rally),
+    weight: messagesPerRally
+  }),
+  propose: () =>
+    proposing({
+      state: Schema.Struct({ total: Schema.Int, last: Schema.Int }),
+      initial: { total: 0, last: 0 },
+      apply: ({ total }, { n }) => [{ total: total + 1, last: n }, total + 1]
+    }),
+  "propose-array": () =>
+    proposing({
+      state: Schema.Array(Schema.Struct({ id: Schema.Int, count: Schema.Int })),
+      initial: Array.from({ length: itemCount }, (_, id) => ({ id, count: 0 })),
+      apply: (items, { n }) => [
+        items.map((item) => item.id === n % itemCount ? { ...item, count: item.count + 1 } : item),
+        n
+      ]
+    })
+}
+
+const { layer, prepare, weight = 1 } = workloads[workload]()
+const node = ManagedRuntime.make(Layer.provideMerge(layer, Logger.layer([])))
+const operations = await node.runPromise(Effect.all(Array.from({ length: inFlight }, () => prepare)))
+await node.runPromise(Effect.eventually(operations[0](0, 0)))
+
+const measure = async (millis) => {
+  const start = performance.now()
+  const usage = process.cpuUsage()
+  let count = 0
+  const loopOf = (operation, caller) =>
+    Effect.whileLoop({
+      while: () => performance.now() - start < millis,
+      body: () => operation(count++, caller),
+      step: () => {}
+    })
+  await node.runPromise(Effect.all(operations.map(loopOf), { concurrency: "unbounded" }))
+
+  const { system, user } = process.cpuUsage(usage)
+  return { rate: 1_000 * weight * count / (performance.now() - start), cpuMicros: (user + system) / (weight * count) }
+}
+
+process.on("message", async ({ millis }) => process.send(await measure(millis)))
+process.on("disconnect", () => node.dispose())
+process.send("ready")
