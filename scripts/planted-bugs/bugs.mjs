@@ -1123,7 +1123,7 @@ export const bugs = [
   {
     name: "task-call-overtakes-the-inbox",
     file: "src/durable/tasks/internal/calls.ts",
-    at: "«deliverWaiting(node, type.name, shard.id)»,",
+    at: "«deliverWaiting(node, type.name, id)»,",
     bug: "Effect.void",
     scenario: "tasks",
     law: "describe and cancel see each committed addition"

@@ -13,6 +13,7 @@ import * as Redacted from "effect/Redacted"
 import * as SqlClient from "effect/sql/SqlClient"
 import type { Connection, Row } from "effect/sql/SqlConnection"
 import { SqlError, UnknownError } from "effect/sql/SqlError"
+import type { Statement } from "effect/sql/Statement"
 import { connect } from "node:net"
 import type { Duplex } from "node:stream"
 import type * as Pg from "pg"
@@ -135,6 +136,8 @@ export const execute = (
   text: string,
   values: ReadonlyArray<unknown> = []
 ): Effect.Effect<Rows, SqlError> => connection.executeUnprepared(text, values.map(untyped), undefined)
+
+export const unpreparedValues = (statement: Statement<object>) => statement.valuesUnprepared
 
 export const executeAll = (
   connection: Connection,

@@ -3,6 +3,7 @@ import type * as PgClients from "@effect/sql-pg/PgClient"
 import type { PgClient, PgClientConfig } from "@effect/sql-pg/PgClient"
 import type { Connection, Row } from "@effect/sql/SqlConnection"
 import { SqlError } from "@effect/sql/SqlError"
+import type { Statement } from "@effect/sql/Statement"
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -62,6 +63,9 @@ export const execute = (
   text: string,
   values: ReadonlyArray<unknown> = []
 ): Effect.Effect<Rows, SqlError> => connection.executeUnprepared(text, values, undefined)
+
+/** Returns the rows of a statement as arrays. The server plans it anew, as it does each statement of `pg`. */
+export const unpreparedValues = (statement: Statement<object>) => statement.values
 
 /** Sends two or more statements in one request, which ends at the first error. Returns the rows of each. */
 export const executeAll = (

@@ -16,14 +16,15 @@ import type { AnyDeferred, AnyWorkflow } from "../../edition/Workflows.js"
 import { DurableActors } from "../actors/internal/node.js"
 import { assertKnown } from "../actors/internal/stores/options.js"
 import type { Behavior, Type } from "../actors/internal/types.js"
+import type { Item } from "../tasks/internal/options.js"
 import type { AddOptions, Address, Task } from "../tasks/Task.js"
 import { behaviorOf, inSchemaOf, insert } from "./internal/behavior.js"
 import { bodyOf } from "./internal/body.js"
 import { once as changeOnce } from "./internal/once.js"
 import { flush as flushTable } from "./internal/polls.js"
 import * as schema from "./internal/schema.js"
-import { insertion, tableOf } from "./internal/Table.js"
-import { addTaskBody, cancelTaskBody } from "./internal/tasks.js"
+import { type Insertion, insertionOf, insertionOfAll, tableOf, textOf } from "./internal/Table.js"
+import { addTaskBodies, addTaskBody, cancelTaskBody } from "./internal/tasks.js"
 import { interruptBody, signalBody, startBody } from "./internal/workflows.js"
 
 /**
@@ -93,7 +94,7 @@ export const migrate: Effect.Effect<void, SqlError, SqlClient> = Effect.gen(func
   yield* sql.unsafe(schema.migrationIn(yield* schema.schemaName)).unprepared
 })
 
-const add = (body: string) => Effect.flatMap(SqlClient, (sql) => insert(sql, body))
+const add = (body: string) => Effect.flatMap(SqlClient, (sql) => insert(sql, insertionOf(body)))
 
 /**
  * Adds a message for an actor to the open transaction. It needs no node. Outside of a transaction, the message commits at once.
@@ -108,8 +109,8 @@ export const send = <M extends Tagged>(
 ): Effect.Effect<void, SqlError, SqlClient> => Effect.flatMap(bodyOf(type, id, message), add)
 
 /**
- * Adds a task to the open transaction. It takes the options of `Task.add`, and needs no node. `after` counts from the delivery
- * of the row, which follows the commit.
+ * Adds a task to the open transaction. It takes the options of `Task.add`, and needs no node. `after` counts from the commit.
+ * It dies if the payload is larger than a message may be.
  *
  * @since 0.8.0
  * @category messages
@@ -119,6 +120,20 @@ export const addTask = <A>(
   payload: NoInfer<A>,
   options: AddOptions = {}
 ): Effect.Effect<void, SqlError, SqlClient> => Effect.flatMap(addTaskBody(task.definition, payload, options), add)
+
+/**
+ * Adds many tasks to the open transaction, in their order and with one statement. It checks all before it adds one.
+ *
+ * @since 0.9.0
+ * @category messages
+ */
+export const addTasks = <A>(
+  task: Task<A>,
+  items: Iterable<Item<NoInfer<A>>>
+): Effect.Effect<void, SqlError, SqlClient> =>
+  Effect.gen(function*() {
+    yield* insert(yield* SqlClient, insertionOfAll(yield* addTaskBodies(task.definition, items)))
+  })
 
 /**
  * Adds the cancellation of a task to the open transaction. It follows an addition that has committed before, or that is in the
@@ -184,11 +199,13 @@ export interface Statement {
   readonly strings: TemplateStringsArray
 }
 
-const statementOf = (body: string): Effect.Effect<Statement> =>
+const inChosenSchema = (insertion: Insertion): Effect.Effect<Statement> =>
   Effect.map(schema.schemaName, (name) => {
-    const parts = insertion.map((part) => schema.inSchema(name, part))
-    return { text: parts.join("$1"), values: [body], strings: Object.assign([...parts], { raw: parts }) }
+    const parts = insertion.parts.map((part) => schema.inSchema(name, part))
+    return { text: textOf(parts), values: insertion.values, strings: Object.assign([...parts], { raw: parts }) }
   })
+
+const statementOf = (body: string): Effect.Effect<Statement> => inChosenSchema(insertionOf(body))
 
 /**
  * Returns the statement that `send` executes.
@@ -213,6 +230,15 @@ export const addTaskStatement = <A>(
   payload: NoInfer<A>,
   options: AddOptions = {}
 ): Effect.Effect<Statement> => Effect.flatMap(addTaskBody(task.definition, payload, options), statementOf)
+
+/**
+ * Returns the statement that `addTasks` executes. It has two parameters, whatever the number of tasks.
+ *
+ * @since 0.9.0
+ * @category statements
+ */
+export const addTasksStatement = <A>(task: Task<A>, items: Iterable<Item<NoInfer<A>>>): Effect.Effect<Statement> =>
+  Effect.flatMap(addTaskBodies(task.definition, items), (bodies) => inChosenSchema(insertionOfAll(bodies)))
 
 /**
  * Returns the statement that `cancelTask` executes.

@@ -214,7 +214,8 @@ describe.skipIf(binaries() === undefined)("the database of the SQL inbox", () =>
         [
           table.owner,
           table.backlog,
-          table.oldest(1, 1),
+          table.receivers({ limit: 1, seed: "", fullGroups: [], fullReceivers: [] }),
+          table.oldest([], 1),
           table.rangesOf([]),
           table.hasAny([]),
           table.hasAnyIn([])

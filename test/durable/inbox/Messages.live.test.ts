@@ -5,8 +5,6 @@ import { drizzle } from "drizzle-orm/node-postgres"
 import { Effect, Exit, Layer } from "effect"
 import { ActorStore, DurableActor, DurableActors, Task } from "synod"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
-import { prefixOf, prefixOfType } from "synod/durable/inbox/internal/body"
-import { tableOf } from "synod/durable/inbox/internal/Table"
 import * as SqlInbox from "synod/durable/SqlInbox"
 import { DurableActorTest, it as effectIt } from "synod/testing"
 import { describe, expect, it } from "vitest"
@@ -51,22 +49,6 @@ describe.skipIf(binaries() === undefined)("the SQL inbox", () => {
     await until(async () => expect(await run(notes(Ledger, "ann"))).toEqual(["1", ...range(300).map(String)]))
     await until(async () => expect(await rows("messages")).toBe(0))
     expect(logged(/durable actors/)).toEqual([])
-  })
-
-  it("can pass over the rows of an actor, or of a whole type", async () => {
-    const run = (await open()).host([Ledger, SqlInbox.actor({ pollInterval: "1 hour" })])
-    const countOf = (except) =>
-      withSql((sql) => Effect.map(tableOf(sql).oldest(10, 1e6, undefined, except), ({ length }) => length))
-    const excepts = [[], [prefixOf("Ledger", "ann")], [prefixOfType("Ledger")], [prefixOfType("Led")]]
-    const counts = withSql((sql) =>
-      sql.withTransaction(
-        Effect.zipRight(
-          Effect.forEach(["ann", "anna", "ann"], (id) => send("note a", id)),
-          Effect.forEach(excepts, countOf)
-        )
-      )
-    )
-    expect(await run(counts)).toEqual([3, 1, 0, 3])
   })
 
   it("takes the rows of a process without a node, and keeps any id and text", async () => {

@@ -51,6 +51,18 @@ for (const [what, idOf] of [["actor", () => "bad"], ["type", (i) => `bad${i}`]])
   }, { crashes: true })
 }
 
+story("several paused actors with backlogs hold up no other of their type", function*({ host }) {
+  const database = makeTable()
+  const a = yield* host("a", [Ledger, relayOf(database)], { outboxCapacity: 200 })
+  for (const n of range(30)) {
+    yield* a.run(Effect.flatMap(DurableActor.ref(Ledger, `${n}`), DurableActors.pause))
+    database.add(...yield* Effect.forEach(range(20), (text) => row(`${n}`, text)))
+    yield* Effect.sleep(300)
+  }
+  database.add(yield* row("ann", "served"))
+  expect(yield* Effect.delay(a.run(notes(Ledger, "ann")), 400)).toEqual(["served"])
+})
+
 story("a table that is created again repeats its numbers, and loses no row", function*({ host }) {
   const database = makeTable()
   const a = yield* host("a", [Ledger, relayOf(database)])
@@ -95,19 +107,22 @@ story("rows that fill several steps all arrive", function*({ host }) {
   expect(lengths.map(([note]) => note.length)).toEqual(range(20).map((n) => 450 * n + 1))
 })
 
-story("while the outbox is full, rows wait in the table, and the metrics count them", function*({ host }) {
-  const database = makeTable()
-  const a = yield* host("inbox-full", [Ledger, relayOf(database)], { outboxCapacity: 4 })
-  const ann = yield* a.run(DurableActor.ref(Ledger, "ann"))
-  yield* a.run(DurableActors.pause(ann))
-  database.add(...yield* Effect.forEach(range(10), (n) => row("ann", n)))
-  expect(yield* soon(a, metric("inbox-full", "inbox_rows"))).toBe(6)
-  expect(overviewLines(yield* operatorAt(a).overview(), [], null).join()).toContain("6 rows wait in the SQL inbox")
-  yield* a.run(DurableActors.resume(ann))
-  yield* Effect.sleep(10_000)
-  expect(yield* soon(a, notes(Ledger, "ann"))).toEqual(range(10).map(String))
-  expect(yield* soon(a, metric("inbox-full", "inbox_rows"))).toBe(0)
-})
+story(
+  "while an actor has its part of the outbox, its rows wait in the table, and the metrics count them",
+  function*({ host }) {
+    const database = makeTable()
+    const a = yield* host("inbox-full", [Ledger, relayOf(database)], { outboxCapacity: 4 })
+    const ann = yield* a.run(DurableActor.ref(Ledger, "ann"))
+    yield* a.run(DurableActors.pause(ann))
+    database.add(...yield* Effect.forEach(range(10), (n) => row("ann", n)))
+    expect(yield* soon(a, metric("inbox-full", "inbox_rows"))).toBe(9)
+    expect(overviewLines(yield* operatorAt(a).overview(), [], null).join()).toContain("9 rows wait in the SQL inbox")
+    yield* a.run(DurableActors.resume(ann))
+    yield* Effect.sleep(10_000)
+    expect(yield* soon(a, notes(Ledger, "ann"))).toEqual(range(10).map(String))
+    expect(yield* soon(a, metric("inbox-full", "inbox_rows"))).toBe(0)
+  }
+)
 
 story("a database that keeps failing shows the relay as stuck, until it answers", function*({ host, logged }) {
   const database = makeTable()

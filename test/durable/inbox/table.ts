@@ -3,8 +3,8 @@ import { Effect, Random } from "effect"
 import { Messages } from "../../swarm/durable/inbox/Messages.js"
 
 /** `latency` is the longest time in milliseconds for each way of a statement without a fault. */
-export const makeTable = (latency = 21) => {
-  const messages = new Messages()
+export const makeTable = (latency = 21, now = () => 0) => {
+  const messages = new Messages(now)
   const faults = { rate: 0 }
 
   const delay = Effect.flatMap(

@@ -2,7 +2,7 @@
 import * as PersistedQueue from "@effect/experimental/PersistedQueue"
 import { Activity } from "@effect/workflow"
 import { Effect, Schedule, Schema } from "effect"
-import { DurableActors } from "synod"
+import { DurableActors, Task } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import { describe, expect } from "vitest"
 import { call, deadLetters, message, notes, outcomeOf, post, puppet, range, work } from "../actors/stage.js"
@@ -50,6 +50,29 @@ describe("a task whose payload changes with each attempt is added once", () => {
     yield* a.run(settled(post(Shop, "x", "add")))
     expect(p.ended).toEqual(["1"])
   }, { crashes: true })
+})
+
+describe("addAll adds each task once, and in order", () => {
+  const keysOf = (n) => [{}, { serialKey: `${n % 5}` }, { key: `${n}` }][n % 3]
+  const items = range(90).map((n) => ({ payload: { text: `${n}` }, ...keysOf(n) }))
+
+  for (const script of ["run", "add"]) {
+    story(script === "run" ? "for a job that is cut off" : "for a handler that is cut off", function*({ host }) {
+      const p = probe()
+      let attempts = 0
+      const addAll = Effect.suspend(() => {
+        const all = Task.addAll(p.task, items)
+        return ++attempts < 3 ? Effect.timeout(all, 7 * attempts) : all
+      })
+      const scripts = { run: (self) => self.run(work("job")), job: () => addAll, add: () => Effect.orDie(addAll) }
+      const Shop = puppet("Shop", scripts)
+      const a = yield* host("a", [], { actors: [Shop, ...p.types] })
+      yield* a.run(settled(post(Shop, "x", script)))
+      expect([yield* a.run(causes), attempts, p.ended.length, new Set(p.ended).size]).toEqual([[], 3, 90, 90])
+      const isOfSerialKey = (n) => keysOf(Number(n)).serialKey === "2"
+      expect(p.ended.filter(isOfSerialKey)).toEqual(range(90).filter(isOfSerialKey).map(String))
+    }, { crashes: true })
+  }
 })
 
 describe("an offer without an id", () => {

@@ -5,6 +5,7 @@ import type { Group, Implementation } from "../../../harness/Suite.js"
 import { requires } from "../../commit/postgres.js"
 import { peerVersion } from "../peers.js"
 import { distant, type Store } from "../rows/stores.js"
+import type { Way } from "./tasks.js"
 import { shape } from "./workload.js"
 
 const ours = (store: Store, hasIds: boolean): Implementation => ({
@@ -45,13 +46,13 @@ const items = (name: string, implementations: ReadonlyArray<Implementation>): Gr
 const besideGraphile = (store: Store): Group =>
   items(store, [ours(store, false), graphile(store, false), graphile(store, true)])
 
-const tasks = (way: "call" | "INSERT", store: Store): Group => {
+const tasks = (way: Way, store: Store): Group => {
   const task: Implementation = {
     name: "Task",
     role: "ours",
     version: versionOf("effect"),
     requires,
-    start: async () => (await import("./tasks.js")).start(store, way === "INSERT")
+    start: async () => (await import("./tasks.js")).start(store, way)
   }
   const group = items(store, [task, graphile(store, false), graphile(store, true)])
   return { ...group, name: `tasks by ${way} ${store}`, unit: "tasks per second" }
@@ -62,5 +63,6 @@ export const queueGroups: ReadonlyArray<Group> = [
   besideGraphile(distant),
   items("with ids in PostgreSQL", [ours("in PostgreSQL", true)]),
   tasks("call", "in PostgreSQL"),
-  tasks("INSERT", "in PostgreSQL")
+  tasks("INSERT", "in PostgreSQL"),
+  tasks("addTasks", "in PostgreSQL")
 ]

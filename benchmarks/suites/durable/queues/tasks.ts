@@ -17,7 +17,10 @@ import { offering, shape } from "./workload.js"
 
 const Item = Task.make("Item", { payload: { item: Schema.Int }, concurrency: shape.workers })
 
-export const start = async (store: Store, isInserted: boolean): Promise<Started> => {
+export type Way = "call" | "INSERT" | "addTasks"
+
+export const start = async (store: Store, way: Way): Promise<Started> => {
+  const isInserted = way !== "call"
   const { place, remove } = await prepare(store)
   const observer = new Client(urlOf(place))
   await observer.connect()
@@ -31,6 +34,8 @@ export const start = async (store: Store, isInserted: boolean): Promise<Started>
   )
   const offer = (item: number) =>
     isInserted ? host.runPromise(SqlInbox.addTask(Item, { item })) : host.runPromise(Task.add(Item, { item }))
+  const offerAll = (items: ReadonlyArray<number>) =>
+    host.runPromise(SqlInbox.addTasks(Item, items.map((item) => ({ payload: { item } }))))
   // an attempt does not wait for the deletion of its job
   const settled = async () => {
     while ((await observer.query("SELECT FROM synod_actors.jobs WHERE partition >= 0 LIMIT 1")).rowCount !== 0) {
@@ -39,7 +44,7 @@ export const start = async (store: Store, isInserted: boolean): Promise<Started>
   }
   await host.runPromise(Effect.void)
   return {
-    run: runOn({ offer, settled }),
+    run: runOn({ offer, offerAll: way === "addTasks" ? offerAll : undefined, settled }),
     stop: () => observer.end().then(() => host.dispose()).finally(remove)
   }
 }

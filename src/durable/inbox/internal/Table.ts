@@ -2,12 +2,12 @@
 import type { SqlClient } from "@effect/sql/SqlClient"
 import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
-import { Buffer } from "node:buffer"
 import { hash } from "node:crypto"
 import { sqlError } from "../../../edition/Postgres.js"
 import { durableCommit, server } from "../../../postgres/sql.js"
 import { cannotTell, startTime } from "../../../postgres/timeline.js"
-import { inSchema, query, readCommitted, schemaName } from "./schema.js"
+import type { Bodies } from "./body.js"
+import { groupIn, inSchema, prefixIn, query, readCommitted, receiverIn, schemaName } from "./schema.js"
 
 /** Rows are named by their random `id` too, because a table that is created again repeats each `seq`. */
 export interface Taken {
@@ -21,6 +21,9 @@ export interface Row extends Pick<Taken, "id" | "seq"> {
   readonly bytes: number
   /** Null if it has more than `maxBytes`. */
   readonly body: string | null
+  /** The database's time of day, in milliseconds. It is that of the commit for a delayed task, and otherwise that of the insertion. */
+  readonly createdAt: number
+  readonly readAt: number
 }
 
 export interface Backlog {
@@ -29,10 +32,20 @@ export interface Backlog {
   readonly seconds: number
 }
 
-/** The rows of one actor: their bodies begin with `prefix`. It has only those whose `seq` is at most `upTo`. */
-export interface Selection {
+/** The oldest rows of one actor. Their bodies begin with `prefix`. */
+export interface Portion {
   readonly prefix: string
-  readonly upTo: string
+  readonly rows: number
+}
+
+export interface Search {
+  /** The most receivers of one group. It is lower if many groups have rows. */
+  readonly limit: number
+  /** Chooses among the receivers of a group, and shuffles the result. */
+  readonly seed: string
+  /** These are skipped. */
+  readonly fullGroups: ReadonlyArray<string>
+  readonly fullReceivers: ReadonlyArray<string>
 }
 
 /** The values of `seq` from `first` to `last`. */
@@ -57,12 +70,13 @@ export interface Table {
   /** Does nothing if the table has another claim than `replaced`. */
   readonly claim: (text: string, replaced?: string) => Effect.Effect<void, SqlError>
   readonly backlog: Effect.Effect<Backlog, SqlError>
-  /** Returns the oldest rows in order. It ends with the row at which they reach `maxBytes`. It skips the bodies that begin with one of `except`. */
+  /** Returns receivers of each group that has rows. It may overstate the number of their rows. */
+  readonly receivers: (search: Search) => Effect.Effect<ReadonlyArray<Portion>, SqlError>
+  /** Returns the first row of each portion, then the second of each, and so on. It ends with the row at which they reach `maxBytes`. */
   readonly oldest: (
-    limit: number,
+    portions: ReadonlyArray<Portion>,
     maxBytes: number,
-    only?: Selection,
-    except?: ReadonlyArray<string>
+    upTo?: string
   ) => Effect.Effect<ReadonlyArray<Row>, SqlError>
   /** Returns the range of the rows of each actor that has any. Actors are named by the prefixes of their bodies. */
   readonly rangesOf: (prefixes: ReadonlyArray<string>) => Effect.Effect<ReadonlyMap<string, Range>, SqlError>
@@ -72,8 +86,29 @@ export interface Table {
   readonly remove: (rows: ReadonlyArray<Taken>) => Effect.Effect<void, SqlError>
 }
 
+/** An `INSERT`, as the parts between its parameters. */
+export interface Insertion {
+  readonly parts: ReadonlyArray<string>
+  readonly values: Array<string>
+}
+
+const insertInto = "INSERT INTO synod_inbox.messages (body) SELECT "
+
 /** The relay may see the row as soon as it has committed, so a crash must not lose its transaction. */
-export const insertion = ["INSERT INTO synod_inbox.messages (body) SELECT ", `::text FROM ${durableCommit}`] as const
+export const insertionOf = (body: string): Insertion => (
+  { parts: [insertInto, `::text FROM ${durableCommit}`], values: [body] }
+)
+
+export const insertionOfAll = ({ heads, tail }: Bodies): Insertion => ({
+  parts: [
+    `${insertInto}head || `,
+    `::text FROM ${durableCommit}, unnest(string_to_array(`,
+    "::text, chr(10))) WITH ORDINALITY AS h(head, place) ORDER BY place"
+  ],
+  values: [tail, heads.join("\n")]
+})
+
+export const textOf = (parts: ReadonlyArray<string>): string => parts.reduce((text, part, i) => `${text}$${i}${part}`)
 
 /** Counting more rows would cost more than relaying them. */
 const maxCounted = 100_000
@@ -81,25 +116,79 @@ const maxCounted = 100_000
 const backlog = `SELECT count(*)::text, coalesce(extract(epoch FROM clock_timestamp() - min(created_at)), 0)::text
   FROM (SELECT created_at FROM synod_inbox.messages ORDER BY seq LIMIT ${maxCounted}) AS m`
 
-const oldest = (condition: string) =>
-  `SELECT seq::text, id::text, bytes::text, CASE WHEN bytes <= $2::text::bigint THEN body END
+const group = groupIn("body")
+const receiver = receiverIn("body")
+
+/** With `=` for both keys, the planner might walk through all rows by their primary key to get them in order. */
+export const isOfReceiver = (prefix: string): string =>
+  `${group} = ${groupIn(prefix)} AND ${receiver} BETWEEN ${receiverIn(prefix)} AND ${receiverIn(prefix)}`
+
+const seqOf = (prefix: string, order: "ASC" | "DESC"): string =>
+  `(SELECT seq FROM synod_inbox.messages WHERE ${
+    isOfReceiver(prefix)
+  } ORDER BY ${receiver} ${order}, seq ${order} LIMIT 1)`
+
+/** Each malformed row may be a group. Those leave the table, and so cannot hide others for long. */
+const maxGroups = 1_024
+
+/** A search returns about this many times its limit, if it finds more groups than that. */
+const maxWholeGroups = 4
+
+/** Visits the receivers of the group `g` in a range of their hashes, with one probe of the index for each. */
+const walk = (isAfterStart: string, isBeforeEnd: string): string => {
+  const next = (condition: string) =>
+    `SELECT ${receiver} AS hash, ${prefixIn("body")} AS prefix, seq FROM synod_inbox.messages
+    WHERE ${group} = g.hash AND ${receiver} ${condition} AND ${receiver} ${isBeforeEnd} ORDER BY 1, seq LIMIT 1`
+  return `WITH RECURSIVE walk AS (
+    (${next(isAfterStart)}) UNION ALL SELECT m.* FROM walk, LATERAL (${next("> walk.hash")}) AS m
+  ) SELECT * FROM walk`
+}
+
+const start = "hashtextextended($2::text, 0)"
+
+/** It jumps from one key of the index to the next, so its cost does not depend on the number of rows behind each. */
+const receivers = `WITH RECURSIVE groups AS (
+    (SELECT ${group} AS hash FROM synod_inbox.messages ORDER BY 1 LIMIT 1)
+    UNION ALL
+    SELECT m.hash FROM groups, LATERAL (
+      SELECT ${group} AS hash FROM synod_inbox.messages WHERE ${group} > groups.hash ORDER BY 1 LIMIT 1
+    ) AS m
+  ), open AS (
+    SELECT hash FROM groups
+    WHERE hash NOT IN (SELECT hashtextextended(p, 0) FROM json_array_elements_text($3::text::json) AS p) LIMIT ${maxGroups}
+  )
+  SELECT row_number() OVER (ORDER BY hashtextextended($2::text, g.hash), hashtextextended($2::text, w.hash))::text,
+    prefix, (${seqOf("prefix", "DESC")} - w.seq + 1)::text
+  FROM open AS g, LATERAL (
+    SELECT * FROM (
+      (${walk(`>= ${start}`, "IS NOT NULL")})
+      UNION ALL
+      (${walk("IS NOT NULL", `< ${start}`)})
+    ) AS w
+    WHERE hash NOT IN (SELECT hashtextextended(p, 0) FROM json_array_elements_text($4::text::json) AS p)
+    LIMIT (SELECT ceil($1::text::numeric * ${maxWholeGroups} / greatest(${maxWholeGroups}, count(*))) FROM open)
+  ) AS w`
+
+const millisOf = (time: string): string => `ceil(extract(epoch FROM ${time}) * 1000)::text`
+
+const oldest = `SELECT place::text, seq::text, id::text, bytes::text, CASE WHEN bytes <= $2::text::bigint THEN body END,
+    ${millisOf("created_at")}, ${millisOf("statement_timestamp()")}
   FROM (
-    SELECT *, octet_length(body) AS bytes, sum(octet_length(body)) OVER (ORDER BY seq) AS total
-    FROM (SELECT seq, id, body FROM synod_inbox.messages WHERE ${condition} ORDER BY seq LIMIT $1::text::bigint) AS m
+    SELECT *, row_number() OVER turns AS place, sum(bytes) OVER turns AS total
+    FROM (
+      SELECT m.*, octet_length(body) AS bytes, portion, row_number() OVER (PARTITION BY portion ORDER BY seq) AS turn
+      FROM ROWS FROM (json_to_recordset($1::text::json) AS (prefix text, rows int)) WITH ORDINALITY AS p(prefix, rows, portion),
+        LATERAL (
+          SELECT seq, id, body, created_at FROM synod_inbox.messages
+          WHERE ${isOfReceiver("prefix")} ORDER BY ${receiver}, seq LIMIT rows
+        ) AS m
+      WHERE seq <= $3::text::bigint
+    ) AS m WINDOW turns AS (ORDER BY turn, portion)
   ) AS m
   WHERE total - bytes < $2::text::bigint`
 
-const selected = "starts_with(body, $3::text) AND seq <= $4::text::bigint"
-
-const unexcepted = "NOT EXISTS (SELECT FROM json_array_elements_text($3::text::json) AS p WHERE starts_with(body, p))"
-
-/** Follows the prefix in each body. No prefix contains it, because JSON escapes the quotes in an id. */
-const afterPrefix = "\"tag\":"
-
-/** Cutting the prefix out of each body lets one pass over the table serve any number of actors. */
-const rangesOf = `SELECT prefix, min(seq)::text, max(seq)::text
-  FROM (SELECT seq, split_part(left(body, $2::text::int), '${afterPrefix}', 1) AS prefix FROM synod_inbox.messages) AS m
-  WHERE prefix IN (SELECT json_array_elements_text($1::text::json)) GROUP BY prefix`
+const rangesOf = `SELECT ${seqOf("prefix", "ASC")}::text, ${seqOf("prefix", "DESC")}::text, prefix
+  FROM json_array_elements_text($1::text::json) AS prefix`
 
 /** `ORDER BY` makes the planner use the index, which skips the dead rows outside of the ranges. */
 const hasAnyIn = `SELECT m.seq::text FROM json_array_elements($1::text::json) AS r, LATERAL (
@@ -132,11 +221,14 @@ const levels = new WeakMap<SqlClient, string>()
 
 const defaultLevel = "current_setting('default_transaction_isolation')"
 
-/** Pays for an explicit transaction only if the default level is not READ COMMITTED. */
+/**
+ * Pays for an explicit transaction only if the default level is not READ COMMITTED. A plan that was cached while the table was empty
+ * would scan all rows of a sudden backlog.
+ */
 const execute = Effect.fnUntraced(
   function*<Row extends ReadonlyArray<string | null>>(sql: SqlClient, text: string, values: ReadonlyArray<string>) {
     if (!levels.has(sql)) levels.set(sql, (yield* query<[string]>(sql, `SELECT ${defaultLevel}`))[0]![0])
-    const statement = query<Row>(sql, text, values)
+    const statement = query<Row>(sql, text, values, "fresh")
     return yield* levels.get(sql) === "read committed" ? statement : readCommitted(sql, statement)
   }
 )
@@ -171,7 +263,9 @@ const identityAt = Effect.fnUntraced(function*(sql: SqlClient) {
   return { number, comment, started: started === null ? undefined : Number(started) }
 })
 
-const bySeq = (a: Row, b: Row): number => Number(BigInt(a.seq) - BigInt(b.seq))
+/** Sorts rows by their first column. */
+const inOrder = <Row extends ReadonlyArray<unknown>>(rows: Array<Row>): Array<Row> =>
+  rows.sort(([a], [b]) => Number(a) - Number(b))
 
 export const tableOf = (sql: SqlClient): Table => ({
   owner: Effect.map(read<[string]>(sql, "SELECT token FROM synod_inbox.owner"), ([row]) => row?.[0]),
@@ -182,21 +276,28 @@ export const tableOf = (sql: SqlClient): Table => ({
     read<[string, string]>(sql, backlog),
     ([row]) => ({ rows: Number(row![0]), seconds: Math.max(0, Number(row![1])) })
   ),
-  oldest: (limit, maxBytes, only, except = []) => {
-    const text = oldest(only !== undefined ? selected : except.length > 0 ? unexcepted : "true")
-    const selection = only !== undefined ? [only.prefix, only.upTo] : except.length > 0 ? [JSON.stringify(except)] : []
+  receivers: ({ fullGroups, fullReceivers, limit, seed }) => {
+    const values = [String(limit), seed, JSON.stringify(fullGroups), JSON.stringify(fullReceivers)]
     return Effect.map(
-      read<[string, string, string, string | null]>(sql, text, [String(limit), String(maxBytes), ...selection]),
-      (rows) => rows.map(([seq, id, bytes, body]) => ({ seq, id, bytes: Number(bytes), body })).sort(bySeq)
+      read<[string, string, string]>(sql, receivers, values),
+      (found) => inOrder(found).map(([, prefix, rows]) => ({ prefix, rows: Number(rows) }))
     )
   },
-  rangesOf: (prefixes) => {
-    const length = Math.max(0, ...prefixes.map((prefix) => Buffer.byteLength(prefix))) + afterPrefix.length
+  oldest: (portions, maxBytes, upTo = maxSeq) => {
+    const values = [JSON.stringify(portions), String(maxBytes), upTo]
     return Effect.map(
-      read<[string, string, string]>(sql, rangesOf, [JSON.stringify(prefixes), String(length)]),
-      (rows) => new Map(rows.map(([prefix, first, last]) => [prefix, [first, last]]))
+      read<[string, string, string, string, string | null, string, string]>(sql, oldest, values),
+      (found) =>
+        inOrder(found).map(([, seq, id, bytes, body, createdAt, readAt]) => (
+          { seq, id, bytes: Number(bytes), body, createdAt: Number(createdAt), readAt: Number(readAt) }
+        ))
     )
   },
+  rangesOf: (prefixes) =>
+    Effect.map(
+      read<[string, string, string]>(sql, rangesOf, [JSON.stringify([...new Set(prefixes)])]),
+      (rows) => new Map(rows.map(([first, last, prefix]) => [prefix, [first, last]]))
+    ),
   hasAnyIn: (ranges) => Effect.map(read(sql, hasAnyIn, [JSON.stringify(ranges)]), (found) => found.length > 0),
   hasAny: (rows) => Effect.map(read(sql, hasAny, [JSON.stringify(rows)]), (found) => found.length > 0),
   remove: (rows) => Effect.asVoid(execute(sql, remove, [JSON.stringify(rows)]))

@@ -11,10 +11,11 @@ import { isOpenOn } from "../../../edition/OpenTransactions.js"
 import * as Requests from "../../../edition/Requests.js"
 import type { Attachment, Ground } from "../../actors/internal/attachments.js"
 import type { Inbox } from "../../actors/internal/calls/Inbox.js"
+import { briefOf } from "../../actors/internal/errors.js"
 import { DurableActors } from "../../actors/internal/node.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
 import { draftOf } from "../../actors/internal/step/self.js"
-import { bodyOf, prefixOf } from "./body.js"
+import { bodiesOf, prefixOf } from "./body.js"
 import { deliver } from "./deliver.js"
 import { peekAt } from "./peek.js"
 import { answered, figuresOf, poll } from "./polls.js"
@@ -22,8 +23,8 @@ import { exactlyOnceOn, sweepRegularlyOn } from "./receipts.js"
 import { receiptTableOf } from "./ReceiptTable.js"
 import { Relay, take } from "./relay.js"
 import { InboxSchema, query, schemaName } from "./schema.js"
-import { checkStart, checkTables } from "./start.js"
-import { insertion, type Table, tableOf, type Taken } from "./Table.js"
+import { checkStart, checkTables, upgradeTables } from "./start.js"
+import { type Insertion, insertionOfAll, type Table, tableOf, type Taken, textOf } from "./Table.js"
 import { runningIn } from "./work.js"
 
 class CurrentGround extends Context.Tag("synod/SqlInbox/Ground")<CurrentGround, Ground>() {}
@@ -81,11 +82,24 @@ export const relayOn = <R>(
   return { ...behavior, attachment }
 }
 
+const upgrade = ({ tasks }: Environment, sql: SqlClient): Effect.Effect<void> =>
+  Effect.catchAll(
+    upgradeTables(sql),
+    (error) =>
+      Effect.sync(() =>
+        tasks.warn("inbox index", `the SQL inbox may lack its index. Run SqlInbox.migrate: ${briefOf(error)}`)
+      )
+  )
+
 export const behaviorOf = (intervalMillis: number) =>
   relayOn(
     Effect.map(SqlClient, tableOf),
     intervalMillis,
-    (env) => Effect.flatMap(SqlClient, (sql) => sweepRegularlyOn(env, receiptTableOf(sql))),
+    (env) =>
+      Effect.flatMap(
+        SqlClient,
+        (sql) => Effect.zipRight(upgrade(env, sql), sweepRegularlyOn(env, receiptTableOf(sql)))
+      ),
     Effect.flatMap(SqlClient, checkTables)
   )
 
@@ -108,13 +122,13 @@ export const inSchemaOf = <A, E, R>(env: Environment, statements: Effect.Effect<
     (name) => name === undefined ? statements : Effect.provideService(statements, InboxSchema, name)
   )
 
-export const insert = (sql: SqlClient, body: string) => Effect.asVoid(query(sql, insertion.join("$1"), [body]))
+export const insert = (sql: SqlClient, { parts, values }: Insertion) => Effect.asVoid(query(sql, textOf(parts), values))
 
-const join: Inbox["join"] = (env, type, id, message) =>
+const join: Inbox["join"] = (env, type, rows) =>
   Effect.gen(function*() {
     const sql = yield* clientOf(env)
     if (sql === undefined || !isOpenOn(sql, yield* Effect.context<never>())) return false
-    yield* Effect.orDie(inSchemaOf(env, insert(sql, yield* bodyOf(type, id, yield* message))))
+    yield* Effect.orDie(inSchemaOf(env, insert(sql, insertionOfAll(yield* bodiesOf(type, yield* rows)))))
     return true
   })
 

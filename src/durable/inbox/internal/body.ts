@@ -11,11 +11,12 @@ import { withFiber } from "../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../actor/internal/types.js"
 import * as Fibers from "../../../edition/Fibers.js"
 import * as Spans from "../../../edition/Spans.js"
+import type { JoinedRow } from "../../actors/internal/calls/Inbox.js"
 import { Trace } from "../../actors/internal/rows/layouts.js"
 import type { Manifest, Value } from "../../actors/internal/rows/records.js"
 import { typeOf } from "../../actors/internal/schemas/ActorType.js"
 import { editsPart, partOf } from "../../actors/internal/schemas/manifests.js"
-import { tagsNeededFor } from "../../actors/internal/schemas/taskMessages.js"
+import { hasDelay, tagsNeededFor } from "../../actors/internal/schemas/taskMessages.js"
 import { assertName } from "../../actors/internal/step/messages.js"
 import type { Type } from "../../actors/internal/types.js"
 
@@ -28,6 +29,8 @@ const Body = Schema.Struct({
   tag: Text,
   /** The bytes of the message, in Base64. */
   message: Text,
+  /** Marks a task with `after`, for which the table notes the time of the commit. */
+  isDelayed: Schema.optional(Schema.Literal(true)),
   /** The name of the writer's Schemas. The next three fields are what a reader of this message needs of them. */
   format: Text,
   version: Int,
@@ -41,45 +44,64 @@ const json = jsonOf(Body, "the body of a row")
 export interface Content {
   readonly id: string
   readonly message: Value
+  readonly isDelayed: boolean
   /** It has only the Schemas that this message needs, so its name is not the `format` of the message. */
   readonly manifest: Manifest
   readonly trace: Trace | undefined
 }
 
+/** The bodies of several messages with one tag. Each is its head, followed by the common tail. Neither has a line break. */
+export interface Bodies {
+  readonly heads: ReadonlyArray<string>
+  readonly tail: string
+}
+
 /** A message outside of its Schema is a defect, as in a call. */
-export const bodyOf = ({ declared }: Type<never>, id: string, message: Tagged): Effect.Effect<string> =>
+export const bodiesOf = ({ declared }: Type<never>, rows: ReadonlyArray<JoinedRow>): Effect.Effect<Bodies> =>
   withFiber((fiber) => {
-    assertName("the id", id)
+    if (rows.length === 0) return Effect.succeed({ heads: [], tail: "" })
     const type = typeOf(declared)
-    const { bytes, format, tag } = type.write("message", message._tag, message)
-    const { messageVersion, parts, version } = type.manifest
+    const tag = rows[0]!.message._tag
+    const heads = rows.map(({ id, message }) => {
+      assertName("the id", id)
+      const bytes = Buffer.from(type.write("message", tag, message).bytes).toString("base64")
+      const isDelayed = hasDelay(type, message) || undefined
+      return JSON.stringify({ layout: 1, type: type.name, id, tag, message: bytes, isDelayed }).slice(0, -1)
+    })
+
+    const { format, manifest: { messageVersion, parts, version } } = type
     const needed = [editsPart, ...tagsNeededFor(type, tag).map((one) => partOf("message", one))]
     const span = Spans.realSpan(Fibers.spanOf(fiber))
-    const body: typeof Body.Type = {
-      layout: 1,
-      type: type.name,
-      id,
-      tag,
-      message: Buffer.from(bytes).toString("base64"),
+    const rest: Partial<typeof Body.Type> = {
       format,
       version,
       messageVersion,
       parts: parts.filter(([name]) => needed.includes(name)),
       trace: span && Spans.toTrace(span)
     }
-    return Effect.succeed(JSON.stringify(body))
+    return Effect.succeed({ heads, tail: `,${JSON.stringify(rest).slice(1)}` })
   })
 
-/**
- * The text with which each body for this actor begins, or each with this message. The table has no column for the actor, so its
- * rows are found by this.
- */
+export const bodyOf = (type: Type<never>, id: string, message: Tagged): Effect.Effect<string> =>
+  Effect.map(bodiesOf(type, [{ id, message }]), ({ heads, tail }) => heads[0] + tail)
+
+/** The text with which each body for this actor begins, or each with this message. The index of the table finds rows by it. */
 export const prefixOf = (type: string, id: string, only?: Value): string => {
   const message = only && { tag: only.tag, message: Buffer.from(only.bytes).toString("base64") }
   return `${JSON.stringify({ layout: 1, type, id, ...message }).slice(0, -1)},`
 }
 
-export const prefixOfType = (type: string): string => `${JSON.stringify({ layout: 1, type }).slice(0, -1)},`
+/** Follows the prefix of an actor. No prefix contains it, because JSON escapes the quotes in an id. */
+export const afterPrefix = "\"tag\":"
+
+export const afterType = "\"id\":"
+
+/** All workflows share this type. The id of an execution is the name of its workflow, a slash and more. */
+export const prefixOfExecutions = "{\"layout\":1,\"type\":\"WorkflowExecution\","
+
+/** Returns the part of a prefix that names its type, or its workflow. `groupIn` does the same in SQL. */
+export const groupOf = (prefix: string): string =>
+  prefix.split(prefix.startsWith(prefixOfExecutions) ? "/" : afterType, 1)[0]!
 
 /** Throws if the text is not a body. */
 export const contentOf = (text: string): Content => {
@@ -89,5 +111,5 @@ export const contentOf = (text: string): Content => {
   assertName("the id", id)
   assertName("the type", type)
   const message = { format, tag, bytes: Buffer.from(body.message, "base64") }
-  return { id, message, manifest: { type, version, messageVersion, parts }, trace }
+  return { id, message, isDelayed: body.isDelayed === true, manifest: { type, version, messageVersion, parts }, trace }
 }

@@ -16,7 +16,7 @@ import type { Epoch } from "../../actors/internal/partition/Epoch.js"
 import { actorKey, partitionOf, pausedStore } from "../../actors/internal/rows/rowKeys.js"
 import { prefixOf } from "./body.js"
 import { lookUp } from "./lookups.js"
-import { checkOwner, inTurn, owners, relayBatch } from "./polls.js"
+import { batches, checkOwner, inTurn, owners, relayBatch } from "./polls.js"
 import { withFollowUp } from "./relay.js"
 import type { Table } from "./Table.js"
 
@@ -67,6 +67,15 @@ export const deliver = (
   let upTo: string | undefined
   let obstacle = "the relay is busy, or its SqlClient does not answer"
 
+  const takeUpTo = Effect.fnUntraced(function*(upTo: string) {
+    if (lastSendTo(epoch, key) !== undefined) return "again"
+    if (!owners.has(node.env)) yield* checkOwner(node, table, false)
+    const { taken, unhandled } = yield* inTurn(node.env, batches, relayBatch(node, table, { prefix, upTo }))
+    if (taken > 0 || unhandled < node.env.settings.outboxCapacity) return "again"
+    obstacle = "the outbox of the relay is full (outboxCapacity)"
+    return "later"
+  })
+
   const takeSome = Effect.gen(function*() {
     const range = isOnlyOutbox ? undefined : yield* lookUp(node.env, table, prefix)
     if (range === undefined) return "done"
@@ -74,12 +83,8 @@ export const deliver = (
     upTo ??= last
     if (BigInt(first) > BigInt(upTo)) return "done"
     if (epoch.pauses.holdsAll) return "paused"
-    if (lastSendTo(epoch, key) !== undefined) return "again"
-    if (!owners.has(node.env)) yield* checkOwner(node, table, false)
-    const { taken, unhandled } = yield* inTurn(node.env, relayBatch(node, table, { prefix, upTo }))
-    if (taken > 0 || unhandled < node.env.settings.outboxCapacity) return "again"
-    obstacle = "the outbox of the relay is full (outboxCapacity)"
-    return "later"
+    // each attempt of a task with a key may come here. One for each actor is enough, and all would delay the polls
+    return yield* inTurn(node.env, key, takeUpTo(upTo))
   })
 
   const attempt = Effect.catchAllCause(takeSome, (cause: Cause.Cause<unknown>) =>

@@ -1,5 +1,5 @@
 /**
- * Finds the waiting rows of single actors. Such a read scans the table, so a host has at most one in flight, and all who arrive
+ * Finds the waiting rows of single actors. A host has at most one such read in flight, and all who arrive
  * meanwhile share the next. Nobody joins a read that has begun, because that may miss a row which has committed since.
  */
 import * as Deferred from "effect/Deferred"

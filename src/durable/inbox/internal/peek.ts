@@ -3,6 +3,7 @@ import type { SqlClient } from "@effect/sql/SqlClient"
 import * as Effect from "effect/Effect"
 import type { Peeked } from "../../actors/internal/calls/Inbox.js"
 import { query, schemaName } from "./schema.js"
+import { isOfReceiver } from "./Table.js"
 
 /** Returns a row if this transaction may read the table. It asks the catalog, because a statement that fails aborts the transaction. */
 const readable = `SELECT relname::text FROM pg_catalog.pg_class AS c
@@ -18,7 +19,7 @@ const readable = `SELECT relname::text FROM pg_catalog.pg_class AS c
 const committed = `SELECT seq::text FROM synod_inbox.messages AS m,
     LATERAL (SELECT pg_current_xact_id_if_assigned()::text::bigint AS own) AS o,
     LATERAL (SELECT (m.xmin::text::bigint - own) & ${2 ** 32 - 1} AS later) AS l
-  WHERE starts_with(body, $1::text)
+  WHERE ${isOfReceiver("$1::text")} AND starts_with(body, $1::text)
     AND CASE WHEN later < ${2 ** 31} THEN pg_xact_status((own + later)::text::xid8) = 'committed' ELSE true END
   LIMIT 1`
 
@@ -29,6 +30,6 @@ const peek = `SELECT CASE WHEN current_setting('transaction_isolation') <> 'read
 export const peekAt = (sql: SqlClient, prefix: string, isReadable: boolean): Effect.Effect<Peeked> =>
   Effect.gen(function*() {
     if (!isReadable && (yield* query(sql, readable, [yield* schemaName])).length === 0) return "unknown"
-    const [row] = yield* query<[Peeked]>(sql, peek, [prefix])
+    const [row] = yield* query<[Peeked]>(sql, peek, [prefix], "fresh")
     return row![0]
   }).pipe(Effect.orElseSucceed(() => "unknown" as const))

@@ -12,7 +12,7 @@ import type { Environment } from "../../actors/internal/partition/Environment.js
 import { cached } from "../../actors/internal/schemas/manifests.js"
 import { Frontier } from "./Frontier.js"
 import { claim, standingOf } from "./ownership.js"
-import { Identify, Relay, relayId, Take } from "./relay.js"
+import { Identify, maxBatch, Relay, relayId, Take } from "./relay.js"
 import type { Table, Taken } from "./Table.js"
 
 /** A statement that takes longer has probably lost its connection. */
@@ -24,7 +24,7 @@ const silence =
 export const answered = <A, E>(statement: Effect.Effect<A, E>): Effect.Effect<A, E | Error> =>
   Effect.raceFirst(statement, Effect.flatMap(Durations.sleep(statementMillis), () => Effect.fail(new Error(silence))))
 
-/** The pause after a failure, and while rows wait that the relay cannot take. Also how often a backlog is counted. */
+/** The pause after a failure. Also how often a backlog is counted. */
 const slowMillis = 1_000
 
 /** After this time without a row, the pause between two polls grows to `idleMillis`. */
@@ -32,6 +32,9 @@ const idleAfterMillis = 10_000
 
 /** The pause of an idle relay. With the statements of its store, an idle host then sends fewer than 6 a second. */
 const idleMillis = 500
+
+/** The pause after a small batch. Each batch costs four statements and a commit, whatever its size. */
+const gatherMillis = 10
 
 /** An empty table is read in full this often, in case a row has come outside of the `Frontier`. */
 const fullReadMillis = 10_000
@@ -48,30 +51,32 @@ export const checkOwner = Effect.fnUntraced(function*(node: Node, table: Table, 
 /** The hosts whose polls have passed `checkOwner`. */
 export const owners = new WeakSet<Environment>()
 
-/** A latch for each fiber of a host that has its turn or waits for it. Only the first one is open. */
-const turns = new WeakMap<Environment, Set<Effect.Latch>>()
+/** For each queue of a host, a latch for each fiber that has its turn or waits for it. Only the first one is open. */
+const turns = new WeakMap<Environment, Map<string, Set<Effect.Latch>>>()
 
-/**
- * Lets the fibers of a host relay one after the other, in the order of their arrival. That is not needed for safety. But during a
- * backlog, each other `Take` would find the batch of the polls still in the table, and so take nothing.
- */
-export const inTurn = <A, E>(env: Environment, work: Effect.Effect<A, E>): Effect.Effect<A, E> => {
-  const queue = cached(turns, env, () => new Set())
+/** Lets the fibers of a host work one after the other, in the order of their arrival. */
+export const inTurn = <A, E>(env: Environment, name: string, work: Effect.Effect<A, E>): Effect.Effect<A, E> => {
+  const queues = cached(turns, env, () => new Map<string, Set<Effect.Latch>>())
   return Effect.acquireUseRelease(
     Effect.sync(() => {
+      const queue = cached(queues, name, () => new Set<Effect.Latch>())
       const turn = Effect.unsafeMakeLatch(queue.size === 0)
       queue.add(turn)
-      return turn
+      return { queue, turn }
     }),
-    (turn) => Effect.zipRight(turn.await, work),
-    (turn) =>
+    ({ turn }) => Effect.zipRight(turn.await, work),
+    ({ queue, turn }) =>
       Effect.sync(() => {
         queue.delete(turn)
         const [first] = queue
-        first?.unsafeOpen()
+        if (first === undefined) queues.delete(name)
+        else first.unsafeOpen()
       })
   )
 }
+
+/** The queue for batches. Safety does not need it, but a `Take` takes nothing while the batch of another is still in the table. */
+export const batches = ""
 
 /** Relays one batch. Any fiber of any node may do that at any time. */
 export const relayBatch = Effect.fnUntraced(function*(node: Node, table: Table, only?: Take["only"]) {
@@ -114,6 +119,8 @@ export const poll = (
   let countedAt = -Infinity
   let takenAt = tasks.now()
   let isBusy = false
+  /** A batch may leave rows behind the frontier, so only a count shows that the table is empty. */
+  let hasTakenSinceCount = false
   let isChecked = false
   let last: Count = { rows: 0, since: tasks.now(), isStale: false }
 
@@ -126,6 +133,7 @@ export const poll = (
     onFailure: () => note({ ...last, isStale: true }),
     onSuccess: ({ rows, seconds }) => {
       countedAt = tasks.now()
+      hasTakenSinceCount = false
       note({ rows, since: countedAt - 1_000 * seconds, isStale: false })
     }
   })
@@ -135,7 +143,8 @@ export const poll = (
 
   /** Returns the pause before the next round. */
   const round = Effect.gen(function*() {
-    const wasEmpty = !isBusy && last.rows === 0 && !last.isStale && tasks.now() - countedAt < fullReadMillis
+    const wasEmpty = !isBusy && !hasTakenSinceCount && last.rows === 0 && !last.isStale &&
+      tasks.now() - countedAt < fullReadMillis
     if (wasEmpty) {
       // a failure is reported by the statements that follow
       const mayHaveRows = yield* Effect.orElseSucceed(answered(table.hasAnyIn(frontier.ranges)), () => true)
@@ -144,7 +153,7 @@ export const poll = (
         return pause()
       }
     }
-    const isCountDue = (!isBusy && !wasEmpty) || tasks.now() - countedAt >= slowMillis
+    const isCountDue = (!isBusy && !wasEmpty && last.rows < maxBatch) || tasks.now() - countedAt >= slowMillis
     if (isCountDue) yield* count
     const rows = isCountDue && !last.isStale ? last.rows : undefined
     if (!isChecked) {
@@ -156,12 +165,15 @@ export const poll = (
     }
     if (rows === 0 && !isBusy) return pause()
     // if the table cannot be read, the step crashes too, and operators see the relay as stuck
-    const { batch, taken } = yield* inTurn(env, relayBatch(node, table))
+    const { batch, taken, unhandled } = yield* inTurn(env, batches, relayBatch(node, table))
     isBusy = taken > 1
-    if (taken === 0) return rows === undefined || rows === 0 ? pause() : slowMillis
+    if (taken === 0) return pause()
+    hasTakenSinceCount = true
     frontier.advance(batch)
     takenAt = tasks.now()
-    return isBusy ? 0 : intervalMillis
+    if (taken >= maxBatch / 2) return 0
+    // receivers that still have a batch to handle lose nothing by a pause
+    return isBusy && unhandled < maxBatch ? Math.min(gatherMillis, intervalMillis) : intervalMillis
   })
 
   const report = (cause: Cause.Cause<unknown>): number => {

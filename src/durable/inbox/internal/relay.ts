@@ -7,8 +7,8 @@
  * belongs inside the step, because a batch that was read before it may have been relayed since. The removal belongs outside,
  * because the step before may not have committed. A host that has lost the actor gets no answer, and so removes nothing.
  *
- * Rows leave in the order of `seq`, among those that have committed. A cursor would skip a row that commits late. Only
- * the order for each actor is promised, so a step may also take the oldest rows of one actor out of turn.
+ * The rows of each actor leave in the order of `seq`, among those that have committed. A cursor would skip a row that commits late.
+ * There is no order between actors: they share each batch (`Budget.ts`), and a step may also take the rows of one out of turn.
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -23,9 +23,11 @@ import type { Value } from "../../actors/internal/rows/records.js"
 import { actorKey, type Address, addressOf, part } from "../../actors/internal/rows/rowKeys.js"
 import { rowOfFormat } from "../../actors/internal/schemas/Formats.js"
 import { cached, jsonIn, nameOf } from "../../actors/internal/schemas/manifests.js"
+import { retimed } from "../../actors/internal/schemas/taskMessages.js"
 import type { Draft } from "../../actors/internal/step/Draft.js"
-import { type Content, contentOf, prefixOf, prefixOfType } from "./body.js"
-import type { Row, Selection, Table, Taken } from "./Table.js"
+import { type Content, contentOf, prefixOf } from "./body.js"
+import { Budget } from "./Budget.js"
+import type { Row, Table, Taken } from "./Table.js"
 
 const Batch = Schema.Array(Schema.Struct({ seq: Schema.String, id: Schema.String, isRejected: Schema.Boolean }))
 
@@ -51,14 +53,7 @@ export const Relay = make(relayType, {
 
 export const maxBatch = 256
 
-/** The part of the outbox that only rows out of turn may use, so that a paused actor with a backlog cannot hold them up. */
-const reservedShare = 0.1
-
-/** The parts of the outbox from which on the rows of an actor, or of a type, wait in the table. */
-const crowdedActorShare = 0.01
-const crowdedTypeShare = 0.7
-
-/** An actor that is stuck keeps its last batch in that part, so these batches are small. */
+/** These batches ignore the `Budget`, and an actor that is stuck keeps its last one. So they are small. */
 const maxBatchOutOfTurn = 16
 
 /** What a row adds to its step beside its body: the keys of its send or its dead letter, and its entries in the state and the answer. */
@@ -66,8 +61,13 @@ const rowOverhead = 1_024
 
 const maxCauseLength = 300
 
+/** How far the clocks of the database and of the hosts may differ. A delayed task whose row has waited is late by this time. */
+const clockMarginMillis = 500
+
 /** Throws with the reason if the row must become a dead letter. */
-const checked = ({ settings, types }: Environment, { body, bytes }: Row): Content => {
+const checked = (env: Environment, row: Row): Content => {
+  const { settings, types } = env
+  const { body, bytes } = row
   const most = Math.floor(settings.maxStepBytes / 2)
   const tooLarge = (size: number) =>
     new RangeError(`it has ${size} bytes, and a message may have ${most} (maxStepBytes / 2)`)
@@ -84,7 +84,20 @@ const checked = ({ settings, types }: Environment, { body, bytes }: Row): Conten
   else if (jsonIn(manifest, "message", message) === undefined && !isOpaque(content)) {
     throw new TypeError(`its bytes are no ${message.tag}`)
   }
-  return content
+  return content.isDelayed ? { ...content, message: delayedFromCommit(env, row, message) } : content
+}
+
+/**
+ * Counts the time in the table towards the delay of a task. A time of day keeps tasks with equal delays in order, also if they
+ * leave in different batches. It is used only if this host agrees with the clock of the database.
+ */
+const delayedFromCommit = ({ time }: Environment, { createdAt, readAt }: Row, add: Value): Value => {
+  const start = createdAt + clockMarginMillis
+  if (readAt <= start) return add
+  return retimed(add, (after) =>
+    Math.abs(time.now() - readAt) < clockMarginMillis
+      ? { at: Math.ceil(start + after), after: 0 }
+      : { at: null, after: Math.max(1, start + after - readAt) })
 }
 
 /** Only its receiver can decode a message whose codec was written by hand. */
@@ -138,32 +151,29 @@ const addFollowUps = (draft: Draft, room: number): void => {
   }
 }
 
-/**
- * Returns the prefixes of the rows that stay in the table, because their actor or their type has too much of the outbox. The sends
- * behind a failing one would otherwise fill it, and hold up all other actors. It costs nothing while half of the outbox is free.
- */
-const crowdedOf = ({ env: { driver, settings: { outboxCapacity } }, owned, partition }: Epoch, relay: string) => {
-  const unhandled = owned?.backlog.get(relay) ?? 0
-  if (unhandled < outboxCapacity / 2) return []
-  const ofActors = new Map<string, number>()
+/** Counts the sends of the relay that have not been handled, by the prefixes of their receivers. */
+const sendsOf = ({ env: { driver }, partition }: Epoch, relay: string): Map<string, number> => {
+  const counts = new Map<string, number>()
   for (const [, lane] of driver.state.lanes) {
     if (lane.source !== partition) continue
-    for (const [, { from, to }] of lane.calls) if (from === relay) ofActors.set(to, (ofActors.get(to) ?? 0) + 1)
+    for (const [, { from, to }] of lane.calls) if (from === relay) counts.set(to, (counts.get(to) ?? 0) + 1)
   }
-
-  const prefixes: Array<string> = []
-  const ofTypes = new Map<string, number>()
-  for (const [key, count] of ofActors) {
+  return new Map(Array.from(counts, ([key, count]) => {
     const { id, type } = addressOf(key)
-    ofTypes.set(type, (ofTypes.get(type) ?? 0) + count)
-    if (count >= crowdedActorShare * outboxCapacity) prefixes.push(prefixOf(type, id))
-  }
-  for (const [type, count] of ofTypes) if (count >= crowdedTypeShare * outboxCapacity) prefixes.push(prefixOfType(type))
-  return prefixes
+    return [prefixOf(type, id), count]
+  }))
 }
 
-/** Adds the oldest rows to the step, as far as it and the outbox have room. */
-const takeNew = Effect.fnUntraced(function*(table: Table, draft: Draft, limit: number, only?: Selection) {
+/** Reads the next rows of all receivers that have room. `seed` is random, so each receiver gets its turn if more wait than fit. */
+const readShared = Effect.fnUntraced(function*(table: Table, { actor }: Draft, room: number, seed: string) {
+  const budget = new Budget(room, sendsOf(actor.epoch, actor.key))
+  const { fullGroups, fullReceivers } = budget
+  const portions = budget.share(yield* table.receivers({ limit: maxBatch, seed, fullGroups, fullReceivers }), maxBatch)
+  return portions.length === 0 ? [] : yield* table.oldest(portions, actor.epoch.env.settings.maxStepBytes)
+})
+
+/** Adds rows to the step, as far as it has room. Returns those in the order of `seq`. */
+const takeNew = Effect.fnUntraced(function*(draft: Draft, rows: ReadonlyArray<Row>) {
   const { epoch, epoch: { env }, key } = draft.actor
   const { releases, settings, types } = env
   const formats = new Map<string, string>()
@@ -176,7 +186,7 @@ const takeNew = Effect.fnUntraced(function*(table: Table, draft: Draft, limit: n
     return { ...message, format: formats.get(name)! } satisfies Value
   })
   const batch: Array<Taken> = []
-  for (const row of yield* table.oldest(limit, settings.maxStepBytes, only, only ? [] : crowdedOf(epoch, key))) {
+  for (const row of rows) {
     const used = sizeOf(draft.rows, draft.sends, done()) + (batch.length + 1) * rowOverhead
     if (batch.length > 0 && used + 2 * row.bytes > settings.maxStepBytes) break
     let content: Content | undefined
@@ -192,22 +202,22 @@ const takeNew = Effect.fnUntraced(function*(table: Table, draft: Draft, limit: n
     }
     batch.push({ seq: row.seq, id: row.id, isRejected: content === undefined })
   }
-  return batch
+  return batch.sort((a, b) => Number(BigInt(a.seq) - BigInt(b.seq)))
 })
 
 /** The step of `Take`. `listed` is the last batch. */
 export const take = Effect.fnUntraced(
-  function*(table: Table, draft: Draft, listed: ReadonlyArray<Taken>, only?: Selection) {
+  function*(table: Table, draft: Draft, listed: ReadonlyArray<Taken>, only?: Take["only"]) {
     const { epoch, key } = draft.actor
     const unhandled = epoch.owned?.backlog.get(key) ?? 0
     if (listed.length > 0 && (yield* table.hasAny(listed))) return { batch: listed, unhandled }
-    const { outboxCapacity } = epoch.env.settings
+    const { maxStepBytes, outboxCapacity } = epoch.env.settings
     const room = outboxCapacity - unhandled
-    const limit = only === undefined
-      ? Math.min(maxBatch, room - Math.floor(reservedShare * outboxCapacity))
-      : Math.min(maxBatchOutOfTurn, room)
-    const isHeld = epoch.pauses.holdsAll || limit <= 0
-    const batch: ReadonlyArray<Taken> = isHeld ? [] : yield* takeNew(table, draft, limit, only)
+    const read = only === undefined
+      ? readShared(table, draft, room, listed[0]?.id ?? "")
+      : table.oldest([{ prefix: only.prefix, rows: Math.min(maxBatchOutOfTurn, room) }], maxStepBytes, only.upTo)
+    const isHeld = epoch.pauses.holdsAll || room <= 0
+    const batch: ReadonlyArray<Taken> = isHeld ? [] : yield* takeNew(draft, yield* read)
     addFollowUps(draft, room)
     return { batch, unhandled }
   }

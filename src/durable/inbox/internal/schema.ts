@@ -10,9 +10,10 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { read } from "../../../cluster/internal/settings/written.js"
 import { isOpenOn } from "../../../edition/OpenTransactions.js"
-import { sqlError } from "../../../edition/Postgres.js"
+import { sqlError, unpreparedValues } from "../../../edition/Postgres.js"
 import { checkedSchema } from "../../../postgres/schema.js"
 import { codeOf, identifier, quoted, reasonOf } from "../../../postgres/sql.js"
+import { afterPrefix, afterType, prefixOfExecutions } from "./body.js"
 
 export const defaultSchema = "synod_inbox"
 
@@ -53,8 +54,51 @@ export const inSchema = (name: string, text: string): string =>
 /** A statement that runs a block of PL/pgSQL. */
 export const block = (code: string): string => code.includes("$") ? `DO ${quoted(code)}` : `DO $$ ${code} $$`
 
+/** Holds the prefix of any actor, also if JSON escapes each character of its type and its id. */
+const maxPrefixLength = 50_000
+
+/** SQL for the prefix of a body. The next two are the keys of the index, so they must never change. Equal hashes only share a queue. */
+export const prefixIn = (body: string): string =>
+  `split_part(left(${body}, ${maxPrefixLength}), ${quoted(afterPrefix)}, 1)`
+
+export const receiverIn = (body: string): string => `hashtextextended(${prefixIn(body)}, 0)`
+
+export const groupIn = (body: string): string => {
+  const isExecution = `starts_with(${body}, ${quoted(prefixOfExecutions)})`
+  const end = `CASE WHEN ${isExecution} THEN '/' ELSE ${quoted(afterType)} END`
+  return `hashtextextended(split_part(${prefixIn(body)}, ${end}, 1), 0)`
+}
+
+/** SQL that is true if the schema has the index, and with it the trigger. */
+export const isCurrent = (name: string): string =>
+  `EXISTS (SELECT FROM pg_catalog.pg_indexes WHERE schemaname = ${name} AND indexname = 'messages_receiver')`
+
 /**
- * One statement, because some drivers take no more. If the tables exist, it needs no privilege.
+ * A deferred trigger runs at the commit. It needs no right of the writer, and it reads no page of an index, so it causes no
+ * serialization failure.
+ */
+const indexAndTriggerIn = (schema: string): string => {
+  const update = `UPDATE ${schema}.messages SET created_at = clock_timestamp() WHERE ctid = NEW.ctid`
+  return `CREATE INDEX IF NOT EXISTS messages_receiver ON ${schema}.messages (
+      (${groupIn("body")}),
+      (${receiverIn("body")}),
+      seq
+    );
+    BEGIN
+      CREATE FUNCTION ${schema}.note_commit() RETURNS trigger LANGUAGE plpgsql
+        SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off
+        AS ${quoted(`BEGIN ${update}; RETURN NULL; END`)};
+    EXCEPTION WHEN duplicate_function THEN NULL;
+    END;
+    BEGIN
+      CREATE CONSTRAINT TRIGGER note_commit AFTER INSERT ON ${schema}.messages INITIALLY DEFERRED
+        FOR EACH ROW WHEN (strpos(NEW.body, '"isDelayed":') > 0) EXECUTE FUNCTION ${schema}.note_commit();
+    EXCEPTION WHEN duplicate_object THEN NULL;
+    END;`
+}
+
+/**
+ * One statement, because some drivers take no more. If all exists, it needs no privilege.
  *
  * Above READ COMMITTED, the conditions do not see what another migration has created while this one waited for the lock. `IF NOT
  * EXISTS` does. A published table without a key refuses each DELETE, unless it has a replica identity. Only its owner can give it one.
@@ -84,6 +128,9 @@ export const migrationIn = (name: string): string => {
     CREATE TABLE IF NOT EXISTS ${schema}.owner (one boolean PRIMARY KEY DEFAULT true CHECK (one), token text NOT NULL);
     CREATE INDEX IF NOT EXISTS receipts_review_at ON ${schema}.receipts (review_at);
   END IF;
+  IF NOT ${isCurrent(quoted(name))} THEN
+    ${indexAndTriggerIn(schema)}
+  END IF;
   IF EXISTS (
     SELECT FROM pg_catalog.pg_class AS c JOIN pg_catalog.pg_namespace AS n ON n.oid = relnamespace
     WHERE nspname = ${quoted(name)} AND relname = 'rejected' AND relreplident = 'd' AND pg_has_role(relowner, 'USAGE')
@@ -108,11 +155,14 @@ export const undefinedTable = "42P01"
 export const query = <Row extends ReadonlyArray<string | null>>(
   sql: SqlClient,
   text: string,
-  values: ReadonlyArray<string> = []
+  values: ReadonlyArray<string> = [],
+  plan: "cached" | "fresh" = "cached"
 ): Effect.Effect<ReadonlyArray<Row>, SqlError> =>
   Effect.flatMap(schemaName, (name) =>
     Effect.mapError(
-      sql.unsafe(inSchema(name, text), values).values,
+      plan === "fresh"
+        ? unpreparedValues(sql.unsafe(inSchema(name, text), values))
+        : sql.unsafe(inSchema(name, text), values).values,
       (error) => codeOf(error) === undefinedTable ? sqlError(lacksTables(name), error) : error
     )) as Effect.Effect<ReadonlyArray<Row>, SqlError> // see `text`
 

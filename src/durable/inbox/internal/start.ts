@@ -14,7 +14,16 @@ import { Formats } from "../../actors/internal/schemas/Formats.js"
 import type { ActorStoreService } from "../../actors/internal/stores/types.js"
 import { checkIdentity, ownStore, recordedIn, standingOf } from "./ownership.js"
 import { Relay } from "./relay.js"
-import { defaultSchema, lacksTables, query, schemaName, spelled, undefinedTable } from "./schema.js"
+import {
+  defaultSchema,
+  isCurrent,
+  lacksTables,
+  migrationIn,
+  query,
+  schemaName,
+  spelled,
+  undefinedTable
+} from "./schema.js"
 import type { Table } from "./Table.js"
 
 /** The rights that a host needs, by table. Whoever adds messages also needs INSERT on `messages`. */
@@ -30,6 +39,17 @@ const lacking = `SELECT key, current_user::text, has_schema_privilege(n.oid, 'US
     (SELECT string_agg(r, ', ') FROM json_array_elements_text(value) AS r WHERE NOT has_table_privilege(c.oid, r))
   FROM json_each($2::text::json) JOIN pg_catalog.pg_class AS c ON relname = key
   JOIN pg_catalog.pg_namespace AS n ON n.oid = relnamespace AND nspname = $1::text ORDER BY key`
+
+/** Returns a row if the tables are those of an earlier release. It says whether this role may migrate them. */
+const outdated = `SELECT (pg_has_role(relowner, 'USAGE') AND has_schema_privilege(n.oid, 'CREATE'))::text
+  FROM pg_catalog.pg_class JOIN pg_catalog.pg_namespace AS n ON n.oid = relnamespace
+  WHERE nspname = $1::text AND relname = 'messages' AND NOT ${isCurrent("$1::text")}`
+
+/** Migrates the tables of an earlier release. Without the index, the rows still leave, but a backlog makes each read slow. */
+export const upgradeTables = Effect.fnUntraced(function*(sql: SqlClient) {
+  const name = yield* schemaName
+  if ((yield* query(sql, outdated, [name])).length > 0) yield* sql.unsafe(migrationIn(name)).unprepared
+})
 
 export const checkTables = Effect.fnUntraced(function*(sql: SqlClient) {
   const name = yield* schemaName
@@ -49,6 +69,12 @@ export const checkTables = Effect.fnUntraced(function*(sql: SqlClient) {
   if (grants.length > 0) {
     return yield* Effect.die(
       new Error(`this host lacks rights on the SQL inbox. Let its owner run: ${grants.join(" ")}`)
+    )
+  }
+  const [mayMigrate] = (yield* query<[string]>(sql, outdated, [name]))[0] ?? []
+  if (mayMigrate === "false") {
+    return yield* Effect.die(
+      new Error("the SQL inbox has the tables of an earlier release. Let its owner run SqlInbox.migrate")
     )
   }
 })

@@ -1,16 +1,26 @@
 /** The bodies of the rows that add a task, and cancel one. */
 import * as Effect from "effect/Effect"
-import { shardOfAdd } from "../../tasks/internal/calls.js"
+import * as Option from "effect/Option"
+import { DurableActors } from "../../actors/internal/node.js"
+import { reservedBytes } from "../../actors/internal/settings.js"
+import { checkedAdds, rowsOf } from "../../tasks/internal/calls.js"
 import type { Definition } from "../../tasks/internal/declaration.js"
 import { shardOfKeys } from "../../tasks/internal/names.js"
-import { addOf, type AddOptions, type Address, keysOf } from "../../tasks/internal/options.js"
-import { bodyOf } from "./body.js"
+import { type AddOptions, type Address, type Item, keysOf } from "../../tasks/internal/options.js"
+import { type Bodies, bodiesOf, bodyOf } from "./body.js"
+
+/** The limit of a store in PostgreSQL, which has the largest commits. A writer without a node cannot know a lower one. */
+const defaultStepBytes = 8_388_608 - reservedBytes
+
+export const addTaskBodies = (task: Definition, items: Iterable<Item<unknown>>): Effect.Effect<Bodies> =>
+  Effect.gen(function*() {
+    const node = Option.getOrUndefined(yield* Effect.serviceOption(DurableActors))
+    const adds = yield* Effect.orDie(checkedAdds(task, items, node?.env.settings.maxStepBytes ?? defaultStepBytes))
+    return yield* bodiesOf(task.type, rowsOf(task, adds))
+  })
 
 export const addTaskBody = (task: Definition, payload: unknown, options: AddOptions): Effect.Effect<string> =>
-  Effect.suspend(() => {
-    const message = addOf(task, payload, options)
-    return bodyOf(task.type, shardOfAdd(task, message), message)
-  })
+  Effect.map(addTaskBodies(task, [{ ...options, payload }]), ({ heads, tail }) => heads[0] + tail)
 
 export const cancelTaskBody = (task: Definition, address: Address): Effect.Effect<string> =>
   Effect.suspend(() => {

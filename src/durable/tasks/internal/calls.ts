@@ -2,17 +2,19 @@
 import * as Effect from "effect/Effect"
 import type { Tagged } from "../../../actor/internal/types.js"
 import { isOpen } from "../../../edition/OpenTransactions.js"
-import { call, type Mode, targetOf } from "../../actors/internal/calls/calls.js"
+import { call, type Mode, targetOf, tooLarge } from "../../actors/internal/calls/calls.js"
 import { deliverWaiting } from "../../actors/internal/calls/deliverWaiting.js"
+import type { JoinedRow } from "../../actors/internal/calls/Inbox.js"
 import { joinOr, mayOnlyRead } from "../../actors/internal/calls/openTransactions.js"
 import { Refused } from "../../actors/internal/errors.js"
 import { contentOf } from "../../actors/internal/keys/digest.js"
 import { DurableActors, type Node } from "../../actors/internal/node.js"
+import { assertListed } from "../../actors/internal/partition/Environment.js"
 import { typeOf } from "../../actors/internal/schemas/ActorType.js"
 import { type RunningJob, runningOrigin } from "../../actors/internal/step/Origin.js"
 import type { Definition, Of, Status } from "./declaration.js"
 import { hasLane, type Keys, shardOf, shardOfKeys } from "./names.js"
-import { addOf, type AddOptions, type Address, keysOf } from "./options.js"
+import { addOf, type AddOptions, type Address, type Item, keysOf } from "./options.js"
 
 /** Places a task without keys by its content. A `job` names that as its idempotency key does, which outlasts a change of the Schema. */
 export const shardOfAdd = ({ type: { declared } }: Definition, add: Of<"Add">, job?: RunningJob): string => {
@@ -22,18 +24,24 @@ export const shardOfAdd = ({ type: { declared } }: Definition, add: Of<"Add">, j
   return shardOf(job?.contentOf(type, message) ?? contentOf(type, message, undefined))
 }
 
-/** Calls the shard of these keys after it has handled its committed rows of the SQL inbox. */
-export const callInTurn = (node: Node, { type }: Definition, message: Keys & Tagged, mode: Mode) =>
-  Effect.gen(function*() {
+/** Waits until a shard has handled its committed rows of the SQL inbox. */
+const awaitRows = (node: Node, { type }: Definition, id: string) =>
+  Effect.mapError(deliverWaiting(node, type.name, id), ({ detail }) => new Refused({ reason: "Unreachable", detail }))
+
+const callWithLane = (node: Node, { type }: Definition, message: Keys & Tagged, mode: Mode) =>
+  Effect.flatMap(runningOrigin, (origin) => {
     const shard = targetOf(node, type, shardOfKeys(message))
-    yield* Effect.mapError(
-      deliverWaiting(node, type.name, shard.id),
-      ({ detail }) => new Refused({ reason: "Unreachable", detail })
-    )
     // a job may add other tasks in each attempt, and a handler is recognized by the positions of its calls
-    const isOfJob = message.key !== "" && (yield* runningOrigin)?.job !== undefined
+    const isOfJob = message.key !== "" && origin?.job !== undefined
     const target = isOfJob ? { ...shard, subject: JSON.stringify([message.serialKey, message.key]) } : shard
-    return yield* call(target, message, mode, undefined)
+    return call(target, message, mode, undefined)
+  })
+
+/** Calls the shard of these keys after it has handled its committed rows of the SQL inbox. */
+export const callInTurn = (node: Node, task: Definition, message: Keys & Tagged, mode: Mode) =>
+  Effect.gen(function*() {
+    yield* awaitRows(node, task, targetOf(node, task.type, shardOfKeys(message)).id)
+    return yield* callWithLane(node, task, message, mode)
   })
 
 export const cancel = Effect.fnUntraced(function*(task: Definition, address: Address) {
@@ -43,22 +51,74 @@ export const cancel = Effect.fnUntraced(function*(task: Definition, address: Add
   if (!mayOnlyRead(yield* Effect.context<never>())) return yield* callInTurn(node, task, message, "ask")
 
   const { _tag } = (yield* callInTurn(node, task, new task.messages.Describe(keys), "ask")) as Status // its Schema has decoded it
-  const row = { type: task.type, id: shardOfKeys(keys), message: Effect.succeed(message) }
+  const row = { type: task.type, rows: Effect.succeed([{ id: shardOfKeys(keys), message }]) }
   yield* joinOr(node.env, { ...row, title: `the cancellation of ${task.title}`, explicit: "cancelTask" }, Effect.void)
   return _tag !== "Unknown" && _tag !== "Succeeded" && _tag !== "Cancelled"
 })
 
-export const add = Effect.fnUntraced(function*(task: Definition, payload: unknown, options: AddOptions) {
-  const message = addOf(task, payload, options)
-  const node = yield* DurableActors
-  const context = yield* Effect.context<never>()
-  const direct = hasLane(message) ? callInTurn(node, task, message, "execute") : addWithoutLane(node, task, message)
-  if (!isOpen(context) && !mayOnlyRead(context)) return yield* Effect.asVoid(direct)
+/** Returns the messages that add these tasks. It dies if an option or a payload is invalid. */
+export const checkedAdds = (task: Definition, items: Iterable<Item<unknown>>, maxStepBytes: number) =>
+  Effect.suspend((): Effect.Effect<ReadonlyArray<Of<"Add">>, Refused> => {
+    const type = typeOf(task.type.declared)
+    const most = Math.floor(maxStepBytes / 2)
+    const adds = Array.from(items, ({ payload, ...options }) => addOf(task, payload, options))
+    for (const add of adds) {
+      const { length } = type.write("message", add._tag, add).bytes
+      if (length > most) return tooLarge(add._tag, length, most, "bytes")
+    }
+    return Effect.succeed(adds)
+  })
 
-  const { id } = targetOf(node, task.type, shardOfAdd(task, message))
-  const row = { type: task.type, id, message: Effect.succeed(message), needsKey: true }
-  yield* joinOr(node.env, { ...row, title: `the addition of ${task.title}`, explicit: "addTask" }, direct)
+export const rowsOf = (task: Definition, adds: ReadonlyArray<Of<"Add">>): ReadonlyArray<JoinedRow> =>
+  adds.map((message) => ({ id: shardOfAdd(task, message), message }))
+
+export const add = (task: Definition, payload: unknown, options: AddOptions) => addAll(task, [{ ...options, payload }])
+
+export const addAll = Effect.fnUntraced(function*(task: Definition, items: Iterable<Item<unknown>>) {
+  const node = yield* DurableActors
+  assertListed(node.env, typeOf(task.type.declared))
+  const adds = yield* checkedAdds(task, items, node.env.settings.maxStepBytes)
+  const context = yield* Effect.context<never>()
+  const direct = addDirectly(node, task, adds)
+  if (!isOpen(context) && !mayOnlyRead(context)) return yield* direct
+
+  const joining = { type: task.type, rows: Effect.sync(() => rowsOf(task, adds)), needsKey: true }
+  yield* joinOr(node.env, { ...joining, title: `the addition of ${task.title}`, explicit: "addTask" }, direct)
 })
+
+/** The most calls that one `addAll` has under way. They share their commits. */
+const maxCalls = 256
+
+const addDirectly = Effect.fnUntraced(function*(node: Node, task: Definition, adds: ReadonlyArray<Of<"Add">>) {
+  yield* forAll([...new Set(adds.filter(hasLane).map(shardOfKeys))], (id) => awaitRows(node, task, id))
+  const addOne = (add: Of<"Add">) =>
+    hasLane(add) ? callWithLane(node, task, add, "execute") : addWithoutLane(node, task, add)
+  // the calls of a handler are recognized by their positions, which concurrent ones would mix up
+  const origin = yield* runningOrigin
+  const isByPosition = origin !== undefined && (origin.isOfStep || origin.hasEarlierRules)
+  const size = isByPosition ? 1 : Math.min(maxCalls, Math.ceil(node.env.settings.maxCalls / 4))
+  for (const round of roundsOf(adds)) {
+    for (let i = 0; i < round.length; i += size) yield* forAll(round.slice(i, i + size), addOne)
+  }
+})
+
+/** A single call stays in its fiber, where the runtime knows who waits for it. */
+const forAll = <A, E>(all: ReadonlyArray<A>, run: (one: A) => Effect.Effect<unknown, E>): Effect.Effect<unknown, E> =>
+  all.length === 1 ? run(all[0]!) : Effect.forEach(all, run, { concurrency: "unbounded", discard: true })
+
+/** Returns the first addition of each lane, then the second of each, and so on, because concurrent calls have no order. */
+const roundsOf = (adds: ReadonlyArray<Of<"Add">>): ReadonlyArray<ReadonlyArray<Of<"Add">>> => {
+  const rounds: Array<Array<Of<"Add">>> = []
+  const counts = new Map<string, number>()
+  for (const add of adds) {
+    const lane = add.serialKey === "" ? `k${add.key}` : `s${add.serialKey}`
+    const number = counts.get(lane) ?? 0
+    if (hasLane(add)) counts.set(lane, number + 1)
+    if (number === rounds.length) rounds.push([])
+    rounds[number]!.push(add)
+  }
+  return rounds
+}
 
 /** Only a shard can tell that an attempt repeats an addition with another payload. So all additions of one piece of work go to one. */
 const addWithoutLane = (node: Node, task: Definition, message: Of<"Add">) =>

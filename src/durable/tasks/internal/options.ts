@@ -37,6 +37,16 @@ export interface AddOptions {
   readonly priority?: number | undefined
 }
 
+/**
+ * One of many tasks that are added together.
+ *
+ * @since 0.9.0
+ * @category models
+ */
+export interface Item<A> extends AddOptions {
+  readonly payload: A
+}
+
 /** Both keys, escaped as JSON, must fit into the name of a job. */
 const maxKeyLength = 255
 

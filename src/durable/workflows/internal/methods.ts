@@ -141,7 +141,12 @@ const inTransactionOr = <A>(
   { actorId, message }: { readonly actorId: string; readonly message: Effect.Effect<Tagged> },
   direct: Effect.Effect<A>
 ): Effect.Effect<A | void> =>
-  joinOr(env, { type: Execution, id: actorId, message, title: `the ${explicit} of ${actorId}`, explicit }, direct)
+  joinOr(env, {
+    type: Execution,
+    rows: Effect.map(message, (one) => [{ id: actorId, message: one }]),
+    title: `the ${explicit} of ${actorId}`,
+    explicit
+  }, direct)
 
 /** Dies if the key has another payload. The caller compares once more, because its Schema may be newer than that of the host. */
 const startDirectly = (engine: Engine, workflow: AnyWorkflow, actorId: string, request: Start) =>

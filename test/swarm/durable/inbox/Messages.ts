@@ -1,13 +1,16 @@
 /** The inbox's table of messages in memory. A row gets its `seq` when it is inserted, and becomes visible with its commit. */
 import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
-import type { Range, Selection, Table, Taken } from "../../../../src/durable/inbox/internal/Table.js"
+import { createHash } from "node:crypto"
+import { afterPrefix, groupOf } from "../../../../src/durable/inbox/internal/body.js"
+import type { Portion, Range, Search, Table, Taken } from "../../../../src/durable/inbox/internal/Table.js"
 
 /** Runs a function as one statement at the database. It decides about delays and failures. */
 export type Statement = <A>(run: () => A) => Effect.Effect<A, SqlError>
 
 export interface Transaction {
   readonly isCommitted: boolean
+  readonly committedAt: number
   /** Returns the id of the row. */
   insert(body: string): string
   commit(): void
@@ -18,6 +21,7 @@ interface Row {
   readonly seq: string
   readonly id: string
   readonly body: string
+  readonly prefix: string
   readonly transaction: Transaction
 }
 
@@ -34,6 +38,9 @@ export class Messages {
   /** Stands for random ids, so neither a reset nor a restore takes it back. */
   private lastId = 0
 
+  /** `now` is the clock of the database. */
+  constructor(private readonly now: () => number = () => 0) {}
+
   /** The committed rows, in order. */
   get waiting(): ReadonlyArray<Row> {
     return this.rows.filter(({ transaction }) => transaction.isCommitted)
@@ -42,13 +49,16 @@ export class Messages {
   begin(): Transaction {
     const transaction = {
       isCommitted: false,
+      committedAt: 0,
       insert: (body: string) => {
         const id = `00000000-0000-4000-8000-${String(++this.lastId).padStart(12, "0")}`
-        this.rows = [...this.rows, { seq: String(++this.lastSeq), id, body, transaction }]
+        const prefix = body.split(afterPrefix, 1)[0]!
+        this.rows = [...this.rows, { seq: String(++this.lastSeq), id, body, prefix, transaction }]
         return id
       },
       commit: () => {
         transaction.isCommitted = true
+        transaction.committedAt = this.now()
       },
       rollback: () => {
         this.rows = this.rows.filter((row) => row.transaction !== transaction)
@@ -78,12 +88,8 @@ export class Messages {
           if (this.owner === replaced) this.owner = text
         }),
       backlog: statement(() => ({ rows: this.waiting.length, seconds: 0 })),
-      oldest: (limit, _, only, except = []) =>
-        statement(() =>
-          this.select(only).filter(({ body }) => !except.some((prefix) => body.startsWith(prefix))).slice(0, limit).map(
-            ({ body, id, seq }) => ({ seq, id, body, bytes: body.length })
-          )
-        ),
+      receivers: (search) => statement(() => this.receivers(search)),
+      oldest: (portions, _, upTo) => statement(() => this.oldest(portions, Number(upTo ?? Infinity))),
       rangesOf: (prefixes) => statement(() => this.rangesOf(prefixes)),
       hasAnyIn: (ranges) => statement(() => this.waiting.some((row) => ranges.some((range) => isWithin(range, row)))),
       hasAny: (listed) => statement(() => this.waiting.some((row) => isIn(listed, row))),
@@ -94,14 +100,38 @@ export class Messages {
   private rangesOf(prefixes: ReadonlyArray<string>): ReadonlyMap<string, Range> {
     const ranges = new Map<string, Range>()
     for (const prefix of prefixes) {
-      const rows = this.select({ prefix })
+      const rows = this.waiting.filter((row) => row.prefix === prefix)
       if (rows.length > 0) ranges.set(prefix, [rows[0]!.seq, rows.at(-1)!.seq])
     }
     return ranges
   }
 
-  private select({ prefix = "", upTo }: Partial<Selection> = {}): ReadonlyArray<Row> {
-    return this.waiting.filter(({ body, seq }) => body.startsWith(prefix) && Number(seq) <= Number(upTo ?? seq))
+  private get queues(): ReadonlyMap<string, ReadonlyArray<Row>> {
+    const queues = new Map<string, Array<Row>>()
+    for (const row of this.waiting) {
+      if (!queues.has(row.prefix)) queues.set(row.prefix, [])
+      queues.get(row.prefix)!.push(row)
+    }
+    return queues
+  }
+
+  private receivers({ fullGroups, fullReceivers, seed }: Search): ReadonlyArray<Portion> {
+    const full = new Set([...fullGroups, ...fullReceivers])
+    const all = Array.from(this.queues, ([prefix, { length }]) => ({ prefix, rows: length }))
+      .filter(({ prefix }) => !full.has(prefix) && !full.has(groupOf(prefix)))
+    const start = createHash("sha256").update(seed).digest().readUInt32BE() % all.length
+    return [...all.slice(start), ...all.slice(0, start)]
+  }
+
+  private oldest(portions: ReadonlyArray<Portion>, upTo: number) {
+    const { queues } = this
+    return portions
+      .flatMap(({ prefix, rows }) => (queues.get(prefix) ?? []).slice(0, rows).map((row, turn) => ({ ...row, turn })))
+      .filter(({ seq }) => Number(seq) <= upTo)
+      .sort((a, b) => a.turn - b.turn)
+      .map(({ body, id, seq, transaction }) => (
+        { seq, id, body, bytes: body.length, createdAt: transaction.committedAt, readAt: this.now() }
+      ))
   }
 
   private remove(listed: ReadonlyArray<Taken>): void {

@@ -38,6 +38,11 @@ export interface PeekOptions {
   readonly isOfHost?: boolean
 }
 
+export interface JoinedRow {
+  readonly id: string
+  readonly message: { readonly _tag: string }
+}
+
 export interface Inbox {
   readonly figuresOf: (env: Environment) => InboxFigures
   /** Dies with the remedy if a host with this store could not use the inbox. */
@@ -51,12 +56,11 @@ export interface Inbox {
     id: string,
     options?: PeekOptions
   ) => Effect.Effect<Peeked | undefined>
-  /** Adds a message to the transaction of the running fiber. Returns false if that has none on the client of the inbox. */
+  /** Adds messages with one tag to the transaction of the running fiber. Returns false if that has none on the client of the inbox. */
   readonly join: (
     env: Environment,
     type: Type<never>,
-    id: string,
-    message: Effect.Effect<{ readonly _tag: string }>
+    rows: Effect.Effect<ReadonlyArray<JoinedRow>>
   ) => Effect.Effect<boolean>
   /** Runs the activity of this fiber in a transaction, and stores its result there. */
   readonly transact: <E, R>(env: Environment, activity: Effect.Effect<string, E, R>) => Effect.Effect<string, E, R>

@@ -18,7 +18,7 @@ import { actorKey } from "../rows/rowKeys.js"
 import { CurrentOrigin, StartedIn } from "../step/Origin.js"
 import { readOnlyRefusal, refusalUnderLock } from "../step/readOnly.js"
 import type { Type } from "../types.js"
-import { inboxOf, InReceipt } from "./Inbox.js"
+import { inboxOf, InReceipt, type JoinedRow } from "./Inbox.js"
 import { noteJoinedRow } from "./joinedRows.js"
 
 /** These rules must not fail a job or an execution that has begun without them. */
@@ -57,8 +57,7 @@ export const refusedWrite = (what: string): Error =>
 
 export interface Joining {
   readonly type: Type<never>
-  readonly id: string
-  readonly message: Effect.Effect<Tagged>
+  readonly rows: Effect.Effect<ReadonlyArray<JoinedRow>>
   /** Names the call in a refusal. */
   readonly title: string
   /** The function of `SqlInbox` that adds the same row. */
@@ -67,17 +66,17 @@ export interface Joining {
   readonly needsKey?: boolean
 }
 
-/** Runs `direct` outside of a transaction. Inside one it adds the message to the inbox, or dies with the remedy. */
+/** Runs `direct` outside of a transaction. Inside one it adds the rows to the inbox, or dies with the remedy. */
 export const joinOr = <A, E>(
   env: Environment,
-  { explicit, id, message, needsKey = false, title, type }: Joining,
+  { explicit, needsKey = false, rows, title, type }: Joining,
   direct: Effect.Effect<A, E>
 ): Effect.Effect<A | void, E> =>
   Effect.flatMap(Effect.context<never>(), (context): Effect.Effect<A | void, E> => {
     if (!mayOnlyRead(context)) {
       const inbox = isOpen(context) && joinedByExempt.has(explicit) ? inboxOf(env) : undefined
       if (inbox === undefined) return direct
-      return Effect.flatMap(inbox.join(env, type, id, message), (isJoined): Effect.Effect<A | void, E> =>
+      return Effect.flatMap(inbox.join(env, type, rows), (isJoined): Effect.Effect<A | void, E> =>
         isJoined ? Effect.void : direct)
     }
 
@@ -97,7 +96,7 @@ export const joinOr = <A, E>(
     const inbox = inboxOf(env)
     if (inbox === undefined) return refuse(`${moveOut}, or add SqlInbox.actor() to the node, so that the call joins it`)
     return Effect.flatMap(
-      inbox.join(env, type, id, message),
+      inbox.join(env, type, rows),
       (isJoined) => isJoined ? Effect.void : refuse(`${moveOut}, or open that with the SqlClient of the node`)
     )
   })
@@ -112,7 +111,7 @@ export const joinTell = (
 ): Effect.Effect<void> => {
   const title = `the tell of ${message._tag} to ${type.name}`
   if (key !== undefined) return Effect.die(refusedWrite(`${title}, which has a key,`))
-  const row = { type, id, message: Effect.succeed(message), title, explicit: "send", needsKey: true }
+  const row = { type, rows: Effect.succeed([{ id, message }]), title, explicit: "send", needsKey: true }
   const note = withFiber((fiber) => Effect.sync(() => noteJoinedRow(env, actorKey(type.name, id), fiber)))
   return Effect.zipRight(joinOr(env, row, Effect.void), note)
 }

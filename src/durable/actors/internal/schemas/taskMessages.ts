@@ -37,9 +37,24 @@ export class UnreadPayload {
 export const hasUnreadPayload = (message: Tagged): boolean =>
   "payload" in message && message.payload instanceof UnreadPayload
 
+const isAdd = ({ manifest, name }: ActorType, tag: string): boolean => tag === `${name}.Add` && isOfTask(manifest)
+
+/** True for the addition of a task with `after`. */
+export const hasDelay = (type: ActorType, message: Tagged): boolean =>
+  "after" in message && message.after !== 0 && isAdd(type, message._tag)
+
+/** Returns an `Add` of any release with another time. `change` gets its `after`. */
+export const retimed = (add: Value, change: (after: number) => Pick<typeof AddHead.Type, "after" | "at">): Value => {
+  const codec = Codec.fromSchema(AddHead)
+  const reader = new Reader(add.bytes)
+  const head = codec.decode(reader)
+  const bytes = Buffer.concat([encode(codec, { ...head, ...change(head.after) }), add.bytes.subarray(reader.offset)])
+  return { ...add, bytes }
+}
+
 /** Returns the messages whose Schemas the reader of a message needs. An `Add` may have to be stored as its writer's `Run`. */
-export const tagsNeededFor = ({ manifest, name }: ActorType, tag: string): ReadonlyArray<string> =>
-  tag === `${name}.Add` && isOfTask(manifest) ? [tag, `${name}.Run`] : [tag]
+export const tagsNeededFor = (type: ActorType, tag: string): ReadonlyArray<string> =>
+  isAdd(type, tag) ? [tag, `${type.name}.Run`] : [tag]
 
 const fieldNamesOf = (manifest: Manifest, tag: string): string | undefined => {
   const side = sideOf(manifest, partOf("message", tag))
