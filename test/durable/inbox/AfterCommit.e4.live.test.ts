@@ -1,5 +1,5 @@
 /** Statements in the callbacks of `sql.afterCommit`, which run while their transaction still has its permit. */
-import { Effect, Fiber, Schema } from "effect"
+import { Effect, Fiber, Schema, Stream } from "effect"
 import { SqlClient } from "effect/sql"
 import { Task } from "synod"
 import * as SqlInbox from "synod/durable/SqlInbox"
@@ -27,5 +27,22 @@ describe.skipIf(binaries() === undefined)("afterCommit in a task", () => {
     const run = await database.host(types, undefined, { maxConnections: 2 })
     await run(Effect.forEach([1, 2, 3, 4], (id) => Task.add(Ship, { id })))
     await vi.waitFor(async () => expect(await database.counter()).toBe(4), { timeout: 20_000 })
+  })
+
+  it.each([
+    ["a batch", (sql) => sql.batch([sql`SELECT 1 FROM pg_sleep(0.1)`])],
+    ["a stream", (sql) => Stream.runForEach(sql`SELECT 1 FROM pg_sleep(0.1)`.stream, () => sql`SELECT 1`)]
+  ])("keeps %s within the share of the pool", async (_, use) => {
+    const database = await open()
+    const ship = Effect.andThen(Effect.flatMap(SqlClient.SqlClient, use), increment)
+    const run = await database.host([Ship.on(() => ship)], undefined, { maxConnections: 4 })
+    await run(Task.addAll(Ship, Array.from({ length: 10 }, (_, id) => ({ payload: { id } }))))
+    let most = 0
+    await vi.waitFor(async () => {
+      const { rowCount } = await database.client.query("SELECT FROM pg_stat_activity WHERE wait_event = 'PgSleep'")
+      most = Math.max(most, rowCount)
+      expect(await database.counter()).toBe(10)
+    }, { timeout: 20_000, interval: 10 })
+    expect(most).toBeLessThanOrEqual(3)
   })
 })

@@ -387,6 +387,12 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
   it.each([
     ["statements", (sql, text) => sql.unsafe(text)],
     ["tagged statements", (sql, text) => sql`${sql.literal(text)}`.values],
+    ["statements without transforms", (sql, text) => sql.withoutTransforms().unsafe(text)],
+    [
+      "reserved connections",
+      (sql, text) => Effect.scoped(Effect.flatMap(sql.reserve, (one) => one.executeRaw(text, [])))
+    ],
+    ["streams", (sql, text) => Stream.runDrain(sql.unsafe(text).stream)],
     ["transactions", (sql, text) => sql.withTransaction(Effect.zipRight(sql`SELECT 1`, sql.unsafe(text)))]
   ])("leaves the application its part of the pool during plain %s of jobs", async (_, runOn) => {
     const { client, counter, host } = await open()

@@ -5,18 +5,21 @@
  * Permits are given in the order of arrival. Effect's semaphore would let a job that makes changes in a loop overtake all others.
  *
  * Work that has a permit never waits for a second one, because all holders might do so at once. It gets that permit above the
- * limit. This applies to a callback of `sql.afterCommit`, and to a forked fiber until the permit of its parent ends.
+ * limit. This applies to a callback of `sql.afterCommit`, and to a forked fiber until the permit of its parent ends. It also applies to
+ * the whole attempt that has opened a stream or reserved a connection, because any of its fibers may be the one that ends those.
  */
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
+import type * as Scope from "effect/Scope"
 import { type AnyFiber, interruptAll, withFiber } from "../../../actor/internal/fiber.js"
 import * as Fibers from "../../../edition/Fibers.js"
 import * as Durations from "../../../edition/time/Durations.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
 import { secondsOf } from "../../actors/internal/runtime/Waits.js"
+import { type Running, runningIn } from "./work.js"
 
 /** A transaction that takes longer may hang, or wait for a lock that only a later one can free. */
 const slowMillis = 2_000
@@ -35,17 +38,21 @@ const heldPermitsOf = (fiber: AnyFiber): ReadonlyArray<() => boolean> => {
   return enclosing.filter((isHeld) => isHeld())
 }
 
-/** Calls `onLate` if the effect takes longer than `millis`. The timer has the clock of the node, which an activity may lack. */
-const watched = <A, E, R>({ tasks }: Environment, effect: Effect.Effect<A, E, R>, millis: number, onLate: () => void) =>
-  Effect.acquireUseRelease(
-    Effect.sync(() => tasks.run(Effect.map(Durations.sleep(millis), onLate))),
-    () => effect,
-    (timer) => interruptAll(timer === undefined ? [] : [timer])
-  )
+/** The timer has the clock of the node, which an activity may lack. */
+const timerOf = ({ tasks }: Environment, millis: number, onLate: () => void) =>
+  Effect.sync(() => tasks.run(Effect.map(Durations.sleep(millis), onLate)))
+
+const stopTimer = (timer: AnyFiber | undefined) => interruptAll(timer === undefined ? [] : [timer])
+
+/** Calls `onLate` if the effect takes longer than `millis`. */
+const watched = <A, E, R>(env: Environment, effect: Effect.Effect<A, E, R>, millis: number, onLate: () => void) =>
+  Effect.acquireUseRelease(timerOf(env, millis, onLate), () => effect, stopTimer)
 
 export class PoolShare {
   private readonly permits: number
-  private readonly waiting = new Set<Ticket>()
+  /** Each ticket has its attempt, if that is known. */
+  private readonly waiting = new Map<Ticket, object | undefined>()
+  private readonly reserved = new Map<Ticket, object>()
   private readonly holding = new Set<Ticket>()
   private readonly slow = new Set<Ticket>()
 
@@ -58,17 +65,42 @@ export class PoolShare {
     const use = (ticket: Ticket) =>
       withFiber((fiber) => {
         const held = heldPermitsOf(fiber)
-        if (held.length > 0) this.holding.add(ticket)
-        else this.waiting.add(ticket)
-        this.admit()
-
-        const admitted = this.holding.has(ticket)
-          ? Effect.void
-          : watched(env, Deferred.await(ticket), env.settings.warnAfter, () => this.warn(env))
         const work = Effect.provideService(transaction, EnclosingPermits, [...held, () => this.holding.has(ticket)])
-        return Effect.zipRight(admitted, watched(env, work, slowMillis, () => this.noteSlow(ticket)))
+        return Effect.zipRight(
+          this.enter(env, ticket, fiber),
+          watched(env, work, slowMillis, () => this.noteSlow(ticket))
+        )
       })
     return Effect.acquireUseRelease(Deferred.make<void>(), use, (ticket) => Effect.sync(() => this.leave(ticket)))
+  }
+
+  /** Waits for a permit, and holds it until the Scope closes. */
+  reserve({ attempt, env }: Running): Effect.Effect<void, never, Scope.Scope> {
+    const leave = (ticket: Ticket) => Effect.sync(() => this.leave(ticket))
+    const hold = (ticket: Ticket) => {
+      this.reserved.set(ticket, attempt)
+      for (const [other, owner] of this.waiting) if (owner === attempt) this.grant(other)
+      return Effect.acquireRelease(timerOf(env, slowMillis, () => this.noteSlow(ticket)), stopTimer)
+    }
+    return Effect.flatMap(
+      Effect.acquireRelease(Deferred.make<void>(), leave),
+      (ticket) =>
+        withFiber((fiber) => this.enter(env, ticket, fiber)).pipe(
+          Effect.onInterrupt(() => leave(ticket)),
+          Effect.flatMap(() => Effect.asVoid(hold(ticket)))
+        )
+    )
+  }
+
+  private enter(env: Environment, ticket: Ticket, fiber: AnyFiber): Effect.Effect<void> {
+    const attempt = runningIn(fiber)?.attempt
+    const hasPermit = heldPermitsOf(fiber).length > 0 || [...this.reserved.values()].some((one) => one === attempt)
+    if (hasPermit) this.holding.add(ticket)
+    else this.waiting.set(ticket, attempt)
+    this.admit()
+    return this.holding.has(ticket)
+      ? Effect.void
+      : watched(env, Deferred.await(ticket), env.settings.warnAfter, () => this.warn(env))
   }
 
   /** One slow transaction must not stop all others. So it brings a spare permit, unless that would be the last connection. */
@@ -78,12 +110,16 @@ export class PoolShare {
   }
 
   private admit(): void {
-    for (const ticket of this.waiting) {
+    for (const ticket of this.waiting.keys()) {
       if (this.holding.size >= this.limit) return
-      this.waiting.delete(ticket)
-      this.holding.add(ticket)
-      Deferred.unsafeDone(ticket, Exit.void)
+      this.grant(ticket)
     }
+  }
+
+  private grant(ticket: Ticket): void {
+    this.waiting.delete(ticket)
+    this.holding.add(ticket)
+    Deferred.unsafeDone(ticket, Exit.void)
   }
 
   private noteSlow(ticket: Ticket): void {
@@ -94,6 +130,7 @@ export class PoolShare {
   private leave(ticket: Ticket): void {
     this.waiting.delete(ticket)
     this.holding.delete(ticket)
+    this.reserved.delete(ticket)
     this.slow.delete(ticket)
     this.admit()
   }

@@ -4,12 +4,13 @@
  */
 import { PgClient } from "@effect/sql-pg/PgClient"
 import { SqlClient } from "@effect/sql/SqlClient"
+import type { Constructor } from "@effect/sql/Statement"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { fiberHere, withFiber } from "../../../actor/internal/fiber.js"
 import * as Fibers from "../../../edition/Fibers.js"
 import { isOpenOn } from "../../../edition/OpenTransactions.js"
-import { type Limit, limitedStatements } from "../../../edition/Statements.js"
+import { type Limit, limitedParts } from "../../../edition/Statements.js"
 import { receiptTableOf, receiptTables } from "./ReceiptTable.js"
 import { runningIn } from "./work.js"
 
@@ -28,14 +29,27 @@ export const withSharedClient = Effect.fnUntraced(function*(services: Context.Co
       const hasConnection = isOpenOn(client, Fibers.contextOf(fiber))
       return running === undefined || hasConnection ? effect : table.share.withPermit(running.env, effect)
     })
-  const limited = yield* limitedStatements(client, withPermit)
-  const statements = () => isBackgroundWork() ? limited : client
-  const sql = (...args: Parameters<typeof limited>) => statements()(...args)
-  const unsafe: typeof client.unsafe = (...args) => statements().unsafe(...args)
-  const withTransaction: typeof client.withTransaction = (body) => withPermit(client.withTransaction(body))
-  const shared = Object.assign(sql, client, { unsafe, withTransaction })
-  Object.assign(shared, { safe: shared })
-  // `once` takes its permit itself
-  receiptTables.set(shared, table)
+  const permit = withFiber((fiber) => {
+    const running = runningIn(fiber)
+    return running === undefined ? Effect.void : table.share.reserve(running)
+  })
+  const reserve = Effect.zipRight(permit, client.reserve)
+  const limited = yield* limitedParts(client, withPermit, permit)
+
+  const sharedOf = (own: typeof client, ofBackground: Constructor) => {
+    const statements = () => isBackgroundWork() ? ofBackground : own
+    const sql = (...args: Parameters<Constructor>) => statements()(...args)
+    const unsafe: typeof client.unsafe = (...args) => statements().unsafe(...args)
+    const withTransaction: typeof client.withTransaction = (body) => withPermit(client.withTransaction(body))
+    const notify: typeof client.notify = (...args) => withPermit(client.notify(...args))
+    const methods = { ...limited.methods, notify, reserve, unsafe, withTransaction, withoutTransforms: () => plain }
+    const shared = Object.assign(sql, own, methods)
+    Object.assign(shared, { safe: shared })
+    // `once` takes its permit itself
+    receiptTables.set(shared, table)
+    return shared
+  }
+  const plain: typeof client = sharedOf(client.withoutTransforms(), limited.withoutTransforms)
+  const shared = sharedOf(client, limited.statements)
   return Context.add(Context.make(PgClient, shared), SqlClient, shared)
 })
