@@ -30,10 +30,13 @@ import type { Code } from "./internal/attempt.js"
 import { behaviorOf } from "./internal/behavior.js"
 import * as calls from "./internal/calls.js"
 import { define, type Definition, type Settings, titleOf } from "./internal/declaration.js"
-import { type AddOptions, type Address, keysOf, millisOf } from "./internal/options.js"
+import { type AddOptions, type Address, type Item, keysOf, millisOf } from "./internal/options.js"
 
 /** @since 0.8.0 */
 export type { AddOptions, Address } from "./internal/options.js"
+
+/** @since 0.9.0 */
+export type { Item } from "./internal/options.js"
 
 /**
  * A kind of task with the payload `A`, without its code. It is enough for the list of a node that only adds tasks.
@@ -178,6 +181,18 @@ export const add = <A>(
   payload: NoInfer<A>,
   options: AddOptions = {}
 ): Effect.Effect<void, CallError, DurableActors> => calls.add(task.definition, payload, options) as Effect.Effect<never> // `Add` declares no failure
+
+/**
+ * Adds many tasks as `add` does, and checks all before it stores one. Those with the same key or serial key keep their order. Outside
+ * of a SQL transaction, a failure may leave some of them added.
+ *
+ * @since 0.9.0
+ * @category calls
+ */
+export const addAll = <A>(
+  task: Task<A>,
+  items: Iterable<Item<NoInfer<A>>>
+): Effect.Effect<void, CallError, DurableActors> => calls.addAll(task.definition, items) as Effect.Effect<never> // as for `add`
 
 /**
  * Removes the task with this key, or its dead letter, and interrupts a running attempt. Returns false if it has found neither. Inside a
