@@ -5,6 +5,7 @@ import * as Option from "effect/Option"
 import process from "node:process"
 import { getHeapStatistics } from "node:v8"
 import { isStandardInput, nameOf, readText } from "../cluster/input/files.js"
+import { printedOptions } from "../cluster/input/printedCommand.js"
 import * as Durations from "../edition/time/Durations.js"
 import { checkFile, consistencies, type FileResult, models, parseValue } from "../lab/consistency/CheckFile.js"
 import { formats, ImportError } from "../lab/consistency/Import.js"
@@ -221,7 +222,8 @@ const noteOn = (
     const { operation, value } = unwritten
     const text = typeof value === "string" ? JSON.stringify(value) : String(value)
     notes.push(
-      `operation ${operation} read ${text}, which no operation wrote; if that is the initial value, add --initial ${text}`
+      `operation ${operation} read ${text}, which no operation wrote; if that is the initial value, add ` +
+        printedOptions({ initial: text })
     )
   }
   return notes.length === 0 ? undefined : notes.join("; ")

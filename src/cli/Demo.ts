@@ -10,7 +10,7 @@ import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
 import { join } from "node:path"
 import { defaultMaxValueBytes } from "../cluster/contract/terms.js"
-import { shellWord } from "../cluster/input/shellWord.js"
+import { printedCommand } from "../cluster/input/printedCommand.js"
 import { generateSecret } from "../cluster/input/userFiles.js"
 import * as NodeId from "../core/NodeId.js"
 import * as Durations from "../edition/time/Durations.js"
@@ -175,5 +175,5 @@ const human = (report: {
     `${report.crashes} crash, ${report.restarts} restart, ${report.partitions} partition, ${report.elections} elections`
   )
   printLine(`linearizable: ${report.linearizable ? "yes" : "NO"}`)
-  printLine(`again: synod check-history ${shellWord(report.history)} --format synod --model kv`)
+  printLine(`again: ${printedCommand("synod check-history", [report.history], { format: "synod", model: "kv" })}`)
 }

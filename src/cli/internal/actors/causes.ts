@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import type { CauseGroup } from "../../../cluster/contract/actors/data.js"
 import { isDeclared } from "../../../cluster/contract/actors/groups.js"
 import { type Causes, causesOf, filterOf, titleOf } from "../../../cluster/contract/actors/troubles.js"
+import { printedCommand } from "../../../cluster/input/printedCommand.js"
 import * as Durations from "../../../edition/time/Durations.js"
 import type { Api } from "./connection.js"
 import { safe, time, word } from "./text.js"
@@ -22,12 +23,12 @@ export const countedOverview = Effect.fnUntraced(function*(api: Api) {
   return overview
 })
 
-/** The name of a workflow is left out if a shell would need quotes for it. The id alone selects the same executions. */
-const commandOf = (group: CauseGroup): string => {
-  const flags = Object.entries(filterOf(group)).filter(([, value]) => /^\w[\w./-]*$/.test(value))
-  const action = group.trouble === "dead letter" ? "dead-letters" : "workflows list"
-  return ["synod actors", action, ...flags.map(([name, value]) => `--${name} ${value}`)].join(" ")
-}
+const commandOf = (group: CauseGroup): string =>
+  printedCommand(
+    `synod actors ${group.trouble === "dead letter" ? "dead-letters" : "workflows list"}`,
+    [],
+    filterOf(group)
+  )
 
 const groupLines = (group: CauseGroup): ReadonlyArray<string> => {
   const { cause, count, example, first, id, last, releases } = group

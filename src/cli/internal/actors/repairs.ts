@@ -4,6 +4,7 @@ import type { Input } from "../../../cluster/contract/actors/api.js"
 import type { ExecutionName, RestartPreview } from "../../../cluster/contract/actors/executions.js"
 import { actionOf, ifBlocked, restartCaution } from "../../../cluster/contract/actors/executionTexts.js"
 import { compensationText } from "../../../cluster/contract/actors/repairTexts.js"
+import { printedOptions } from "../../../cluster/input/printedCommand.js"
 import { BadInput, CheckFailed } from "../../Errors.js"
 import * as Options from "../arguments/inputs.js"
 import { flag, maybe, remote } from "./action.js"
@@ -199,7 +200,7 @@ const previewLines = (name: ExecutionName, preview: RestartPreview): ReadonlyArr
   ...compensationLines(preview),
   ...preview.parents.map((parent) => `Its parent ${nameOf(parent)} has failed too. Repair that one afterwards.`),
   restartCaution,
-  `Nothing has changed. To restart it, repeat this command with --revision ${word(preview.revision)}`
+  `Nothing has changed. To restart it, repeat this command with ${printedOptions({ revision: preview.revision })}`
 ]
 
 /** The node's refusal names no option, because the inspector shows it too. */

@@ -6,6 +6,7 @@ import {
   type Span
 } from "../../../cluster/contract/actors/executions.js"
 import { barsOf, failureOf, reasonOf } from "../../../cluster/contract/actors/executionTexts.js"
+import { printedOptions } from "../../../cluster/input/printedCommand.js"
 import * as Output from "../../Output.js"
 import * as Options from "../arguments/inputs.js"
 import { remote } from "./action.js"
@@ -138,7 +139,7 @@ const show = remote(
         left -= size
         isFirst = false
       } while (cursor !== undefined && left > 0)
-      if (cursor !== undefined) Output.printNote(`The timeline goes on: give --all, or --cursor ${word(cursor)}`)
+      if (cursor !== undefined) Output.printNote(`The timeline goes on: give --all, or ${printedOptions({ cursor })}`)
     })
 )
 

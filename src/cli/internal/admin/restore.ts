@@ -6,6 +6,7 @@
  */
 import * as Effect from "effect/Effect"
 import { join } from "node:path"
+import { printedOptions } from "../../../cluster/input/printedCommand.js"
 import { reasonOf } from "../../../cluster/input/systemErrors.js"
 import { openBackup } from "../../../cluster/internal/backup/open.js"
 import { isNodeId } from "../../../core/NodeId.js"
@@ -57,7 +58,7 @@ export const restore = (file: string, options: Options): Effect.Effect<void, Bad
     printLine(`${data}: ${keys} keys at revision ${revision}, for ${node} of the new cluster ${cluster}`)
     if (head.log !== undefined && head.log.unconfirmed > 0) printLine(unconfirmedNote(head.log.unconfirmed))
     if (nodes.length > 1) printLine(`Restore the same file for ${nodes.filter((id) => id !== node).join(", ")}.`)
-    printLine(`Then start each member with --cluster ${cluster}.`)
+    printLine(`Then start each member with ${printedOptions({ cluster })}.`)
   }).pipe(Effect.scoped)
 
 /** Lets `write` fill a folder that is empty or does not exist. If it fails, the folder is as before. */

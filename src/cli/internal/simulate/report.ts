@@ -1,6 +1,7 @@
 /** The end of `synod simulate`: it writes the tapes, prints the report, and fails if a seed has failed. */
 import * as Effect from "effect/Effect"
 import type * as Option from "effect/Option"
+import { printedCommand } from "../../../cluster/input/printedCommand.js"
 import type { Opened } from "../../../lab/catalogue/scenarios/Catalog.js"
 import type { FaultKind, Strategy } from "../../../lab/simulation/Faults.js"
 import * as Recording from "../../../lab/simulation/Recording.js"
@@ -132,7 +133,7 @@ const describeSearch = ({ model, strategy }: Request, scenario: Opened, summary:
   })
   const size = `${plural(events, "event")} and ${plural(operations, "operation")}`
   const isModel = model !== undefined && scenario.use(({ declared }) => declared !== undefined)
-  const next = isModel ? `; to try every order, run synod check ${model}` : ""
+  const next = isModel ? `; to try every order, run ${printedCommand("synod check", [model])}` : ""
   return `${tried}${within} passed, with ${size}; while the nodes were at work: ${faults}${next}`
 }
 

@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { join } from "node:path"
 import { nameOf, readText } from "../../../cluster/input/files.js"
-import { shellWord } from "../../../cluster/input/shellWord.js"
+import { printedCommand } from "../../../cluster/input/printedCommand.js"
 import { TapeMismatch } from "../../../core/Tape.js"
 import { MalformedTape } from "../../../core/TapeJson.js"
 import type * as Catalog from "../../../lab/catalogue/scenarios/Catalog.js"
@@ -67,4 +67,4 @@ export const fileFor = (
 
 /** Returns the command that repeats a tape. */
 export const replayLine = (file: string, { strategy = "random" }: Recording.Recording, own?: string): string =>
-  `synod replay ${shellWord(file)} --strategy ${strategy}${own === undefined ? "" : ` --model ${shellWord(own)}`}`
+  printedCommand("synod replay", [file], { strategy, model: own })

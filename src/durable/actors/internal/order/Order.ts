@@ -8,6 +8,7 @@
  * The dead letter of a reminder, or of the result of a named job, is passed by a step that cancels or replaces that name.
  */
 import type * as Cause from "effect/Cause"
+import { printedCommand } from "../../../../cluster/input/printedCommand.js"
 import { SendItem } from "../activation/SendItem.js"
 import { type Actor, type Admission, type Arrival, type MailboxItem, refuse, taken } from "../activation/types.js"
 import { briefOf, textOf } from "../errors.js"
@@ -307,8 +308,9 @@ export class Order implements Feature {
     ]
     const subject = `${letter.message.tag} for ${nameOfKey(receiver)}`
     const from = sender === undefined ? "its sender" : nameOfKey(sender)
+    const command = printedCommand("synod actors retry", [`${epoch.partition}/${key}`], { force: true })
     const advice = `Discard the dead letter ${epoch.partition}/${key}, or run it out of order with ` +
-      `\`synod actors retry --force ${epoch.partition}/${key}\` or the option \`force\` of \`resend\``
+      `\`${command}\` or the option \`force\` of \`resend\``
     if (later.length > 0) {
       const more = passedBy.length >= maxPassedBy ? ", and perhaps more" : ""
       return `later messages of ${from} have overtaken ${subject}: ${later.join(", ")}${more}. ${advice}`

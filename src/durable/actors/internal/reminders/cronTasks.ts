@@ -1,5 +1,5 @@
 /** Recognizes the actors of `DurableActor.cron` by their stored names, which also works at a host that lacks their type. */
-import { shellWord } from "../../../../cluster/input/shellWord.js"
+import { printedCommand } from "../../../../cluster/input/printedCommand.js"
 import { cronId, dueTagOf } from "../hosts/CronHosts.js"
 import type { ReminderRow } from "../rows/records.js"
 import type { Subject } from "../step/Subject.js"
@@ -17,5 +17,5 @@ export const warnOfAbsentTask = ({ epoch: { env: { store, tasks } }, type: { nam
     `the cron task ${
       JSON.stringify(name)
     } is due, and ${store.node} does not have it. If you have removed it for good, ` +
-      `run: synod actors purge ${shellWord(name)} ${cronId} --yes`
+      `run: ${printedCommand("synod actors purge", [name, cronId], { yes: true })}`
   )

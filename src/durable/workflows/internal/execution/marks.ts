@@ -2,6 +2,7 @@
  * What stays of an execution after the default retention, so that its key never runs again: a digit for its ending, and the digest
  * of its payload. A mark is a field of the row of the deleted actor, and then of its tombstone, so it arrives with the actor's wake.
  */
+import { printedCommand } from "../../../../cluster/input/printedCommand.js"
 import { endings, type Status, typeName } from "./data.js"
 
 export interface Mark {
@@ -14,7 +15,7 @@ export const textOfMark = ({ digest, status }: Mark): string => endings.findInde
 export const markOf = (text: string): Mark => ({ status: endings[Number(text[0])]!, digest: text.slice(1) })
 
 export const purgeCommandOf = (actorId: string): string =>
-  `\`synod actors purge ${typeName} ${JSON.stringify(actorId)}\``
+  `\`${printedCommand("synod actors purge", [typeName, actorId], { yes: true })}\``
 
 export const lostResultOf = (actorId: string, { status }: Mark): string =>
   `the execution ${actorId} has ended as ${status}, and its result was deleted after the retention. It does not run ` +
