@@ -44,7 +44,7 @@ export const featuresOf = (host: Host, caller: Caller, figures: () => NodeFigure
   const sends = new WaitingSends(host, caller)
   const troubleNotes = new TroubleNotes(sends)
   const waitingItems = new WaitingItems(host)
-  const backlogs = new Backlogs(host.env, [jobs.runner, waitingItems])
+  const backlogs = new Backlogs(host, [jobs.runner, waitingItems])
   const unservedSingletons = new UnservedSingletons(host.env)
   // The parts of a step write in this order, and each sees the writes of those before it.
   return {

@@ -59,6 +59,19 @@ forEachKind("the age is that of the oldest work that still waits", function*({ h
   expect(yield* figuresAt(a)).toEqual([[1, 20]])
 })
 
+forEachKind("the age goes on through an outage, and its note ends with the backlog", function*({ host, keys, kind }) {
+  const gate = yield* Effect.makeLatch()
+  const a = yield* host("a", () => gate.await, { slots: 1 })
+  yield* a.run(together(["x", "y", "z"], kind.begin))
+  yield* Effect.delay(a.kill, 20_000)
+  const b = yield* Effect.delay(host("b", () => gate.await, { slots: 1 }), 260_000)
+  yield* Effect.sleep(20_000)
+  expect((yield* figuresAt(b)).map(([, seconds]) => seconds)).toEqual([300])
+
+  yield* Effect.zipRight(gate.open, Effect.sleep(100_000))
+  expect([yield* figuresAt(b), (yield* keys("counters")).includes("~waits")]).toEqual([[], false])
+})
+
 forEachKind("a long wait is logged once for its class, and again after it has drained", function*(stage) {
   const { host, kind, logged } = stage
   const a = yield* host("a", () => Effect.sleep(25_000), { slots: 1 })

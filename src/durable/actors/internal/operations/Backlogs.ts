@@ -1,12 +1,14 @@
 /** The work of all kinds that waits for a slot or a worker: its entries in the report of a host, its gauges and its warnings. */
 import * as Effect from "effect/Effect"
 import { heldBackBy } from "../../../../cluster/contract/actors/groups.js"
-import type { Feature } from "../Feature.js"
+import type { Feature, Host, Partition } from "../Feature.js"
 import { type Backlog, backlogReporter } from "../metrics.js"
 import type { Environment } from "../partition/Environment.js"
+import type { Epoch } from "../partition/Epoch.js"
 import type { BacklogSource, WorkKind } from "../runtime/backlog.js"
 import { secondsOf } from "../runtime/Waits.js"
 import { cached } from "../schemas/manifests.js"
+import { type Ages, BacklogAges } from "./BacklogAges.js"
 
 const surveyMillis = 5_000
 
@@ -52,17 +54,27 @@ export class Backlogs implements Feature {
   /** By the kinds and the names of their classes. */
   private readonly episodes = new Map<string, Episode>()
   private readonly export: (backlogs: ReadonlyArray<Backlog>) => void
+  private readonly env: Environment
+  private readonly ages = new BacklogAges()
+  /** True if an inherited note of ages awaits a survey, which may remove it. */
+  private hasNewNote = false
   private surveyedAt = -Infinity
   private stepsAtSurvey = 0
   private nextWarning = Infinity
 
-  constructor(private readonly env: Environment, private readonly sources: ReadonlyArray<BacklogSource>) {
-    this.export = backlogReporter(env.store.node)
+  constructor(private readonly host: Host, private readonly sources: ReadonlyArray<BacklogSource>) {
+    this.env = host.env
+    this.export = backlogReporter(host.env.store.node)
+  }
+
+  open({ epoch }: Partition): void {
+    this.hasNewNote ||= this.ages.hasNote(epoch)
   }
 
   tick(): number {
     const { counters, settings, tasks } = this.env
-    if (this.episodes.size === 0 && !this.sources.some(({ hasBacklog }) => hasBacklog)) return Infinity
+    const isIdle = this.episodes.size === 0 && !this.hasNewNote
+    if (isIdle && !this.sources.some(({ hasBacklog }) => hasBacklog)) return Infinity
 
     const now = tasks.now()
     const interval = Math.min(surveyMillis, settings.warnAfter)
@@ -78,7 +90,12 @@ export class Backlogs implements Feature {
   survey(): ReadonlyArray<Backlog> {
     const { counters, tasks } = this.env
     const now = tasks.now()
-    const sums = this.sums()
+    const { ages, sums } = this.sums()
+    this.hasNewNote = false
+    for (const { epoch } of this.host.partitions.values()) {
+      this.ages.store(epoch, ages.get(epoch) ?? new Map())
+    }
+
     const hadBacklogs = this.episodes.size > 0
     for (const key of this.episodes.keys()) {
       // if all of its work is new, it has drained between two surveys
@@ -107,13 +124,22 @@ export class Backlogs implements Feature {
     return backlogs
   }
 
-  private sums(): ReadonlyMap<string, Sum> {
+  private sums(): { readonly sums: ReadonlyMap<string, Sum>; readonly ages: ReadonlyMap<Epoch, Ages> } {
     const sums = new Map<string, Sum>()
+    const ages = new Map<Epoch, Map<string, number>>()
     for (const source of this.sources) {
-      for (const { count, failing = 0, isIntended, kind, name, since } of source.backlog()) {
+      for (const { count, failing = 0, isIntended, kind, name, partition, since: seen } of source.backlog()) {
+        const epoch = partition === undefined ? undefined : this.host.partitions.get(partition)?.epoch
+        const key = `${kind} ${name}`
+        const since = epoch === undefined ? seen : this.ages.beginningOf(epoch, key, seen)
+        if (epoch !== undefined) {
+          const own = cached(ages, epoch, () => new Map<string, number>())
+          own.set(key, Math.min(own.get(key) ?? since, since))
+        }
+
         const sum = cached(
           sums,
-          `${kind} ${name}`,
+          key,
           () => ({ kind, name, waiting: 0, failing: 0, since, unintendedSince: Infinity })
         )
         sum.waiting += count
@@ -122,7 +148,7 @@ export class Backlogs implements Feature {
         if (!isIntended) sum.unintendedSince = Math.min(sum.unintendedSince, since)
       }
     }
-    return sums
+    return { sums, ages }
   }
 
   /** After a pause the work is old at once, so it first gets `warnAfter` to drain. */

@@ -247,6 +247,9 @@ export const positionRow = layoutOf(Struct({ lease: Num, position: Num }), 2)
 /** A row `~backlog/hash` of `counters`: the actor and the name of a queue, its ready items, and the time of day of the oldest. */
 export const backlogRow = layoutOf(Struct({ type: Text, id: Text, name: Text, count: Num, firstAt: Num }), 2)
 
+/** The row `~waits` of `counters`: for each class of jobs and executions that wait for a slot, the time of day of the oldest. */
+export const waitsRow = layoutOf(List(Struct({ name: Text, firstAt: Num })), 2)
+
 /** A row `~fence/hash` of `counters`: the lowest number that a client's call may have, and the partition's age when it was set. */
 export const fenceRow = layoutOf(Struct({ number: Num, age: Num }), 2)
 

@@ -42,6 +42,7 @@
  * ~suspect/name            a stored message has begun after an unclean takeover
  * ~swept                   how far `events/Sweep.ts` has come
  * ~troubles                the stuck actors and waiting sends, for the next owner
+ * ~waits                   since when jobs and executions have waited for a slot, for the next owner
  * !...                     the records, locks and outcomes of transactions, and the sends and jobs of a committed part
  *                          until its owner has applied them: see `transactions.ts`
  * ```

@@ -10,6 +10,8 @@ export interface Waiting {
   readonly count: number
   /** The monotonic time since which the oldest has waited. */
   readonly since: number
+  /** Set if `since` goes back only to the opening of this partition. The age is then kept for its next owner. */
+  readonly partition?: number
   /** True if the program or an operator has asked for this wait. It is then counted, but never logged. */
   readonly isIntended: boolean
   /** The number of the tasks that await a retry, if those fill the shard and hold these back. */
