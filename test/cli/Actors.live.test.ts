@@ -67,7 +67,7 @@ describe("synod actors", () => {
     expect(refusal(await actors("purge Account ann"))).toMatch(/--yes/)
     expect(await json("describe Account ann --state")).toEqual([{ balance: 7 }])
     await actors("purge Account ann --yes")
-    expect((await actors("pause Account annn")).stderr).toMatch(/no actor Account annn/)
+    expect(refusal(await actors("pause Account annn"))).toMatch(/no such actor: Account "annn"/)
     expect((await actors("purge Account annn --yes")).stdout).toMatch(/Nothing was erased.* no Account annn/)
     expect(await json("list Account --prefix a")).toEqual([])
   })

@@ -10,15 +10,14 @@ import { Shell } from "./Shell.js"
 import { SignIn } from "./SignIn.js"
 
 export const App = () => {
-  const [token, setToken] = useToken()
+  const { signIn, signOut, token } = useToken()
   const [refusal, setRefusal] = useState("")
+  if (token === null) return <SignIn refusal={refusal} onRefused={setRefusal} onToken={signIn} />
   const leave = (cause: string) => {
     setRefusal(cause)
-    setToken(null)
+    signOut(token)
   }
-  return token === null
-    ? <SignIn refusal={refusal} onToken={setToken} />
-    : <SignedIn key={token} token={token} leave={leave} />
+  return <SignedIn key={token} token={token} leave={leave} />
 }
 
 const noticeMillis = 6_000

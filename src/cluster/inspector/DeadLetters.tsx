@@ -57,12 +57,14 @@ export const DeadLetters = ({ letters }: { letters: DeadLetterPage["items"] }) =
           )}
         </>
       )],
-      ["Actions", (letter) => (
-        <>
-          <ChangeButton {...changes.resend(letter)} />
-          <ChangeButton {...changes.discard("dead letter", letter, letter)} />
-        </>
-      ), "actions"]
+      ["Actions", LetterRepairs, "actions"]
     ]}
   />
+)
+
+export const LetterRepairs = (letter: DeadLetterPage["items"][number]) => (
+  <>
+    <ChangeButton {...changes.resend(letter)} />
+    <ChangeButton {...changes.discard("dead letter", letter, letter)} />
+  </>
 )

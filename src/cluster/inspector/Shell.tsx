@@ -1,7 +1,7 @@
 /** The header, the notices that concern each view, and the choice of the view. */
 import { useLayoutEffect, useRef } from "preact/hooks"
 import type { Output } from "../contract/actors/api.js"
-import type { Overview } from "../contract/actors/data.js"
+import { problemsOf } from "../contract/actors/problems.js"
 import { hasDurableActors } from "../contract/actors/services.js"
 import { ActorView } from "./actor/ActorView.js"
 import { ActorsView } from "./actors/ActorsView.js"
@@ -10,10 +10,10 @@ import { useInspector } from "./data/context.js"
 import { useHistory } from "./data/history.js"
 import { useReading } from "./data/reading.js"
 import { linkTo, type Route, useRoute } from "./data/routes.js"
-import type { Sample } from "./data/samples.js"
-import { idText } from "./data/text.js"
+import { counted, idText } from "./data/text.js"
 import { DeadLettersView } from "./DeadLetters.js"
-import { OverviewView } from "./overview/OverviewView.js"
+import { ProblemNotice, toneOf } from "./overview/Notable.js"
+import { type Cluster, OverviewView } from "./overview/OverviewView.js"
 import { ChangeButton } from "./parts/Change.js"
 import { Badge, Brand, Empty, Notice } from "./parts/layout.js"
 import { Shortcuts, useShortcuts } from "./Shortcuts.js"
@@ -31,8 +31,12 @@ export const Shell = ({ session, signOut }: { session: Output<"session"> | undef
   const route = useRoute()
   const reading = useReading("overview", {}, 2_000)
   const health = useReading("health", {}).value
+  const members = useReading("members", {})
   const samples = useHistory(reading)
   const { error, value: overview } = reading
+  // while the node is silent, the page already says so
+  const answers = { health, members: error === undefined ? members.error ?? members.value : members.value }
+  const problems = overview === undefined ? [] : problemsOf({ overview, ...answers })
   const main = useRef<HTMLElement>(null)
   const section = route.view === "actor" ? "actors" : route.view === "execution" ? "workflows" : route.view
   const title = section === route.view
@@ -54,22 +58,14 @@ export const Shell = ({ session, signOut }: { session: Output<"session"> | undef
         <nav class="tabs" aria-label="Views">
           {tabs.map(([view, name]) => <a href={linkTo(view)} aria-current={view === section && "page"}>{name}</a>)}
         </nav>
-        {error ? <Badge tone="bad">Offline</Badge> : overview && <Badge tone="good">Live · node {overview.node}</Badge>}
+        {error ? <Badge tone="bad">Offline</Badge> : overview && <Verdict node={overview.node} problems={problems} />}
         {session?.canChange === false && <Badge>Read-only</Badge>}
         <button class="plain" onClick={() => show(<Shortcuts />)}>Shortcuts</button>
         <button class="plain" onClick={signOut}>Sign out{session && ` (${session.name})`}</button>
       </header>
       <main ref={main} tabIndex={-1} class={error && "stale"}>
         {error && <Notice tone="bad" title="Reconnecting">{error} {overview && "You see its last answer."}</Notice>}
-        {overview?.problem && <Notice tone="bad" title="The store is unavailable">{overview.problem}</Notice>}
-        {health?.problems.map((text) => (
-          <Notice
-            tone={health.isReady ? "warn" : "bad"}
-            title={health.isReady ? "This node has a problem" : "This node is not ready"}
-          >
-            {text}
-          </Notice>
-        ))}
+        {route.view !== "" && <ProblemNotice problems={problems.filter(({ kind }) => kind === "nodes")} />}
         {overview?.isPaused && (
           <Notice
             tone="warn"
@@ -79,13 +75,23 @@ export const Shell = ({ session, signOut }: { session: Output<"session"> | undef
             The store was restored from a backup.
           </Notice>
         )}
-        {overview ? <View {...route} overview={overview} samples={samples} /> : !error && <Empty title="Loading…" />}
+        {overview
+          ? <View {...route} cluster={{ members, overview, problems, samples }} />
+          : !error && <Empty title="Loading…" />}
       </main>
     </>
   )
 }
 
-const View = ({ overview, params, samples, view }: Route & { overview: Overview; samples: ReadonlyArray<Sample> }) => {
+const Verdict = ({ node, problems }: Pick<Cluster, "problems"> & { node: string }) =>
+  problems.length === 0 ? <Badge tone="good">Live · node {node}</Badge> : (
+    <a href={linkTo("")}>
+      <Badge tone={toneOf(problems)}>{counted(problems.length, "problem")} · node {node}</Badge>
+    </a>
+  )
+
+const View = ({ cluster, params, view }: Route & { cluster: Cluster }) => {
+  const { overview } = cluster
   if (["actors", "actor", "dead-letters"].includes(view) && !hasDurableActors(overview)) {
     return (
       <Empty title="This node runs no durable actors">
@@ -95,7 +101,7 @@ const View = ({ overview, params, samples, view }: Route & { overview: Overview;
   }
   switch (view) {
     case "":
-      return <OverviewView overview={overview} samples={samples} />
+      return <OverviewView {...cluster} />
     case "actors":
       return <ActorsView types={overview.types} params={params} />
     case "actor":

@@ -16,11 +16,12 @@ class Read extends Actor.Request("Read", { success: Schema.String }) {}
 class Hang extends Actor.Message("Hang") {}
 class Plan extends Actor.Message("Plan", text) {}
 class Print extends Actor.Message("Print", text) {}
+class Post extends Actor.Message("Post", { to: Schema.String }) {}
 
 let prints = 0
 
 const Note = DurableActor.make("Note", {
-  messages: [Read, Write, Append, Hang, Plan],
+  messages: [Read, Write, Append, Hang, Plan, Post],
   jobs: [Print],
   jobOptions: { Print: { retry: Schedule.spaced("1 hour") } },
   state: Schema.Struct(text),
@@ -33,6 +34,10 @@ const Note = DurableActor.make("Note", {
   Write: (note, { text }) => note.text === "locked" ? Effect.die(new Error(`cannot write ${text}`)) : { text },
   Append: (note, { text }) => Actor.reply(note.text + text, { text: note.text + text }),
   Hang: () => Effect.never,
+  Post: (note, { to }) => {
+    for (const text of "abcde") self.send(Note, to, new Write({ text }))
+    return note
+  },
   Plan: (_, { text }) => {
     self.collections.drafts.set(text, text)
     self.publish(text)
@@ -56,7 +61,7 @@ describe.skipIf(chromium === undefined)(`the inspector in Chromium${skipped}`, (
   let node: ManagedRuntime.ManagedRuntime<ActorStore.ActorStore | DurableActors.DurableActors, unknown>
   const complaints: Array<string> = []
 
-  const call = (id: string, message: Write | Hang | Plan, send = DurableActor.execute) =>
+  const call = (id: string, message: Write | Hang | Plan | Post, send = DurableActor.execute) =>
     node.runPromise(Effect.flatMap(DurableActor.ref(Note, id), (ref) => send(ref, message)))
   const read = (id: string) =>
     node.runPromise(Effect.flatMap(DurableActor.ref(Note, id), (ref) => DurableActor.ask(ref, new Read())))
@@ -82,7 +87,7 @@ describe.skipIf(chromium === undefined)(`the inspector in Chromium${skipped}`, (
     node = ManagedRuntime.make(Layer.provideMerge(Layer.scopedDiscard(served), actors))
     await node.runPromise(DurableActors.ready)
     browser = await driver.launch({ executablePath: chromium!, args: ["--disable-gpu"] })
-    page = await browser.newPage()
+    page = await (await browser.newContext()).newPage()
     page.on("pageerror", ({ message }) => complaints.push(message))
     page.on("console", (line) => line.text().startsWith("Failed to load resource") || complaints.push(line.text()))
     page.on("request", (request) => request.url().startsWith(`${url}/`) || complaints.push(request.url()))
@@ -206,6 +211,92 @@ describe.skipIf(chromium === undefined)(`the inspector in Chromium${skipped}`, (
     expect(await read("once")).toBe("xx")
   })
 
+  it("gives another message its own key after a lost answer, and shows no old result beside it", async () => {
+    const send = async (json: string) => {
+      await page.getByLabel("Fields as JSON").fill(json)
+      expect(await page.locator("dialog :is(output, [role=alert])").count()).toBe(0)
+      await button("Send", "dialog").click()
+    }
+    await open("twice")
+    await button("Send a message").click()
+    await page.locator("dialog select").selectOption("Append")
+    await page.route("**/api/ask", (route) => route.fetch().then(() => route.abort()), { times: 1 })
+    await send(`{"text": "x"}`)
+    await sees("may have taken effect")
+    await send(`{"text": "y"}`)
+    await sees(`"xy"`, "output")
+    await send(`{ "text":"x" }`)
+    await sees(`"x"`, "output")
+    expect(await read("twice")).toBe("xy")
+  })
+
+  it("shows a job that keeps failing at the top of its actor, with its repair", async () => {
+    await call("printer", new Plan({ text: "no paper" }))
+    await open("printer")
+    await follow("Jobs")
+    for (const failures of [1, 2]) {
+      await page.getByRole("row", { name: `delayed ${failures}` }).waitFor()
+      await confirm("Retry")
+    }
+    await open("printer")
+    await sees(/the job Print has failed 3 times: attempt \d+: no paper/, "main > [role=alert]")
+    await sees("stuck", "header.heading")
+    await button("Retry", "main > [role=alert]").waitFor()
+    await confirm("Discard")
+    await page.locator("main > .notice").waitFor({ state: "detached" })
+  })
+
+  it("shows a dead letter at the top of its actor, with its repair", async () => {
+    await call("sealed", new Write({ text: "locked" }))
+    await call("sealed", new Write({ text: "late" }), DurableActor.tell)
+    await open("sealed")
+    await sees(/Write was given up: .*cannot write late/, "main > [role=alert]")
+    await button("Resend", "main > [role=alert]").waitFor()
+    await confirm("Discard")
+    await page.locator("main > .notice").waitFor({ state: "detached" })
+  })
+
+  it("shows a step that hangs first, and the sends behind it in one line", async () => {
+    const hanging = call("jammed", new Hang()).catch(String)
+    await open("jammed")
+    await button("Interrupt").waitFor()
+    await call("sender", new Post({ to: "jammed" }))
+    await sees("5 sends wait", "main > .notice")
+    expect(await page.locator("main > .notice").allTextContents()).toEqual([
+      expect.stringMatching(/^A step is stuck .*Hang.* has not ended.*Interrupt$/),
+      expect.stringMatching(/^Held up 5 sends wait\. The oldest, Write for Note jammed, /)
+    ])
+    await confirm("Interrupt")
+    await hanging
+    await page.locator("main > .notice").first().waitFor({ state: "detached" })
+  })
+
+  it("refuses to pause a mistyped id", async () => {
+    await open("mistyped")
+    await sees("No such actor", ".notice")
+    await button("Pause").click()
+    await button("Pause", "dialog").click()
+    await sees(`no such actor: Note "mistyped"`, "dialog [role=alert]")
+    expect(await read("mistyped")).toBe("")
+    await page.keyboard.press("Escape")
+  })
+
+  it("opens a link in a second tab, signs both out, and takes a link for a token", async () => {
+    await open("tabbed")
+    const tab = await page.context().newPage()
+    onTestFinished(() => tab.close())
+    await tab.goto(page.url())
+    await tab.locator("h1").getByText("tabbed").waitFor()
+    await tab.getByRole("button", { name: "Sign out (ann)" }).click()
+    await page.getByLabel("Token").fill("file:///home/ann/synod/8080.html")
+    await button("Sign in").click()
+    await sees("Open it in the address bar")
+    await page.getByLabel("Token").fill(`${url}/#token=${writer}`)
+    await button("Sign in").click()
+    await sees("tabbed", "h1")
+    expect(await tab.getByLabel("Token").count()).toBe(1)
+  })
+
   it("pauses and resumes, and purges only after the operator has typed the id", async () => {
     await call("old", new Write({ text: "kept" }))
     await open("old")
@@ -237,7 +328,7 @@ describe.skipIf(chromium === undefined)(`the inspector in Chromium${skipped}`, (
       }]
       await route.fulfill({ json: { ...real, node: "c", hosts, problem: "no majority", isPaused: true } })
     })
-    for (const words of ["no majority", "no store", "b is silent", "No report from 1 host", "4 without a host"]) {
+    for (const words of ["no majority", "no store", "b is silent", "b has sent no report", "4 without a host"]) {
       await sees(words)
     }
     await confirm("Resume all")

@@ -1,8 +1,10 @@
 /** The actions that only look. */
 import * as Effect from "effect/Effect"
 import { maxPageSize } from "../../../cluster/contract/actors/api.js"
+import { inboxLines, problemsOf } from "../../../cluster/contract/actors/problems.js"
 import { hasDurableActors } from "../../../cluster/contract/actors/services.js"
 import { causesOf, countOf } from "../../../cluster/contract/actors/troubles.js"
+import { printedOptions } from "../../../cluster/input/printedCommand.js"
 import { CheckFailed } from "../../Errors.js"
 import * as Output from "../../Output.js"
 import * as Options from "../arguments/inputs.js"
@@ -15,7 +17,7 @@ import { countTroubles, findOldestWaits } from "./executions.js"
 import { failureFilters } from "./filters.js"
 import { report } from "./report.js"
 import { type Cell, nameOf, safe, table, time, word } from "./text.js"
-import { descriptionLines, inboxLines, missingMembers, orderOf, overviewLines, problemsOf } from "./views.js"
+import { descriptionLines, orderOf, overviewLines } from "./views.js"
 
 export const status = remote(
   "show the services of a node, the hosts, the failures by cause, the stuck actors and the waiting sends",
@@ -29,14 +31,10 @@ export const status = remote(
     Effect.gen(function*() {
       const overview = yield* countedOverview(api)
       const health = yield* api.call("health", {})
-      const ofMembers = yield* Effect.match(api.call("members", {}), {
-        onFailure: ({ message }) => [message],
-        onSuccess: (members) => missingMembers(members, overview)
-      })
-      // a rolling deploy that waits for this command must go on, because only its end makes a new cron task run
-      const unserved = [...new Set(overview.hosts.flatMap((host) => host.report?.unserved ?? []))]
-      const ofHealth = health.problems.filter((problem) => !unserved.includes(problem))
-      const problems = [...new Set([...ofHealth, ...problemsOf(overview), ...ofMembers, ...strict ? unserved : []])]
+      const members = yield* Effect.catchAll(api.call("members", {}), ({ message }) => Effect.succeed(message))
+      const found = problemsOf({ overview, health, members })
+      const warnings = strict ? [] : found.filter(({ kind }) => kind === "warning")
+      const problems = found.filter((one) => !warnings.includes(one)).map(({ text }) => text)
       const causes = hasDurableActors(overview) ? causesOf(overview) : undefined
       for (const one of strict && causes !== undefined ? strictProblems(causes) : []) problems.push(one)
       // while the hosts have no whole count, the lists give one up to 100
@@ -84,7 +82,7 @@ export const status = remote(
           0,
           ...troubles?.flatMap((one) => one.lines) ?? [],
           ...waits?.lines ?? [],
-          ...strict ? [] : unserved.map((text) => `Warning: ${safe(text)}.`)
+          ...warnings.map(({ text }) => `Warning: ${safe(text)}.`)
         )
       )
       if (problems.length > 0) return yield* new CheckFailed({ message: safe(problems[0]!) })
@@ -129,7 +127,7 @@ export const printPages = <A>(
     let count = 0
     const noteRest = Effect.sync(() => {
       if (cursor !== undefined && count > 0) {
-        Output.printNote(`There may be more: give --all, or --cursor ${word(cursor)}`)
+        Output.printNote(`There may be more: give --all, or ${printedOptions({ cursor })}`)
       }
     })
     do {

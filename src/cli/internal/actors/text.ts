@@ -4,13 +4,10 @@
  */
 import process from "node:process"
 import type { TaskKeys } from "../../../cluster/contract/actors/data.js"
+import { duration, word } from "../../../cluster/contract/actors/words.js"
 import { safe } from "../../../core/internal/safeText.js"
 
-export { safe }
-
-/** Returns a plain word as it is, and any other text as a JSON string. So two ids never look the same. */
-export const word = (text: string): string =>
-  /^[^\s"\\]+$/.test(text) && safe(text) === text ? text : safe(JSON.stringify(text))
+export { duration, safe, word }
 
 interface Named {
   readonly type: string
@@ -49,9 +46,3 @@ export const table = (
 }
 
 export const time = (millis: number): string => new Date(millis).toJSON()?.replace(/\.\d+Z$/, "Z") ?? "never"
-
-export const duration = (seconds: number): string => {
-  const units = [[86_400, "d"], [3_600, "h"], [60, "min"], [1, "s"]] as const
-  const [size, unit] = units.find(([size]) => seconds >= size) ?? [0.001, "ms"]
-  return `${Number((seconds / size).toFixed(1))} ${unit}`
-}

@@ -4,12 +4,13 @@ import type {
   Histogram,
   OpenTransaction,
   Overview,
-  ServiceReport
+  ServiceReport,
+  WaitingSend
 } from "../../../cluster/contract/actors/data.js"
 import { heldBackBy, joinBusiest, kindOf } from "../../../cluster/contract/actors/groups.js"
-import type { Members } from "../../../cluster/contract/actors/members.js"
+import { actorProblemsOf, inboxLines } from "../../../cluster/contract/actors/problems.js"
 import { hasDurableActors } from "../../../cluster/contract/actors/services.js"
-import { troublesOf } from "../../../cluster/contract/actors/troubles.js"
+import { reportGapOf, troublesOf } from "../../../cluster/contract/actors/troubles.js"
 import { lastBackupLines } from "./lastBackup.js"
 import { type Cell, duration, nameOf, safe, table, time, word } from "./text.js"
 
@@ -37,53 +38,6 @@ const p99 = ({ bounds, counts }: Histogram): Cell => {
   if (left === 0) return undefined
   const bound = bounds[counts.findIndex((count) => (left -= count) <= 0)]
   return bound === undefined ? `> ${duration(bounds.at(-1) ?? 0)}` : duration(bound)
-}
-
-/** Rows of the SQL inbox that wait for this many seconds are a problem, as sends are. */
-const inboxPatience = 10
-
-/** Only the host of its relay reports the inbox. */
-export const inboxLines = (hosts: Overview["hosts"], leastSeconds: number): Lines =>
-  hosts.flatMap(({ report }) => {
-    const { inboxRow: seconds = 0, inboxRows: rows = 0 } = report?.figures ?? {}
-    if (seconds < leastSeconds) return []
-    if (rows === 0) return seconds === 0 ? [] : `The SQL inbox could not be read for ${duration(seconds)}`
-    return `${rows === 1 ? "1 row waits" : `${rows} rows wait`} in the SQL inbox, the oldest for ${duration(seconds)}`
-  })
-
-export const problemsOf = ({ hosts, isPaused, partitions, problem, services = [] }: Overview): Lines => {
-  const unready = services.filter(({ isReady }) => !isReady).map(({ name }) => name)
-  const troubles = troublesOf(hosts.flatMap(({ report }) => report ?? []))
-  const { sendCount, stuckCount } = troubles
-  const shards = troubles.stuck.items.filter(({ task }) => task !== undefined)
-  const stuckTasks = new Set(shards.map(({ type }) => word(type)))
-  const unowned = partitions.filter(({ owner }) => owner === null).length
-  return [
-    ...problem === null ? [] : [problem],
-    ...unowned === 0 ? [] : [`no host owns ${unowned} of ${partitions.length} partitions`],
-    ...hosts.flatMap(({ node, problem }) => problem === null ? [] : [`${node}: ${problem}`]),
-    // the health of a node leaves out a service that starts late
-    ...unready.length === 0 ? [] : [`not ready: ${unready.join(", ")}`],
-    ...stuckCount === 0 ? [] : [stuckCount === 1 ? "1 actor is stuck" : `${stuckCount} actors are stuck`],
-    ...stuckTasks.size === 0 ? [] : [`tasks are stuck: ${[...stuckTasks].join(", ")}`],
-    ...sendCount === 0 ? [] : [sendCount === 1 ? "1 send waits" : `${sendCount} sends wait`],
-    ...isPaused ? [] : inboxLines(hosts, inboxPatience)
-  ]
-}
-
-/** A node that has stopped is no host any longer, but the majority still counts it. */
-export const missingMembers = ({ advice, members }: typeof Members.Type, overview: Overview): Lines => {
-  const voters = members.filter(({ role }) => role === "voter")
-  const missing = voters.filter(({ isConnected }) => isConnected === false)
-  if (advice !== undefined) return missing.map(({ node }) => `the member ${word(node)} is not connected`)
-  const whole = hasDurableActors(overview) ? "store" : "cluster"
-  const count = `${voters.length - missing.length} of ${voters.length} are, and the ${whole} needs ${
-    (voters.length >> 1) + 1
-  }`
-  const remedy = 2 * missing.length < voters.length
-    ? "Start it, or replace or remove that member"
-    : "Start it. If its disk is lost, see \"Recover from a lost majority\" in the guide on backups"
-  return missing.map(({ node }) => `the voter ${word(node)} is not connected: ${count}. ${remedy}`)
 }
 
 const serviceRow = ({ data, isLive, isReady, name, problems, replica }: ServiceReport): ReadonlyArray<Cell> => [
@@ -125,8 +79,15 @@ const transactionLines = ({ hosts }: Overview): Lines => {
   ]
 }
 
-const troubleLines = ({ hosts }: Overview): Lines => {
-  const { backlogs, paused, sends, slow, stuck } = troublesOf(hosts.flatMap(({ report }) => report ?? []))
+const sendHeadings = ["KEY", "FROM", "TO", "MESSAGE", "FOR", "REASON"]
+
+const sendRow = (
+  { from, key, reason, seconds, tag, to }: WaitingSend
+): ReadonlyArray<Cell> => [key, nameOf(from), nameOf(to), tag, duration(seconds), reason]
+
+const troubleLines = (overview: Overview): Lines => {
+  const gap = reportGapOf(overview)
+  const { backlogs, paused, sends, slow, stuck } = troublesOf(overview.hosts.flatMap(({ report }) => report ?? []))
   const actors = (title: string, list: typeof stuck) =>
     section(
       title,
@@ -136,12 +97,7 @@ const troubleLines = ({ hosts }: Overview): Lines => {
     )
   return [
     ...actors("Stuck actors", stuck),
-    ...section(
-      "Waiting sends",
-      sends,
-      ["KEY", "FROM", "TO", "MESSAGE", "FOR", "REASON"],
-      (one) => [one.key, nameOf(one.from), nameOf(one.to), one.tag, duration(one.seconds), one.reason]
-    ),
+    ...section("Waiting sends", sends, sendHeadings, sendRow),
     ...actors("Long jobs", slow),
     ...section(
       "Waiting for a slot or a worker",
@@ -152,7 +108,8 @@ const troubleLines = ({ hosts }: Overview): Lines => {
     ...backlogs.items.flatMap(({ failing, name }) =>
       failing === undefined ? [] : `The tasks ${word(name)} are held back: ${heldBackBy(failing)}.`
     ),
-    ...section("Paused actors", paused, [], (one) => [nameOf(one)])
+    ...section("Paused actors", paused, [], (one) => [nameOf(one)]),
+    ...gap === null ? [] : ["", `The counts of stuck and waiting work are incomplete: ${safe(gap)}`]
   ]
 }
 
@@ -241,7 +198,7 @@ export const overviewLines = (
 }
 
 export const descriptionLines = (actor: Description): Lines => {
-  const { jobs = [], mailbox, problem, recentSteps = [], status = "unknown", step } = actor.activity ?? {}
+  const { jobs = [], mailbox, recentSteps = [], status = "unknown", step } = actor.activity ?? {}
   const waiting = mailbox?.first.map(({ source, tag }) => `${tag} (${source})`) ?? []
   if (mailbox !== undefined && mailbox.length > waiting.length) waiting.push("…")
   const message = ({ json, tag }: { readonly tag: string; readonly json: string | null }) => `${tag} ${json ?? ""}`
@@ -255,7 +212,8 @@ export const descriptionLines = (actor: Description): Lines => {
       ["Revision", actor.isStored === null ? "unknown" : word(actor.revision)],
       ["State", actor.isStored === null ? "unknown" : `${actor.state ?? "-"}${actor.isStored ? "" : " (not stored)"}`]
     ]),
-    ...section("Problems", [...problem ? [problem] : [], ...actor.problems], [], (one) => [one]),
+    ...section("Problems", actorProblemsOf(actor), [], ({ advice, text }) => [advice ? `${text}. ${advice}` : text]),
+    ...section("Waiting sends", actor.waitingSends, sendHeadings, sendRow),
     ...section("Transactions", actor.activity?.transactions ?? [], transactionHeadings, transactionRow),
     ...section("Collections", actor.collections, ["NAME", "ROWS"], ({ name, size }) => [word(name), size]),
     ...section("Sends", actor.sends, ["KEY", "TO", "MESSAGE"], (one) => [one.key, nameOf(one), message(one)]),

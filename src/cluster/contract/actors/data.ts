@@ -194,6 +194,8 @@ export const Activity = Struct({
   isPaused: Flag,
   /** Why the owner cannot run the actor. */
   problem: NullOr(Text),
+  /** Why `status` lists it as stuck, the oldest first. `job` is the key of the job that a trouble is about. */
+  troubles: List(Struct({ reason: Text, job: NullOr(Text) })),
   /** The present step, or what the actor waits for. */
   step: NullOr(Struct({ id: Text, description: Text, seconds: Num })),
   mailbox: Struct({ length: Num, first: List(Struct({ source: Source, tag: Text })) }),
@@ -239,6 +241,8 @@ export const Description = Struct({
   activity: NullOr(Activity),
   /** Why a part is missing. */
   problems: List(Text),
+  /** Its sends, and those to it, that wait for another reason than a pause. */
+  waitingSends: List(WaitingSend),
   state: Json,
   /** It changes with the stored state. `setState` requires it. It is empty if the store has not answered, and for the role `read`. */
   revision: Text,

@@ -66,6 +66,14 @@ export const troublesOf = (reports: ReadonlyArray<HostReport>) => {
   }
 }
 
+/** Says why the reports leave out some partitions, so that each count from them may be too low. */
+export const reportGapOf = ({ hosts, partitions }: Overview): string | null => {
+  const silent = hosts.filter(({ partitions, report }) => partitions > 0 && report === null).map(({ node }) => node)
+  if (silent.length > 0) return `${silent.join(", ")} ${silent.length === 1 ? "has" : "have"} sent no report`
+  const owned = hosts.reduce((sum, host) => sum + host.partitions, 0)
+  return owned < partitions.length ? "some partitions are moving, or have no host" : null
+}
+
 const maxGroups = 50
 
 const gapOf = ({ hosts, partitions }: Overview): string | null => {

@@ -3,15 +3,12 @@ import type { Description, Overview } from "../../contract/actors/data.js"
 import * as changes from "../changes.js"
 import { useReading } from "../data/reading.js"
 import type { Params } from "../data/routes.js"
-import { counted, duration, visible } from "../data/text.js"
 import { ChangeButton, DialogButton } from "../parts/Change.js"
-import { Badge, Card, Empty, Heading, Loaded, Notice } from "../parts/layout.js"
+import { Badge, Card, Empty, Heading, Loaded } from "../parts/layout.js"
 import { ActorName, Json } from "../parts/values.js"
 import { EditState, SendMessage } from "./editors.js"
+import { Problems } from "./Problems.js"
 import { Tabs } from "./Tabs.js"
-
-/** A shorter step would only make the page jump. */
-const notableSeconds = 1
 
 const tones = { asleep: "neutral", loading: "busy", idle: "good", running: "busy", waiting: "warn" } as const
 
@@ -22,7 +19,7 @@ export const ActorView = ({ params, types }: { types: Overview["types"]; params:
       {(actor) => (
         <>
           <Summary actor={actor} declared={types.find(({ name }) => name === type)} />
-          <Troubles actor={actor} />
+          <Problems actor={actor} />
           <div class="actor-parts">
             <State actor={actor} />
             <Tabs actor={actor} params={params} />
@@ -38,6 +35,7 @@ const Summary = ({ actor, declared }: { actor: Description; declared: Overview["
   const text = (
     <>
       <Badge tone={activity ? tones[activity.status] : "bad"}>{activity?.status ?? "no report"}</Badge>
+      {activity !== null && activity.troubles.length > 0 && <Badge tone="bad">stuck</Badge>}
       {isPaused && <Badge tone="warn">paused</Badge>}
       Partition {partition} · {owner === null ? "no owner" : `host ${owner}`}
     </>
@@ -50,31 +48,6 @@ const Summary = ({ actor, declared }: { actor: Description; declared: Overview["
       <ChangeButton {...isPaused ? changes.resume(actor) : changes.pause(actor)} />
       <ChangeButton {...changes.purge(actor)} />
     </Heading>
-  )
-}
-
-const Troubles = ({ actor }: { actor: Description }) => {
-  const { problem, step, transactions } = actor.activity ?? {}
-  const lock = transactions?.find(({ role }) => role === "lock")
-  return (
-    <>
-      {problem && <Notice tone="bad" title="The actor cannot run">{visible(problem)}</Notice>}
-      {actor.problems.map((text) => <Notice tone="warn" title="A part is missing">{visible(text)}</Notice>)}
-      {lock && lock.seconds >= notableSeconds && (
-        <Notice tone="warn" title={`Locked for ${duration(lock.seconds)}`}>
-          {visible(lock.description)}. Its mailbox has {counted(lock.waiting, "message")}.
-        </Notice>
-      )}
-      {!lock && step && step.seconds >= notableSeconds && (
-        <Notice
-          tone="warn"
-          title={`Busy for ${duration(step.seconds)}`}
-          action={<ChangeButton {...changes.interrupt(actor, step)} />}
-        >
-          {visible(step.description)}
-        </Notice>
-      )}
-    </>
   )
 }
 

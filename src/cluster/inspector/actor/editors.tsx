@@ -1,5 +1,5 @@
 /** The dialogs in which an operator writes JSON. The node checks it with the Schemas of the application. */
-import { useRef, useState } from "preact/hooks"
+import { useState } from "preact/hooks"
 import type { Answer, Description, Overview } from "../../contract/actors/data.js"
 import type { Address } from "../data/api.js"
 import { useInspector } from "../data/context.js"
@@ -33,23 +33,32 @@ export const EditState = ({ actor: { id, revision, state, type } }: { actor: Des
 /** A key with this beginning counts as generated, and expires wholly: see `generatedKeys.ts`. */
 const newKey = () => `synod-auto-${crypto.getRandomValues(new BigUint64Array(2)).join("-")}`
 
-/** A message keeps its key until it has an answer, so a second attempt after an error takes effect at most once. */
+/** Each message keeps its own key until it has an answer, so a second attempt after an error takes effect at most once. */
 export const SendMessage = (
   { fields, id, messages, type }: Address & Pick<Overview["types"][number], "fields" | "messages">
 ) => {
   const { api } = useInspector()
   const [chosen, choose] = useState(messages[0])
   const own = fields.filter(({ message }) => message === chosen)
-  const key = useRef<string>(null)
+  const [keys] = useState(() => new Map<string, string>())
   const [answer, setAnswer] = useState<Answer | null>(null)
   const submit = async ({ json = "", tag = "" }: Fields) => {
+    // other white space makes no other message
+    const message = `${tag} ${indented(json)}`
+    const key = keys.get(message) ?? newKey()
+    keys.set(message, key)
     setAnswer(null)
-    setAnswer(await api.change("ask", { type, id, tag, json, key: key.current ??= newKey() }))
-    key.current = null
+    setAnswer(await api.change("ask", { type, id, tag, json, key }))
+    keys.delete(message)
     return undefined
   }
   return (
-    <Dialog title="Send a message" verb={answer ? "Send another" : "Send"} submit={submit}>
+    <Dialog
+      title="Send a message"
+      verb={answer ? "Send another" : "Send"}
+      submit={submit}
+      onEdit={() => setAnswer(null)}
+    >
       <div class="subject">
         <ActorName type={type} id={id} />
       </div>

@@ -4,7 +4,7 @@ import type { Description } from "../../contract/actors/data.js"
 import { isTransaction } from "../../contract/actors/troubles.js"
 import * as changes from "../changes.js"
 import { useReading } from "../data/reading.js"
-import { counted, duration, idText } from "../data/text.js"
+import { counted, duration, idText, visible } from "../data/text.js"
 import { ChangeButton } from "../parts/Change.js"
 import { Badge, Empty } from "../parts/layout.js"
 import { type Column, Pages, Table } from "../parts/tables.js"
@@ -56,6 +56,7 @@ export const Sends = (actor: Description) => (
       ["Direction", ({ direction }) => <Badge>{direction}</Badge>, "tight"],
       ["Actor", ({ id, type }) => <ActorLink type={type} id={id} />],
       message,
+      ["Waits because", ({ key }) => visible(actor.waitingSends.find((one) => one.key === key)?.reason ?? "")],
       ["Actions", (send) =>
         !isTransaction(send) && <ChangeButton {...changes.discard("send", send.receiver, send)} />, "actions"]
     ]}
@@ -71,14 +72,18 @@ export const Jobs = (actor: Description) => (
       ["Status", ({ run }) => run && <Badge tone={run.failures > 0 ? "warn" : "busy"}>{run.status}</Badge>, "tight"],
       ["Failures", ({ run }) => run?.failures, "number"],
       ["Last error", ({ run }) => run?.lastError && <Cause text={run.lastError} />],
-      ["Actions", (job) => (
-        <>
-          {job.run?.status === "delayed" && <ChangeButton {...changes.retry(actor, job)} />}
-          <ChangeButton {...changes.discard("job", actor, job)} />
-        </>
-      ), "actions"]
+      ["Actions", (job) => <JobRepairs actor={actor} job={job} />, "actions"]
     ]}
   />
+)
+
+export const JobRepairs = ({ actor, job }: { actor: Description; job: Description["jobs"]["items"][number] }) => (
+  <>
+    {actor.activity?.jobs.some(({ key, status }) => key === job.key && status === "delayed") && (
+      <ChangeButton {...changes.retry(actor, job)} />
+    )}
+    <ChangeButton {...changes.discard("job", actor, job)} />
+  </>
 )
 
 export const Reminders = (actor: Description) => (

@@ -1,11 +1,12 @@
-/** The actors that the hosts name in their reports. */
+/** The problems of the cluster, and the actors that the hosts name in their reports. */
 import type { HostReport } from "../../contract/actors/data.js"
 import { joinBusiest, kindOf } from "../../contract/actors/groups.js"
+import type { Problem } from "../../contract/actors/problems.js"
 import { troublesOf } from "../../contract/actors/troubles.js"
 import { useReading } from "../data/reading.js"
 import { linkTo } from "../data/routes.js"
 import { counted, duration, number, visible } from "../data/text.js"
-import { Badge, Card, Empty } from "../parts/layout.js"
+import { Badge, Card, Empty, Notice } from "../parts/layout.js"
 import { Table } from "../parts/tables.js"
 import { ActorLink, Cause, type Named } from "../parts/values.js"
 import { TransactionTable } from "../TransactionTable.js"
@@ -15,9 +16,30 @@ const lettersShown = 3
 
 type Trouble = Named & { status: string; reason: string; mailbox?: number; seconds?: number }
 
-export const Attention = ({ reports, silent }: { reports: ReadonlyArray<HostReport>; silent: number }) => {
+interface Reported {
+  readonly reports: ReadonlyArray<HostReport>
+  /** Why the reports leave out some partitions. */
+  readonly gap: string | null
+}
+
+type Problems = ReadonlyArray<Problem>
+
+export const toneOf = (problems: Problems) => problems.every(({ kind }) => kind === "warning") ? "warn" : "bad"
+
+export const ProblemNotice = ({ problems }: { problems: Problems }) =>
+  problems.length === 0
+    ? null
+    : (
+      <Notice tone={toneOf(problems)}>
+        {problems.map(({ text }) => <span class="problem">{visible(text)}</span>)}
+      </Notice>
+    )
+
+const incomplete = (gap: string | null) => gap !== null && <Badge tone="warn">incomplete: {visible(gap)}</Badge>
+
+export const Attention = ({ gap, problems, reports }: Reported & { problems: Problems }) => {
   const letters = useReading("deadLetters", { limit: lettersShown }, 10_000).value?.items ?? []
-  const { paused, slow, stuck, stuckCount } = troublesOf(reports)
+  const { paused, slow, stuck } = troublesOf(reports)
   const rows: ReadonlyArray<Trouble> = [
     ...stuck.items.map((actor) => ({ ...actor, status: "stuck" })),
     ...slow.items.map((actor) => ({ ...actor, status: "long job" })),
@@ -28,9 +50,9 @@ export const Attention = ({ reports, silent }: { reports: ReadonlyArray<HostRepo
       reason: letter.task === undefined ? `${letter.tag}: ${letter.cause}` : letter.cause
     }))
   ]
-  const aside = silent > 0 && <Badge tone="bad">No report from {counted(silent, "host")}</Badge>
   return (
-    <Card title="Needs attention" aside={aside}>
+    <Card title="Needs attention" aside={incomplete(gap)}>
+      <ProblemNotice problems={problems} />
       <Table
         rows={rows}
         empty={<Empty title="No host reports a stuck or paused actor" />}
@@ -42,9 +64,7 @@ export const Attention = ({ reports, silent }: { reports: ReadonlyArray<HostRepo
           ["For", ({ seconds }) => seconds ? duration(seconds) : null, "number"]
         ]}
       />
-      {![stuck, slow, paused].every(({ isComplete }) => isComplete) && (
-        <footer>The list is incomplete. The hosts count {counted(stuckCount, "stuck actor")}.</footer>
-      )}
+      {![stuck, slow, paused].every(({ isComplete }) => isComplete) && <footer>The list is incomplete.</footer>}
       {letters.length > 0 && (
         <footer>
           <a href={linkTo("dead-letters")}>All dead letters</a>
@@ -54,23 +74,26 @@ export const Attention = ({ reports, silent }: { reports: ReadonlyArray<HostRepo
   )
 }
 
-export const Backlogs = ({ reports }: { reports: ReadonlyArray<HostReport> }) => {
+export const Backlogs = ({ gap, reports }: Reported) => {
   const { backlogs } = troublesOf(reports)
-  return backlogs.items.length === 0 ? null : (
-    <Card title="Waiting for a slot or a worker">
-      <Table
-        rows={backlogs.items}
-        keyOf={(one) => [kindOf(one), one.name]}
-        columns={[
-          ["Kind", kindOf, "tight"],
-          ["Name", ({ name }) => visible(name)],
-          ["Waiting", ({ waiting }) => number(waiting), "number"],
-          ["Oldest", ({ oldestSeconds }) => duration(oldestSeconds), "number"]
-        ]}
-      />
-      {!backlogs.isComplete && <footer>The list is incomplete.</footer>}
-    </Card>
-  )
+  return backlogs.items.length === 0 && gap === null ?
+    null :
+    (
+      <Card title="Waiting for a slot or a worker" aside={incomplete(gap)}>
+        <Table
+          rows={backlogs.items}
+          empty={<Empty title="Nothing waits at the hosts that have answered" />}
+          keyOf={(one) => [kindOf(one), one.name]}
+          columns={[
+            ["Kind", kindOf, "tight"],
+            ["Name", ({ name }) => visible(name)],
+            ["Waiting", ({ waiting }) => `${number(waiting)}${gap === null ? "" : " or more"}`, "number"],
+            ["Oldest", ({ oldestSeconds }) => duration(oldestSeconds), "number"]
+          ]}
+        />
+        {!backlogs.isComplete && <footer>The list is incomplete.</footer>}
+      </Card>
+    )
 }
 
 export const WaitingSends = ({ reports }: { reports: ReadonlyArray<HostReport> }) => {

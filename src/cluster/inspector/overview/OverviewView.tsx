@@ -1,36 +1,45 @@
+import type { Output } from "../../contract/actors/api.js"
 import type { Overview } from "../../contract/actors/data.js"
+import type { Problem } from "../../contract/actors/problems.js"
 import { hasDurableActors } from "../../contract/actors/services.js"
+import { reportGapOf } from "../../contract/actors/troubles.js"
+import type { Reading } from "../data/reading.js"
 import { type Sample, sum } from "../data/samples.js"
 import { counted, duration, number } from "../data/text.js"
 import { Heading } from "../parts/layout.js"
 import { Causes } from "./Causes.js"
 import { Chart } from "./Chart.js"
 import { Hosts, Partitions } from "./Hosts.js"
-import { Attention, Backlogs, Busiest, LastingTransactions, WaitingSends } from "./Notable.js"
+import { Attention, Backlogs, Busiest, LastingTransactions, ProblemNotice, WaitingSends } from "./Notable.js"
 import { Replicas } from "./Replicas.js"
 import { Services } from "./Services.js"
 
-interface Props {
+/** What the page knows of the whole cluster. */
+export interface Cluster {
   readonly overview: Overview
+  readonly members: Reading<Output<"members">>
+  readonly problems: ReadonlyArray<Problem>
   readonly samples: ReadonlyArray<Sample>
 }
 
 const transactionFigures = ["transactions", "committedTransactions", "abortedTransactions"]
 
-export const OverviewView = (props: Props) =>
-  hasDurableActors(props.overview) ? <WithActors {...props} /> : <WithoutActors {...props.overview} />
+export const OverviewView = (props: Cluster) =>
+  hasDurableActors(props.overview) ? <WithActors {...props} /> : <WithoutActors {...props} />
 
-const WithoutActors = (overview: Overview) => (
+const WithoutActors = ({ members, overview, problems }: Cluster) => (
   <>
     <Heading title="Overview" text={`${counted(overview.services?.length ?? 0, "service")} · no durable actors`} />
+    <ProblemNotice problems={problems} />
     <Services {...overview} />
-    <Replicas title="Members" />
+    <Replicas members={members} title="Members" />
   </>
 )
 
-const WithActors = ({ overview, samples }: Props) => {
+const WithActors = ({ members, overview, problems, samples }: Cluster) => {
   const { hosts } = overview
   const reports = hosts.flatMap(({ report }) => report ?? [])
+  const gap = reportGapOf(overview)
   const total = (name: string, noun: string) => counted(sum(reports.map(({ figures }) => figures[name] ?? 0)), noun)
   const facts = [
     counted(hosts.length, "host"),
@@ -39,11 +48,16 @@ const WithActors = ({ overview, samples }: Props) => {
     // the count stays in its place in a cluster that uses transactions, and is absent from any other
     ...reports.some(({ figures }) => transactionFigures.some((name) => (figures[name] ?? 0) > 0))
       ? [total("transactions", "open transaction")]
-      : []
+      : [],
+    ...gap === null ? [] : ["these counts are incomplete"]
   ]
   return (
     <>
       <Heading title="Overview" text={facts.join(" · ")} />
+      <div class="thirds wide-first">
+        <Attention reports={reports} problems={problems} gap={gap} />
+        <Busiest reports={reports} />
+      </div>
       <Causes {...overview} />
       <div class="thirds">
         <Chart
@@ -76,11 +90,7 @@ const WithActors = ({ overview, samples }: Props) => {
           ]]}
         />
       </div>
-      <div class="thirds wide-first">
-        <Attention reports={reports} silent={hosts.filter(({ problem }) => problem !== null).length} />
-        <Busiest reports={reports} />
-      </div>
-      <Backlogs reports={reports} />
+      <Backlogs reports={reports} gap={gap} />
       <WaitingSends reports={reports} />
       <LastingTransactions reports={reports} />
       <div class="thirds wide-first">
@@ -88,7 +98,7 @@ const WithActors = ({ overview, samples }: Props) => {
         <Partitions {...overview} />
       </div>
       <Services {...overview} />
-      <Replicas title="Replicas of the store" />
+      <Replicas members={members} title="Replicas of the store" />
     </>
   )
 }

@@ -1,11 +1,12 @@
 /** The members of the cluster. A host without a replica and without a `ClusterNode` lists none, and has no card. */
-import { useReading } from "../data/reading.js"
+import type { Output } from "../../contract/actors/api.js"
+import type { Reading } from "../data/reading.js"
 import { number } from "../data/text.js"
 import { Badge, Card } from "../parts/layout.js"
 import { Table } from "../parts/tables.js"
 
-export const Replicas = ({ title }: { title: string }) => {
-  const { error, value } = useReading("members", {})
+export const Replicas = ({ members, title }: { members: Reading<Output<"members">>; title: string }) => {
+  const { error, value } = members
   return value === undefined || value.members.length === 0 ?
     null :
     (

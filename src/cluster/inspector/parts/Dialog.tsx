@@ -14,12 +14,14 @@ interface Props {
   readonly isReady?: boolean
   /** If it returns a notice, the dialog closes. */
   readonly submit?: (fields: Fields) => Promise<string | undefined>
+  /** Set if an edit outdates the result of the last call. The dialog then removes its error, and this removes the rest. */
+  readonly onEdit?: () => void
 }
 
 /** A node can answer between the two clicks. */
 const ignoreDoubleClick = (event: MouseEvent) => event.detail > 1 && event.preventDefault()
 
-export const Dialog = ({ children, isDestructive, isReady = true, submit, title, verb }: Props) => {
+export const Dialog = ({ children, isDestructive, isReady = true, onEdit, submit, title, verb }: Props) => {
   const { changed, show } = useInspector()
   const element = useRef<HTMLDialogElement>(null)
   const [isBusy, setBusy] = useState(false)
@@ -41,9 +43,13 @@ export const Dialog = ({ children, isDestructive, isReady = true, submit, title,
     }
     setBusy(false)
   }
+  const edited = () => {
+    setError("")
+    onEdit?.()
+  }
   return (
     <dialog ref={element} aria-label={title} onClose={() => show(null)}>
-      <form onSubmit={submitted(run)}>
+      <form onSubmit={submitted(run)} onInput={onEdit && edited}>
         <h2>{title}</h2>
         {children}
         {error && <Notice tone="bad">{error}</Notice>}

@@ -1,5 +1,6 @@
 import { Effect, Layer, Stream } from "effect"
-import { descriptionLines, missingMembers, overviewLines } from "synod/cli/internal/actors/views"
+import { descriptionLines, overviewLines } from "synod/cli/internal/actors/views"
+import { problemsOf } from "synod/cluster/contract/actors/problems"
 import { ActorArchive, ActorNode, ActorStore, DurableActors } from "synod/durable"
 import { describe, expect } from "vitest"
 import { call, message, puppet, range, story, work } from "../stage.js"
@@ -113,7 +114,10 @@ describe("an operator", () => {
     )
     yield* a.run(call(Shop, "x", "pass"))
     const overview = yield* operatorAt(a).overview()
-    const missing = Effect.map(a.run(ActorStore.members), (members) => missingMembers({ members }, overview))
+    const missing = Effect.map(
+      a.run(ActorStore.members),
+      (members) => problemsOf({ overview, members: { members } }).map(({ text }) => text)
+    )
     expect(yield* missing).toEqual([])
     yield* c.stop
     expect(yield* Effect.delay(missing, 5_000)).toEqual([expect.stringMatching(/voter c .* 2 of 3 are, .* needs 2/)])

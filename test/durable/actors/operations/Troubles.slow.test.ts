@@ -1,7 +1,8 @@
 import { Effect, Schedule, Schema } from "effect"
 import { DurableActors, Supervision } from "synod"
-import { overviewLines, problemsOf } from "synod/cli/internal/actors/views"
+import { overviewLines } from "synod/cli/internal/actors/views"
 import { Overview } from "synod/cluster/contract/actors/data"
+import { problemsOf } from "synod/cluster/contract/actors/problems"
 import { textOf } from "synod/durable/actors/internal/errors"
 import { actorKey, partitionOf } from "synod/durable/actors/internal/rows/rowKeys"
 import { describe, expect } from "vitest"
@@ -42,7 +43,8 @@ const shop = (scripts = {}, options = {}) => {
 
 const reportAfter = (node, millis) => Effect.delay(operatorAt(node).report(), millis)
 
-const problemsAt = (node) => Effect.map(operatorAt(node).overview(), problemsOf)
+const problemsIn = (overview) => problemsOf({ overview }).map(({ text }) => text)
+const problemsAt = (node) => Effect.map(operatorAt(node).overview(), problemsIn)
 
 /** Looks twice a second. Each look must list x, with an age that is at least the time since `since` seconds ago. */
 const staysListed = function*(node, since, seconds, reason, between = Effect.void) {
@@ -168,7 +170,7 @@ describe("a reason", () => {
     for (const words of ["ask", "send pass"]) yield* Effect.zipRight(a.run(call(Shop, "y", words)), Effect.sleep(500))
     const [{ cause, key }] = yield* a.run(deadLetters)
     expect(cause).toMatch(/^the handler of Ask has failed with No\. .* Catch it in the handler/)
-    expect((yield* Effect.flip(a.run(DurableActors.resend(key)))).message).toContain(`retry --force ${key}`)
+    expect((yield* Effect.flip(a.run(DurableActors.resend(key)))).message).toContain(`retry ${key} --force`)
   })
 })
 
@@ -284,7 +286,7 @@ story("a report says that its lists are cut, and its figures count all", functio
   const overview = yield* operatorAt(a).overview()
   const { incomplete, stuck, waitingSends } = overview.hosts[0].report
   expect([incomplete, stuck.length, waitingSends.length]).toEqual([["stuck", "waitingSends"], 50, 50])
-  expect(problemsOf(overview)).toEqual(["60 actors are stuck", "60 sends wait"])
+  expect(problemsIn(overview)).toEqual(["60 actors are stuck", "60 sends wait"])
   expect(overviewLines(overview, []).join("\n")).toMatch(
     /Stuck actors \(incomplete: the list is cut.*Waiting sends \(incomplete: the list is cut/s
   )
@@ -352,7 +354,7 @@ describe("a send", () => {
     }
     const overview = yield* operatorAt(far).overview()
     expect(Schema.decodeUnknownSync(Overview)(JSON.parse(JSON.stringify(overview)))).toEqual(overview)
-    expect(problemsOf(overview)).toEqual(["1 actor is stuck", "2 sends wait"])
+    expect(problemsIn(overview)).toEqual(["1 actor is stuck", "2 sends wait"])
     expect(overviewLines(overview, []).join("\n")).toMatch(/Waiting sends\n.*\n +send\S+ +Shop \d+ +Shop x +Tell +\d/)
     expect(yield* operatorAt(near).discard((yield* operatorAt(near).report()).waitingSends[0])).toBe(true)
     isDown = false

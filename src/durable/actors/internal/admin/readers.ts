@@ -7,7 +7,7 @@
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import type { Failure, Name } from "../../../../cluster/contract/actors/api.js"
-import type { HostReport } from "../../../../cluster/contract/actors/data.js"
+import type { Description, HostReport } from "../../../../cluster/contract/actors/data.js"
 import type { ExecutionSummary, Span } from "../../../../cluster/contract/actors/executions.js"
 import { permits } from "../../../../cluster/http/tokens.js"
 import type { Client, Handlers } from "../../../../cluster/internal/admin/app.js"
@@ -32,8 +32,7 @@ export const withReaders = (admin: Admin): Admin => {
         ...overview,
         hosts: overview.hosts.map((host) => ({ ...host, report: host.report && reportOf(host.report) }))
       })),
-    // the revision is a hash of the state, against which a guess could be checked
-    describe: (input, client) => Effect.map(full.describe(input, client), (actor) => ({ ...actor, revision: "" })),
+    describe: (input, client) => Effect.map(full.describe(input, client), descriptionOf),
     executions: (input, client) =>
       input.cause === undefined || isIdOfCause(input.cause)
         ? Effect.map(full.executions(input, client), (page) => ({ ...page, items: page.items.map(summaryOf) }))
@@ -69,6 +68,15 @@ const reportOf = (report: HostReport): HostReport => {
     causes: { ...report.causes, groups }
   }
 }
+
+/** The revision is a hash of the state, against which a guess could be checked. */
+const descriptionOf = ({ activity, ...actor }: Description): Description => ({
+  ...actor,
+  revision: "",
+  activity: activity !== null && isUndescribed(actor.type)
+    ? { ...activity, troubles: activity.troubles.map((one) => ({ ...one, reason: hidden })) }
+    : activity
+})
 
 const summaryOf = <S extends ExecutionSummary>(summary: S): S =>
   summary.cause === null || summary.failureKind === "defect" ? summary : { ...summary, cause: hidden }

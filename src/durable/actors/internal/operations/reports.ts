@@ -12,7 +12,7 @@ import { openTransactionsOf } from "../transactions/reports.js"
 import type { Transactions } from "../transactions/Transactions.js"
 import type { Failures } from "./Failures.js"
 import type { History } from "./History.js"
-import type { TroubledActor } from "./troubleLists.js"
+import { detailsOf, type TroubledActor } from "./troubleLists.js"
 import type { TroubleNotes } from "./TroubleNotes.js"
 
 export interface Sources {
@@ -42,19 +42,17 @@ export const stepOf = ({ epoch, status }: Actor): Activity["step"] => {
   }
 }
 
-export const activityOf = (
-  { history, jobs, transactions }: Sources,
-  partition: Partition,
-  key: string,
-  limit: number
-): Activity => {
+export const activityOf = (sources: Sources, partition: Partition, key: string, limit: number): Activity => {
+  const { history, jobs, transactions } = sources
   const { actors, epoch } = partition
   const actor = actors.get(key)
   const waiting = actor?.mailbox.peek(Infinity) ?? []
+  const stuck = troubledOf(sources, [partition]).stuck.find(({ id, type }) => actorKey(type, id) === key)
   return {
     status: statuses[actor?.status._tag ?? "Stopped"],
     isPaused: epoch.pauses.has(key),
     problem: actor?.problem ?? null,
+    troubles: stuck === undefined ? [] : detailsOf(stuck, epoch.partition, limit),
     step: actor === undefined ? null : stepOf(actor),
     mailbox: {
       length: waiting.length,

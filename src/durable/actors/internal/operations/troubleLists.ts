@@ -2,9 +2,10 @@
  * Makes the lists of stuck and slow work for the report of a host. An actor has one entry. Tasks have one for each type and cause.
  * A list is bounded, and the causes share its room, so that a frequent one hides no other.
  */
-import type { HostReport } from "../../../../cluster/contract/actors/data.js"
+import type { Activity, HostReport } from "../../../../cluster/contract/actors/data.js"
 import { joinTasks } from "../../../../cluster/contract/actors/groups.js"
 import type { Trouble } from "../Feature.js"
+import { topics } from "../rows/topics.js"
 import { nameOf } from "../runtime/Waits.js"
 import { cached } from "../schemas/manifests.js"
 import { causeOf } from "./causes.js"
@@ -50,10 +51,25 @@ export const listOf = (actors: ReadonlyArray<TroubledActor>, now: number, limit:
   return { items: all.filter((one) => kept.has(one)), isCut: true }
 }
 
-/** Returns the reasons of one actor as an operator reads them. */
-export const reasonsOf = (troubles: ReadonlyArray<Trouble>): ReadonlyArray<string> => {
+/** Returns the troubles of one actor for its description, the oldest first. */
+export const detailsOf = ({ troubles }: TroubledActor, partition: number, limit: number): Activity["troubles"] => {
+  const jobTopic = topics.job("")
+  return uncovered(troubles).sort((a, b) => a.since - b.since).slice(0, limit).map((one) => {
+    const { count = 1, topic } = one
+    return {
+      reason: count === 1 ? reasonOf(one) : `${count} tasks, for example: ${reasonOf(one)}`,
+      job: topic?.startsWith(jobTopic) === true ? `job/${partition}/${topic.slice(jobTopic.length)}` : null
+    }
+  })
+}
+
+const uncovered = (troubles: ReadonlyArray<Trouble>): Array<Trouble> => {
   const covered = new Set(troubles.flatMap(({ covers }) => covers ?? []))
-  const reasons = [...new Set(troubles.filter(({ topic = "" }) => !covered.has(topic)).map(reasonOf))]
+  return troubles.filter(({ topic = "" }) => !covered.has(topic))
+}
+
+const reasonsOf = (troubles: ReadonlyArray<Trouble>): ReadonlyArray<string> => {
+  const reasons = [...new Set(uncovered(troubles).map(reasonOf))]
   const further = reasons.length > maxReasons ? [`and ${reasons.length - maxReasons} more`] : []
   return [...reasons.slice(0, maxReasons), ...further]
 }
