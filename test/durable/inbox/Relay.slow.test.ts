@@ -1,6 +1,7 @@
 import { Effect, Schema } from "effect"
 import { Actor, DurableActor, DurableActors } from "synod"
-import { overviewLines, problemsOf } from "synod/cli/internal/actors/views"
+import { overviewLines } from "synod/cli/internal/actors/views"
+import { problemsOf } from "synod/cluster/contract/actors/problems"
 import { deliverWaiting } from "synod/durable/actors/internal/calls/deliverWaiting"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { bodyOf } from "synod/durable/inbox/internal/body"
@@ -113,7 +114,10 @@ story("a database that keeps failing shows the relay as stuck, until it answers"
   const database = makeTable()
   const a = yield* host("a", [Ledger, relayOf(database)])
   const stuck = Effect.map(DurableActors.DurableActors, (node) => node.report().stuck)
-  const status = Effect.map(operatorAt(a).overview(), (overview) => problemsOf(overview).join())
+  const status = Effect.map(
+    operatorAt(a).overview(),
+    (overview) => problemsOf({ overview }).map(({ text }) => text).join()
+  )
   yield* Effect.sleep(1_000)
   database.faults.rate = 1
   yield* Effect.sleep(30_000)

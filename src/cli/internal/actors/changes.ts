@@ -4,7 +4,7 @@ import * as Random from "effect/Random"
 import { generatedKey } from "../../../actor/declare/internal/generatedKeys.js"
 import type { Input } from "../../../cluster/contract/actors/api.js"
 import { readText } from "../../../cluster/input/files.js"
-import { shellWord } from "../../../cluster/input/shellWord.js"
+import { printedOptions } from "../../../cluster/input/printedCommand.js"
 import { BadInput, CheckFailed, Undecided } from "../../Errors.js"
 import * as Output from "../../Output.js"
 import * as Options from "../arguments/inputs.js"
@@ -13,7 +13,7 @@ import type { Api } from "./connection.js"
 import { failureFilters } from "./filters.js"
 import { again, type Manner, nameOrFilters, rate, repairMany, yes } from "./many.js"
 import { report } from "./report.js"
-import { nameOf, safe, word } from "./text.js"
+import { nameOf, word } from "./text.js"
 
 /** JSON, or where it is: `@FILE`, or `-` for standard input. */
 const jsonOf = (text: string): Effect.Effect<string, BadInput> =>
@@ -21,8 +21,6 @@ const jsonOf = (text: string): Effect.Effect<string, BadInput> =>
 
 export const saying = (json: boolean, changed: string, unchanged = changed) =>
   Effect.map((answer: { readonly changed: boolean }) => report(json, answer, [answer.changed ? changed : unchanged]))
-
-const notStored = (given: Parameters<typeof nameOf>[0]) => `The store had no actor ${nameOf(given)}. Check the id.`
 
 export const ask = remote("send a message, and print the answer; JSON has its fields, and may be @FILE or -", {
   ...actor,
@@ -36,7 +34,7 @@ export const ask = remote("send a message, and print the answer; JSON has its fi
       api.call("ask", { type, id, tag, json: yield* jsonOf(fields), key }),
       "Undecided",
       ({ message }) =>
-        new Undecided({ message: `${message}; repeat it safely with --idempotency-key ${shellWord(key)}` })
+        new Undecided({ message: `${message}; repeat it safely with ${printedOptions({ "idempotency-key": key })}` })
     )
     report(json, answer, answer.json === null ? [] : [answer.json])
     if (answer.outcome === "failed") return yield* new CheckFailed({ message: `${word(tag)} has failed` })
@@ -69,10 +67,7 @@ export const pause = remote(
   actor,
   (api, given) =>
     api.call("pause", given).pipe(
-      saying(given.json, `${nameOf(given)} is paused.`, `${nameOf(given)} was already paused.`),
-      Effect.zipRight(Effect.ignore(Effect.map(api.call("describe", given), ({ isStored }) => {
-        if (isStored === false) Output.printNote(safe(notStored(given)))
-      })))
+      saying(given.json, `${nameOf(given)} is paused.`, `${nameOf(given)} was already paused.`)
     )
 )
 

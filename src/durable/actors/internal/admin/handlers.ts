@@ -18,6 +18,7 @@ import { repairDeadLetters } from "../operations/repairLetters.js"
 import { bytesOfBackup } from "../stores/archive/backup.js"
 import { sealObstacle } from "../stores/archive/omitted.js"
 import { ActorStore, type ActorStoreError } from "../stores/types.js"
+import { requireActor } from "./pause.js"
 import { makeScrape } from "./scrape.js"
 
 type Problem =
@@ -86,7 +87,7 @@ export const adminOf = (node: Node): Effect.Effect<Admin, never, Scope> =>
         guarded(client, { ...input, action: "set-state" }, change(as(client).setState(input))),
       purge: (input, client) => guarded(client, { ...input, action: "purge" }, change(as(client).purge(input))),
       interrupt: (input, client) => change(as(client).interrupt(input)),
-      pause: (input, client) => change(as(client).pause(input)),
+      pause: (input, client) => Effect.zipRight(read(requireActor(node, input)), change(as(client).pause(input))),
       resume: (input, client) => change(as(client).resume(input)),
       resumeStore: (_, client) => change(as(client).resumeStore()),
       discard: (input, client) => guarded(client, { ...input, action: "discard" }, change(as(client).discard(input))),

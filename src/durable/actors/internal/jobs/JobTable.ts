@@ -55,13 +55,13 @@ export class JobTable implements BacklogSource {
 
   /** Only the runs of workflows have a pool. Their activities and compensations wait for its slots. */
   *backlog(): Iterable<Waiting> {
-    for (const [{ env, pauses }, jobs] of this.epochs) {
+    for (const [{ env, partition, pauses }, jobs] of this.epochs) {
       for (const { actorKey, className, queuedAt, row, slot, status } of jobs.values()) {
         const since = slot !== undefined ? slot.waitingSince : status === "queued" ? queuedAt : undefined
         if (since === undefined) continue
         const isPaused = pauses.holdsJobsOf(actorKey)
         const isIntended = isPaused || (slot === undefined && this.places.isAtLimit(className))
-        const wait = { count: 1, since, isIntended }
+        const wait = { count: 1, since, isIntended, partition }
         if (slot !== undefined) yield { kind: "workflow", name: slot.group, ...wait }
         else if (isTaskType(env, row.type)) yield { kind: "task", name: row.type, ...wait }
         else yield { kind: "job", name: className, ...wait }

@@ -21,7 +21,6 @@ import {
   timeOfReminder,
   unescaped
 } from "../rows/rowKeys.js"
-import { nameOf } from "../runtime/Waits.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import { messageIn, partIn, readable, type Row } from "../stores/listings.js"
 import { afterAllKeys, type Range } from "../stores/types.js"
@@ -150,7 +149,7 @@ const eventsOf = (env: Environment, partition: number, key: string, offsets: Off
     return { items, isComplete: !page!.hasMore }
   })
 
-type Stored = Omit<Description, "activity" | "id" | "partition" | "type">
+type Stored = Omit<Description, "activity" | "id" | "partition" | "type" | "waitingSends">
 
 const storedOf = (env: Environment, type: ActorType, id: string, partition: number) =>
   Effect.gen(function*() {
@@ -216,8 +215,8 @@ const withoutStore = (owner: string, activity: Activity | null, cause: string): 
   deadLetters: unread
 })
 
-/** Says why sends of an actor or to it wait. The hosts of their senders know that, and each is asked once. */
-const reasonsOfSends = (node: Node, { incoming, sends }: Stored): Effect.Effect<ReadonlyArray<string>> =>
+/** Returns the waiting sends of an actor or to it. The hosts of their senders know why they wait, and each is asked once. */
+const waitingSendsOf = (node: Node, { incoming, sends }: Stored): Effect.Effect<Description["waitingSends"]> =>
   Effect.gen(function*() {
     const keys = new Set([...sends.items, ...incoming.items].map(({ key }) => key))
     const sources = Array.from(keys, (key) => Number(key.split("/")[1]))
@@ -229,9 +228,6 @@ const reasonsOfSends = (node: Node, { incoming, sends }: Stored): Effect.Effect<
     )
     return answers.flatMap(({ report }) => report?.waitingSends ?? [])
       .filter(({ isPaused, key }) => !isPaused && keys.has(key))
-      .map(({ key, reason, seconds, tag, to }) =>
-        `${tag} for ${nameOf(to.type, to.id)} (${key}) has waited for ${Math.round(seconds)} seconds: ${reason}`
-      )
   })
 
 export const describe = (node: Node, { id, type: name }: Address) =>
@@ -244,7 +240,8 @@ export const describe = (node: Node, { id, type: name }: Address) =>
       inTime(storedOf(env, type, id, partition), Math.max(settings.timeout, 10_000)),
       ({ message }) => Effect.succeed(withoutStore(driver.state.routes[partition]!.owner, activity, message))
     )
-    const problems = [...problem === null ? [] : [problem], ...stored.problems, ...yield* reasonsOfSends(node, stored)]
-    const description: Description = { type: name, id, partition, activity, ...stored, problems }
+    const problems = [...problem === null ? [] : [problem], ...stored.problems]
+    const waitingSends = yield* waitingSendsOf(node, stored)
+    const description: Description = { type: name, id, partition, activity, ...stored, problems, waitingSends }
     return description
   })
