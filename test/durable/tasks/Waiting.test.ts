@@ -147,7 +147,8 @@ describe("onGiveUp", () => {
 
 story("the keys of its calls last while it waits", function*({ host }) {
   const Bank = puppet("Bank")
-  const credit = (_, attempt) => Effect.zipRight(call(Bank, "ann", "note paid"), attempt === 1 ? Effect.fail("x") : Effect.void)
+  const credit = (_, attempt) =>
+    Effect.zipRight(call(Bank, "ann", "note paid"), attempt === 1 ? Effect.fail("x") : Effect.void)
   const p = probe({ retry: Schedule.spaced("50 hours") }, credit)
   const types = [...p.types, Bank]
   const a = yield* host("a", types, { lostAfter: "4 hours", timeout: "1 hour" })
@@ -197,7 +198,8 @@ describe("retries that hang leave room to a first attempt", () => {
   const limits = [["outboxCapacity", 8, 0], ["maxOutboxBytes", 800_000, 10_000]] as const
   for (const [option, limit, length] of limits) {
     story(`if ${option} narrows the window`, function*({ host }) {
-      const work = (text, attempt) => text === "healthy" ? Effect.void : attempt === 1 ? Effect.fail("down") : Effect.never
+      const work = (text, attempt) =>
+        text === "healthy" ? Effect.void : attempt === 1 ? Effect.fail("down") : Effect.never
       const p = probe({ retry: Schedule.spaced(10_000) }, work)
       const a = yield* host("a", p.types, { [option]: limit })
       const [key, ...others] = keysOfOneShard(21)

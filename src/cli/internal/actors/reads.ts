@@ -4,7 +4,7 @@ import { maxPageSize } from "../../../cluster/contract/actors/api.js"
 import { inboxLines, problemsOf } from "../../../cluster/contract/actors/problems.js"
 import { hasDurableActors } from "../../../cluster/contract/actors/services.js"
 import { causesOf, countOf } from "../../../cluster/contract/actors/troubles.js"
-import { printedOptions } from "../../../cluster/input/printedCommand.js"
+import { printedCommand, printedOptions } from "../../../cluster/input/printedCommand.js"
 import { CheckFailed } from "../../Errors.js"
 import * as Output from "../../Output.js"
 import * as Options from "../arguments/inputs.js"
@@ -220,7 +220,9 @@ export const due = remote(
         const backlogs = hosts.flatMap((host) => host.report?.backlogs ?? []).filter(({ task }) => task !== undefined)
         for (const name of new Set(backlogs.map((one) => one.name))) {
           Output.printNote(
-            `The tasks that wait for a slot or a serial key run too: synod actors task list ${word(name)}`
+            `The tasks that wait for a slot or a serial key run too: ${
+              printedCommand("synod actors task list", [name])
+            }`
           )
         }
       })

@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import type { Input } from "../../../cluster/contract/actors/api.js"
 import type { ListedTask, TaskCount } from "../../../cluster/contract/actors/tasks.js"
 import { joinCounts, kindsOfTasks, taskCautions, taskStates } from "../../../cluster/contract/actors/taskTexts.js"
-import { shellWord } from "../../../cluster/input/shellWord.js"
+import { printedCommand } from "../../../cluster/input/printedCommand.js"
 import { handleOfRow } from "../../../durable/actors/internal/operations/taskHandles.js"
 import { shardIds } from "../../../durable/actors/internal/schemas/taskNames.js"
 import type { Status } from "../../../durable/tasks/internal/declaration.js"
@@ -56,7 +56,7 @@ const askShard = (api: Api, { key, name, serialKey = "" }: Given, tag: "Cancel" 
 
 const whyUnknown = "It has ended, or was never added. A task with a serial key is found only with that --serial-key."
 
-const retryCommand = (key: string): string => `synod actors retry ${shellWord(key)}`
+const retryCommand = (key: string): string => printedCommand("synod actors retry", [key])
 
 const nextOf = ({ key, name, serialKey = "" }: Given, { dueAt }: { readonly dueAt?: number | undefined }) => {
   const shard = { type: name, id: shardOfKeys({ key, serialKey }) }

@@ -7,7 +7,7 @@ import type {
   ServiceReport,
   WaitingSend
 } from "../../../cluster/contract/actors/data.js"
-import { heldBackBy, joinBusiest, kindOf } from "../../../cluster/contract/actors/groups.js"
+import { joinBusiest, kindOf } from "../../../cluster/contract/actors/groups.js"
 import { actorProblemsOf, inboxLines } from "../../../cluster/contract/actors/problems.js"
 import { hasDurableActors } from "../../../cluster/contract/actors/services.js"
 import { reportGapOf, troublesOf } from "../../../cluster/contract/actors/troubles.js"
@@ -104,9 +104,6 @@ const troubleLines = (overview: Overview): Lines => {
       backlogs,
       ["KIND", "NAME", "WAITING", "OLDEST"],
       (one) => [kindOf(one), one.name, one.waiting, duration(one.oldestSeconds)]
-    ),
-    ...backlogs.items.flatMap(({ failing, name }) =>
-      failing === undefined ? [] : `The tasks ${word(name)} are held back: ${heldBackBy(failing)}.`
     ),
     ...section("Paused actors", paused, [], (one) => [nameOf(one)]),
     ...gap === null ? [] : ["", `The counts of stuck and waiting work are incomplete: ${safe(gap)}`]

@@ -106,9 +106,7 @@ export const HostReport = Struct({
     name: Text,
     ...ofTask,
     waiting: Num,
-    oldestSeconds: Num,
-    /** The number of the tasks that await a retry, if those fill their shards and hold the others back. */
-    failing: Schema.optional(Num)
+    oldestSeconds: Num
   })),
   /** The names of the lists above that are cut. */
   incomplete: List(Text),

@@ -40,10 +40,6 @@ export const firstGroups = (groups: ReadonlyArray<CauseGroup>, limit: number): R
 /** A backlog of tasks has the `kind` of jobs, and the field `task`. */
 export const kindOf = ({ kind, task }: HostReport["backlogs"][number]): string => task === undefined ? kind : "task"
 
-/** Says why the tasks of a backlog with `failing` wait, and what helps. */
-export const heldBackBy = (failing: number): string =>
-  `${failing} tasks await a retry and fill their shards. Repair the cause, cancel or discard them, or shorten \`retry\``
-
 /** Makes one entry of the tasks that have one type and one cause, with the oldest as its example. The oldest come first. */
 export const joinTasks = (entries: HostReport["stuck"]): HostReport["stuck"] => {
   const joined = new Map<string | number, typeof entries[number]>()

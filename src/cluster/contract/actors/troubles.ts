@@ -28,10 +28,9 @@ const backlogsOf = (reports: ReadonlyArray<HostReport>) => {
   for (const one of all) {
     const key = `${kindOf(one)} ${one.name}`
     const older = sums.get(key)
-    const failing = (older?.failing ?? 0) + (one.failing ?? 0)
     sums.set(
       key,
-      older === undefined ? one : { ...older, waiting: older.waiting + one.waiting, ...failing > 0 && { failing } }
+      older === undefined ? one : { ...older, waiting: older.waiting + one.waiting }
     )
   }
   return [...sums.values()]

@@ -40,9 +40,8 @@ const maxRetries = 24
 /** A job that is given up or discarded sends no message. So a shard polls while a row waits for a job to end. */
 const pollMillis = 1_000
 
-/** The most tickets that one step moves, and the most rows that it reads in order to hurry them. */
+/** The most tickets that one step moves. */
 const maxMoves = 128
-const maxHurried = 16
 
 /** A cancelled attempt keeps its lane for at most this time, because its host may be lost. */
 const maxStopMillis = 30_000
@@ -95,7 +94,8 @@ export class Step {
     this.rows = self.collections
     const { actor: { epoch, key, type }, input } = this.draft
     const className = classOf(type.name, task.messages.Run._tag)
-    const roomIn = (part: number) => jobTableOf(node) === undefined ? windowSize : roomFor(node, epoch, key, className, part)
+    const roomIn = (part: number) =>
+      jobTableOf(node) === undefined ? windowSize : roomFor(node, epoch, key, className, part)
     this.room = roomIn(1)
     this.retryRoom = roomIn(maxRetries / windowSize)
     this.bytes = input.message?.bytes.length ?? 0
@@ -146,20 +146,6 @@ export class Step {
     const wasDelayed = yield* this.due(id)
     if (wasDelayed) this.self.cancel(id)
     return wasDelayed
-  }
-
-  /** Ends the delays of the rows after an id that await another attempt. Returns false if no row does. */
-  *hurryAfter(after: string): Program<boolean> {
-    if (this.causes.length === 0) return false
-    let last: string | undefined
-    for (const [id, task] of yield* this.rows.tasks.range({ after, limit: maxHurried })) {
-      if (task.group !== undefined) yield* this.hurry(id)
-      last = id
-      this.bytes += task.run.bytes.length
-      if (this.isFull) break
-    }
-    if (last !== undefined) this.self.remind("hurry", { after: 0 }, new this.task.messages.HurryOn({ after: last }))
-    return true
   }
 
   /** A task without a key is named by its number. */

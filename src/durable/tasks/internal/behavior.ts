@@ -12,8 +12,7 @@ import { named } from "./names.js"
 import { Step } from "./Step.js"
 
 const handlersOf = (task: Definition, self: Self) => {
-  const { Add, Begin, Cancel, Describe, Drop, Due, Forget, GivenUp, Hurry, HurryOn, Poll, Stopped, Succeeded } =
-    task.messages
+  const { Add, Begin, Cancel, Describe, Drop, Due, Forget, GivenUp, Hurry, Poll, Stopped, Succeeded } = task.messages
   const stepOn = (state: State) => Effect.map(DurableActors, (node) => new Step(task, node, self, state))
   const answer = <A>(state: State, handle: (step: Step) => Effect.fn.Return<A>) =>
     Effect.gen(function*() {
@@ -36,9 +35,7 @@ const handlersOf = (task: Definition, self: Self) => {
     [Cancel._tag]: (state: State, message: Of<"Cancel">) => request(state, (step) => step.cancel(named(message))),
     [Drop._tag]: (state: State, { seq }: Of<"Drop">) =>
       request(state, (step) => step.cancel({ key: "", serialKey: "", seq })),
-    [Hurry._tag]: (state: State, { id }: Of<"Hurry">) =>
-      request(state, (step) => id === "" ? step.hurryAfter("") : step.hurry(id)),
-    [HurryOn._tag]: (state: State, { after }: Of<"HurryOn">) => change(state, (step) => step.hurryAfter(after)),
+    [Hurry._tag]: (state: State, { id }: Of<"Hurry">) => request(state, (step) => step.hurry(id)),
     [GivenUp._tag]: (state: State, message: Of<"GivenUp">) => change(state, (step) => step.givenUp(message)),
     [Begin._tag]: (state: State, message: Of<"Begin">) => request(state, (step) => step.begin(message)),
     [Describe._tag]: (state: State, message: Of<"Describe">) =>

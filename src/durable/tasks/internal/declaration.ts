@@ -117,10 +117,8 @@ const messagesOf = (name: string, payload: Schema.Schema<unknown, unknown>) => {
     Describe: Request(tag("Describe"), { payload: keys, success: Status }),
     /** An operator cancels a task that has no key. */
     Drop: Request(tag("Drop"), { payload: { seq: Int }, success: Flag }),
-    /** An operator ends the delay of a row. The empty id stands for all that await another attempt. */
+    /** An operator ends the delay of a row. */
     Hurry: Request(tag("Hurry"), { payload: { id: Text }, success: Flag }),
-    /** Continues that with the rows after this id. */
-    HurryOn: Message(tag("HurryOn"), { after: Text }),
     /** An attempt asks whether it may begin. `job` is its idempotency key, and `epoch` that of its host. */
     Begin: Request(tag("Begin"), {
       payload: { ...numbered, job: Text, epoch: Int, isFirst: Flag },
@@ -186,10 +184,10 @@ export const define = (name: string, settings: Settings): Definition => {
   const payload = untyped(settings.payload)
   const messages = messagesOf(name, payload)
   const { Add, Cancel, Describe, Drop, GiveUp, Hurry, Run } = messages
-  const { Begin, Due, Forget, GivenUp, HurryOn, Poll, Stopped, Succeeded } = messages
+  const { Begin, Due, Forget, GivenUp, Poll, Stopped, Succeeded } = messages
   const { declared } = make(name, {
     messages: [Add, Cancel, Describe, Drop, Hurry],
-    private: [Begin, Due, Succeeded, Stopped, Forget, Poll, HurryOn, GivenUp],
+    private: [Begin, Due, Succeeded, Stopped, Forget, Poll, GivenUp],
     jobs: [Run, GiveUp],
     jobOptions: {
       [Run._tag]: { concurrency, timeout, retry: atMostOnce ? Schedule.recurs(0) : retry },

@@ -70,7 +70,13 @@ export const calmShardsOf = (epoch: Epoch): Set<string> => cached(calm, epoch, (
  * window: a shard takes between a 64th and an eighth of the outbox, and leaves as much of its first half as it takes.
  * With a `part` below 1, it counts only that part of both limits.
  */
-export const roomFor = ({ hosting: { outbox } }: Node, epoch: Epoch, actorKey: string, className: string, part = 1): number => {
+export const roomFor = (
+  { hosting: { outbox } }: Node,
+  epoch: Epoch,
+  actorKey: string,
+  className: string,
+  part = 1
+): number => {
   if (outbox.shortage(() => [chargeOfJob(actorKey, className, 0)]) !== undefined) return 0
   const { maxOutboxBytes, outboxCapacity } = epoch.env.settings
   const usedShare = outbox.usedBy(`f${actorKey}`) / maxOutboxBytes

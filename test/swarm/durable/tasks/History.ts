@@ -249,14 +249,18 @@ export class History {
   /** These laws hold at all hosts too. A former owner may begin an old attempt late, so later epochs do not count. */
   private judgeContext({ task: { attempts, retries } }: Addition, { epoch, text }: Attempt, context: Context): void {
     const { violation } = this.stage
-    const numbers = [...attempts.filter((other) => other.epoch <= epoch).toSorted((a, b) => a.epoch - b.epoch), { context }]
+    const numbers = [...attempts.filter((other) => other.epoch <= epoch).toSorted((a, b) => a.epoch - b.epoch), {
+      context
+    }]
       .map((one) => one.context!.attempt)
     const detail = `${text} has the numbers ${numbers.join(", ")}`
     if (numbers.filter((number, i) => number < (numbers[i - 1] ?? 0)).length > retries) {
       violation("the number of an attempt never goes back", detail)
     }
     if (context.attempt > maxAttempts) violation("a Schedule does not begin again", detail)
-    if (attempts.some((other) => other.context!.key !== context.key)) violation("a task keeps its idempotency key", text)
+    if (attempts.some((other) => other.context!.key !== context.key)) {
+      violation("a task keeps its idempotency key", text)
+    }
   }
 
   private judgeExclusion(attempt: Attempt, earlier: ReadonlyArray<Attempt>): void {

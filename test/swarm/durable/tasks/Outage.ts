@@ -27,7 +27,7 @@ import { caller } from "../joints/setting.js"
 import { day, hour, type Stage } from "../Setting.js"
 import type { SharedStore } from "../SharedStore.js"
 import type { Load } from "../underFaults.js"
-import { askShard, judgeOfStore, leftovers } from "./shards.js"
+import { askShard, delayedIn, judgeOfStore, leftovers } from "./shards.js"
 
 const events = {
   crowded: "tasks: a healthy task starts while more than a window fail",
@@ -70,7 +70,9 @@ interface Entry {
   readonly isHealthy: boolean
   /** The task that was accepted before it with the same serial key. */
   readonly before: Entry | undefined
-  readonly attempts: Array<{ readonly at: number; readonly epoch: number; readonly key: string; readonly number: number }>
+  readonly attempts: Array<
+    { readonly at: number; readonly epoch: number; readonly key: string; readonly number: number }
+  >
   isAccepted: boolean
   hasSucceeded: boolean
 }
@@ -155,7 +157,11 @@ export class Outage implements Load {
     })
   }
 
-  private attempt(process: Process, entry: Entry, { attempt, key }: { readonly attempt: number; readonly key: string }) {
+  private attempt(
+    process: Process,
+    entry: Entry,
+    { attempt, key }: { readonly attempt: number; readonly key: string }
+  ) {
     return Effect.gen(this, function*() {
       const { count, now, tell, violation } = this.stage
       const { attempts, before, id } = entry
@@ -167,7 +173,9 @@ export class Outage implements Load {
       if (attempts.some((other) => other.epoch <= epoch && other.number > attempt)) {
         violation("the number of an attempt never goes back", text)
       }
-      if (before?.hasSucceeded === false) violation("a serial key keeps its order", `${text} precedes task ${before.id}`)
+      if (before?.hasSucceeded === false) {
+        violation("a serial key keeps its order", `${text} precedes task ${before.id}`)
+      }
       if (now() - (attempts[0]?.at ?? now()) > jobKeyLifetimeMillis) count(events.outlasted)
       attempts.push({ at: now(), epoch, key, number: attempt })
 
@@ -199,11 +207,16 @@ export class Outage implements Load {
     this.isRepaired = true
     // an attempt that has just failed must first become a row
     yield* Effect.sleep(8 * tempo)
-    const hurry = cluster.at(caller, Effect.isSuccess(askShard(definition, shard, new definition.messages.Hurry({ id: "" }))))
-    yield* eventually(
-      "an operator is answered",
-      Effect.map(hurry, (answer) => Option.contains(answer, true) ? undefined : "Hurry has failed")
-    )
+    for (const id of delayedIn(this.store, definition)) {
+      const hurry = cluster.at(
+        caller,
+        Effect.isSuccess(askShard(definition, shard, new definition.messages.Hurry({ id })))
+      )
+      yield* eventually(
+        "an operator is answered",
+        Effect.map(hurry, (answer) => Option.contains(answer, true) ? undefined : "Hurry has failed")
+      )
+    }
 
     let law = "an operator is answered"
     const entries = cluster.at(caller, Effect.option(Effect.flatMap(journal, DurableActor.ask(new Read()))))
@@ -251,7 +264,9 @@ export class Outage implements Load {
     }
     yield* leftovers(store, [kind.definition])
     for (const table of ["jobs", "reminders", "dead_letters"] as const) {
-      for (const key of store.keysOf(table)) yield ["a task that has ended leaves no row", `${table} has the row ${key}`]
+      for (const key of store.keysOf(table)) {
+        yield ["a task that has ended leaves no row", `${table} has the row ${key}`]
+      }
     }
   }
 }

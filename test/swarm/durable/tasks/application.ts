@@ -51,7 +51,9 @@ export const applicationOf = ({ draws, setting: { options, tempo } }: Stage) => 
 
   const layerOf = ({ onGiveUp, onTask, onTime, table }: Host, isCaller: boolean) => {
     const types = [
-      ...[retried, once].map((kind) => kind.on(({ id }, context) => onTask(id, context), hasOnGiveUp ? { onGiveUp: ({ id }) => onGiveUp(id) } : {})),
+      ...[retried, once].map((kind) =>
+        kind.on(({ id }, context) => onTask(id, context), hasOnGiveUp ? { onGiveUp: ({ id }) => onGiveUp(id) } : {})
+      ),
       DurableActor.cron(names.cron, expression, onTime, { retry }),
       // the relay's handlers need only the services that it brings along
       relayOn(Effect.succeed(table), pollMillis) as unknown as Behavior<never>

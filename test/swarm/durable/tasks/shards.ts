@@ -7,7 +7,7 @@ import { actorKey, generationPrefix, shelfKey } from "../../../../src/durable/ac
 import { entryOf, typeOf } from "../../../../src/durable/actors/internal/schemas/ActorType.js"
 import { shardIds } from "../../../../src/durable/actors/internal/schemas/taskNames.js"
 import type { Definition, Of, State, Stored, Ticket } from "../../../../src/durable/tasks/internal/declaration.js"
-import { hasLane } from "../../../../src/durable/tasks/internal/names.js"
+import { hasLane, idOf } from "../../../../src/durable/tasks/internal/names.js"
 import type { Finding } from "../Finding.js"
 import type { Stage } from "../Setting.js"
 import type { SharedStore } from "../SharedStore.js"
@@ -59,6 +59,10 @@ export function* leftovers(store: SharedStore, kinds: ReadonlyArray<Definition>)
     }
   }
 }
+
+/** Returns the ids of the rows that wait for a time. */
+export const delayedIn = (store: SharedStore, kind: Definition): ReadonlyArray<string> =>
+  shardsOf(store, [kind]).flatMap(({ tasks }) => tasks.filter(({ isDelayed }) => isDelayed).map(idOf))
 
 const numbersOf = (tickets: ReadonlyArray<Ticket>) => tickets.map(({ seq }) => seq)
 

@@ -69,7 +69,9 @@ export const tasks = (draws: Draws, observations: Observations): Effect.Effect<v
   observations.exclude(["clock jumps"])
   const variant = draws.fork("variant of tasks")
   if (variant.chance(0.7)) return underFaults("tasks", draws, observations, (...given) => new Trial(...given))
-  return underFaults("tasks", draws, observations, (...given) => new Outage(...given), { tempos: [250, 500, slowTempo] })
+  return underFaults("tasks", draws, observations, (...given) => new Outage(...given), {
+    tempos: [250, 500, slowTempo]
+  })
 }
 
 type AtNode<A> = Effect.Effect<A, { readonly _tag: string }, DurableActors.DurableActors>
@@ -168,7 +170,6 @@ class Trial implements Load {
     return [this.application.retried.definition, this.application.once.definition]
   }
 
-
   private drawScript(): Script {
     const { draws, setting: { tempo } } = this.stage
     return {
@@ -183,10 +184,21 @@ class Trial implements Load {
     const dueAt = time.getTime() - beginning
     if (now() < dueAt) violation("no time of a cron task runs early", `that of ${dueAt}`)
     this.cronTime = Math.max(this.cronTime, dueAt)
-    return this.attempt(process, `the run of ${dueAt}`, this.drawScript(), (place, text) => this.history.beginCron(place, text))
+    return this.attempt(
+      process,
+      `the run of ${dueAt}`,
+      this.drawScript(),
+      (place, text) => this.history.beginCron(place, text)
+    )
   }
 
-  private attempt(process: Process, name: string, script: Script, note: Begin, addition?: Addition): Effect.Effect<void, Failure> {
+  private attempt(
+    process: Process,
+    name: string,
+    script: Script,
+    note: Begin,
+    addition?: Addition
+  ): Effect.Effect<void, Failure> {
     const { faults, history, stage: { isHealed, now, setting: { options: { lostAfter } }, tell } } = this
     const text = `${name} at ${process.name}`
     const begin = Effect.map(CurrentOrigin, ({ epoch: { env, epoch, partition }, job }) => {
@@ -314,7 +326,7 @@ class Trial implements Load {
       if (listed.length === 0) return
       const item = draws.pick<typeof listed[number]>(listed)
       const { task } = history.additions[idIn(item)]!
-      if (what === "a dead letter is retried") return yield* this.retry(item)
+      if (what === "a dead letter is retried") return yield* this.retry({ key: item.key, json: item.json ?? undefined })
       tell(`${what}: that of task ${task.id}`)
       task.discards++
       const isDone = yield* DurableActors.discard(item.key)
@@ -354,12 +366,14 @@ class Trial implements Load {
     return cluster.at(caller, Effect.ignore(replay))
   }
 
-  /** Hurries the retries of a shard, or hurries or drops a recent task without a key that has begun. */
+  /** Hurries or drops a recent task without a key that has begun. */
   private steer(): Effect.Effect<unknown> {
     const { cluster, history, stage: { count, draws, tell } } = this
     const begun = history.additions.filter(({ task }) => task.address !== undefined)
     if (begun.length === 0) return Effect.void
-    const addition = draws.pick(begun.toSorted((a, b) => b.task.attempts.at(-1)!.from - a.task.attempts.at(-1)!.from).slice(0, 4))
+    const addition = draws.pick(
+      begun.toSorted((a, b) => b.task.attempts.at(-1)!.from - a.task.attempts.at(-1)!.from).slice(0, 4)
+    )
     const { key, kind, kind: { definition }, task: { address, id } } = addition
     const { seq, shard } = address!
     if (key === undefined && draws.chance(0.4)) {
@@ -372,10 +386,14 @@ class Trial implements Load {
       })
     }
     // the id of a key may be that of a later task, which must not run early
-    const row = key === undefined && draws.chance(0.5) ? idOf({ key: "", serialKey: "", seq }) : ""
+    if (key !== undefined) return Effect.void
+    const row = idOf({ key: "", serialKey: "", seq })
     tell(`the shard ${shard} of ${kind.name} is hurried: "${row}"`)
     const hurry = askShard(definition, shard, new definition.messages.Hurry({ id: row }))
-    return cluster.at(caller, Effect.ignore(Effect.tap(hurry, (isDone) => isDone && count("tasks: a shard is hurried"))))
+    return cluster.at(
+      caller,
+      Effect.ignore(Effect.tap(hurry, (isDone) => isDone && count("tasks: a shard is hurried")))
+    )
   }
 
   readonly finish: Effect.Effect<void> = Effect.gen(this, function*() {
