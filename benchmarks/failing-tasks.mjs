@@ -6,7 +6,6 @@ import { Effect, Layer, Logger, ManagedRuntime, Schedule, Schema } from "effect"
 import { randomBytes } from "node:crypto"
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
 import process from "node:process"
-import { setTimeout as sleep } from "node:timers/promises"
 import { ActorNode, Task } from "../dist/index.js"
 
 const mode = process.argv[2] ?? "hourly"
@@ -48,15 +47,15 @@ for (let from = 0; from < count; from += 5_000) {
   measureHeap()
 }
 const haveAllFailed = () => failed >= count
-while (!haveAllFailed()) await sleep(100)
+while (!haveAllFailed()) await Effect.runPromise(Effect.sleep(100))
 
 const before = { attempts, time: performance.now() }
 for (let n = 0; n < healthyCount; n++) {
   await runtime.runPromise(Task.add(Hook, { body: "", addedAt: performance.now() }, { serialKey: `healthy ${n}` }))
-  await sleep(50)
+  await Effect.runPromise(Effect.sleep(50))
 }
 const rate = (attempts - before.attempts) / (performance.now() - before.time) * 1_000
-await sleep(2_000)
+await Effect.runPromise(Effect.sleep(2_000))
 measureHeap()
 await runtime.dispose()
 rmSync(process.env.SYNOD_DATA, { recursive: true })

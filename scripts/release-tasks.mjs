@@ -40,12 +40,12 @@ const keysOf = (isInFullShard) =>
 
 const fill = Effect.gen(function*() {
   const [serial, keyed, retried, running] = keysOf(false)
-  yield* add("letter 1", { serialKey: retried })
-  yield* add("letter 2", { serialKey: retried })
+  yield* add("dead letter 1", { serialKey: retried })
+  yield* add("dead letter 2", { serialKey: retried })
   yield* Effect.sleep("41 minutes")
   yield* add("twice")
   yield* add("holder", { serialKey: retried })
-  yield* add("behind the letters", { serialKey: retried })
+  yield* add("behind the dead letters", { serialKey: retried })
   yield* Effect.sleep("11 minutes")
   for (const { key } of yield* Stream.runCollect(DurableActors.deadLetters)) {
     yield* DurableActors.resend(key)

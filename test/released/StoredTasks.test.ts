@@ -13,7 +13,7 @@ story("stored tasks of 0.8.0 keep their attempts, keys and order", function*(sta
   const frozenAt = yield* Clock.currentTimeMillis
   const attempts = []
   // these fail once more, so they also wait as rows that this release has written
-  const failing = ["caller", "keyed", "serial 1", "letter 1"]
+  const failing = ["caller", "keyed", "serial 1", "dead letter 1"]
   const work = (text, { attempt, key }, note) =>
     Effect.gen(function*() {
       const isFirst = !attempts.some((one) => one.text === text)
@@ -42,10 +42,10 @@ story("stored tasks of 0.8.0 keep their attempts, keys and order", function*(sta
   expect(numbered(/serial/)).toEqual(["serial 1: 2", "serial 1: 3", "serial 2: 1", "serial 3: 1"])
   expect(numbered(/holder|letter/)).toEqual([
     "holder: 3",
-    "letter 1: 1",
-    "letter 1: 2",
-    "letter 2: 1",
-    "behind the letters: 1"
+    "dead letter 1: 1",
+    "dead letter 1: 2",
+    "dead letter 2: 1",
+    "behind the dead letters: 1"
   ])
   expect(matching(/^full/).slice(8).map(({ attempt }) => attempt)).toEqual(Array(512).fill(2))
   expect(new Set(matching(/^full/).map(({ text }) => text)).size).toBe(520)

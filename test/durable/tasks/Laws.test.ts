@@ -370,13 +370,13 @@ story("law 11: cancel, describe and add see every committed addition", function*
   expect(p.begun).toEqual(["described", "newer"])
 })
 
-story("law 12: discarding a job frees its serial key", function*({ host, keys }) {
+story("law 12: discarding a task frees its serial key", function*({ host, keys }) {
   const p = probe({ retry: Schedule.spaced("1 hour") }, failing("bad"))
   const a = yield* host("a", p.types)
   for (const text of ["bad", "good"]) yield* a.run(p.add(text, { serialKey }))
   yield* sleep(5_000)
-  const { items } = yield* a.run(Effect.flatMap(operator, (one) => one.due({})))
-  yield* a.run(Effect.flatMap(operator, (one) => one.discard({ key: items.find(({ kind }) => kind === "job").key })))
+  const { items } = yield* a.run(Effect.flatMap(operator, (one) => one.tasks({ type: "Probe", state: "Retrying" })))
+  yield* a.run(Effect.flatMap(operator, (one) => one.discard({ key: items[0].key })))
   yield* sleep(1_500)
   expect(p.ended).toEqual(["good"])
   expect(yield* keys("reminders")).toEqual([])

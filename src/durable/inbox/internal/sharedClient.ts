@@ -4,7 +4,6 @@
  */
 import { PgClient } from "@effect/sql-pg/PgClient"
 import { SqlClient } from "@effect/sql/SqlClient"
-import type { Constructor } from "@effect/sql/Statement"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { fiberHere, withFiber } from "../../../actor/internal/fiber.js"
@@ -36,9 +35,9 @@ export const withSharedClient = Effect.fnUntraced(function*(services: Context.Co
   const reserve = Effect.zipRight(permit, client.reserve)
   const limited = yield* limitedParts(client, withPermit, permit)
 
-  const sharedOf = (own: typeof client, ofBackground: Constructor) => {
+  const sharedOf = (own: typeof client, ofBackground: typeof limited.statements) => {
     const statements = () => isBackgroundWork() ? ofBackground : own
-    const sql = (...args: Parameters<Constructor>) => statements()(...args)
+    const sql = (...args: Parameters<typeof ofBackground>) => statements()(...args)
     const unsafe: typeof client.unsafe = (...args) => statements().unsafe(...args)
     const withTransaction: typeof client.withTransaction = (body) => withPermit(client.withTransaction(body))
     const notify: typeof client.notify = (...args) => withPermit(client.notify(...args))

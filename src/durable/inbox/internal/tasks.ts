@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { DurableActors } from "../../actors/internal/node.js"
 import { reservedBytes } from "../../actors/internal/settings.js"
-import { checkedAdds, rowsOf } from "../../tasks/internal/calls.js"
+import { addsOf, checkSizes, rowsOf } from "../../tasks/internal/calls.js"
 import type { Definition } from "../../tasks/internal/declaration.js"
 import { shardOfKeys } from "../../tasks/internal/names.js"
 import { type AddOptions, type Address, type Item, keysOf } from "../../tasks/internal/options.js"
@@ -15,7 +15,8 @@ const defaultStepBytes = 8_388_608 - reservedBytes
 export const addTaskBodies = (task: Definition, items: Iterable<Item<unknown>>): Effect.Effect<Bodies> =>
   Effect.gen(function*() {
     const node = Option.getOrUndefined(yield* Effect.serviceOption(DurableActors))
-    const adds = yield* Effect.orDie(checkedAdds(task, items, node?.env.settings.maxStepBytes ?? defaultStepBytes))
+    const adds = addsOf(task, items)
+    yield* Effect.orDie(checkSizes(task, adds, node?.env.settings.maxStepBytes ?? defaultStepBytes))
     return yield* bodiesOf(task.type, rowsOf(task, adds))
   })
 

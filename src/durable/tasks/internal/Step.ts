@@ -427,14 +427,10 @@ export class Step {
 
   private delay(task: Task, when: { readonly after: number } | { readonly at: Date }): void {
     const id = idOf(task)
-    const dueAt = "at" in when ? when.at.getTime() : this.now + when.after
-    // the time would make all states of a model check differ
-    this.rows.tasks.set(id, { ...task, isDelayed: true, ...this.isOnHost && { dueAt } })
+    const { mode } = this.draft.actor.epoch.env.tasks
+    const dueAt = mode.readTime(() => "at" in when ? when.at.getTime() : this.now + when.after)
+    this.rows.tasks.set(id, { ...task, isDelayed: true, ...dueAt !== undefined && { dueAt } })
     this.self.remind(id, when, new this.task.messages.Due({ id }))
-  }
-
-  private get isOnHost(): boolean {
-    return jobTableOf(this.node) !== undefined && this.draft.actor.epoch.env.controls === undefined
   }
 
   private enqueue(task: Task): void {

@@ -56,17 +56,19 @@ export const cancel = Effect.fnUntraced(function*(task: Definition, address: Add
   return _tag !== "Unknown" && _tag !== "Succeeded" && _tag !== "Cancelled"
 })
 
-/** Returns the messages that add these tasks. It dies if an option or a payload is invalid. */
-export const checkedAdds = (task: Definition, items: Iterable<Item<unknown>>, maxStepBytes: number) =>
-  Effect.suspend((): Effect.Effect<ReadonlyArray<Of<"Add">>, Refused> => {
+/** Returns the messages that add these tasks. It throws if an option or a payload is invalid. */
+export const addsOf = (task: Definition, items: Iterable<Item<unknown>>): ReadonlyArray<Of<"Add">> =>
+  Array.from(items, ({ payload, ...options }) => addOf(task, payload, options))
+
+export const checkSizes = (task: Definition, adds: ReadonlyArray<Of<"Add">>, maxStepBytes: number) =>
+  Effect.suspend((): Effect.Effect<void, Refused> => {
     const type = typeOf(task.type.declared)
     const most = Math.floor(maxStepBytes / 2)
-    const adds = Array.from(items, ({ payload, ...options }) => addOf(task, payload, options))
     for (const add of adds) {
       const { length } = type.write("message", add._tag, add).bytes
       if (length > most) return tooLarge(add._tag, length, most, "bytes")
     }
-    return Effect.succeed(adds)
+    return Effect.void
   })
 
 export const rowsOf = (task: Definition, adds: ReadonlyArray<Of<"Add">>): ReadonlyArray<JoinedRow> =>
@@ -75,9 +77,10 @@ export const rowsOf = (task: Definition, adds: ReadonlyArray<Of<"Add">>): Readon
 export const add = (task: Definition, payload: unknown, options: AddOptions) => addAll(task, [{ ...options, payload }])
 
 export const addAll = Effect.fnUntraced(function*(task: Definition, items: Iterable<Item<unknown>>) {
+  const adds = addsOf(task, items)
   const node = yield* DurableActors
   assertListed(node.env, typeOf(task.type.declared))
-  const adds = yield* checkedAdds(task, items, node.env.settings.maxStepBytes)
+  yield* checkSizes(task, adds, node.env.settings.maxStepBytes)
   const context = yield* Effect.context<never>()
   const direct = addDirectly(node, task, adds)
   if (!isOpen(context) && !mayOnlyRead(context)) return yield* direct

@@ -50,7 +50,7 @@ const beatsPerLease = 8
 /** How often the end of a lease is checked during it. */
 const looksPerLease = 20
 
-/** The pause before the state is read again, if the replica was overloaded or had none. */
+/** The pause before the state is read again, if the replica was overloaded, or had none that is recent enough. */
 const rereadMillis = 50
 
 type Opened = (lockSession: LockSession | Unavailable["reason"]) => void
@@ -181,9 +181,10 @@ const follow = (
       }, { level: "stale" }),
       (revision) => read(revision + 1)
     )
-    // a reader that is too slow for the kept commands reads the state instead
+    // A reader that is too slow for the kept commands reads the state instead.
+    // After a snapshot, that state may also be too old until the disk has caught up.
     const again: Effect.Effect<void> = Effect.catchTags(catchUp, {
-      Compacted: () => again,
+      Compacted: () => Effect.delay(again, rereadMillis),
       Unavailable: ({ reason }) => reason === "Stopped" ? Effect.void : Effect.delay(again, rereadMillis)
     })
     yield* Effect.forkScoped(Effect.catchTag(read(start + 1), "Compacted", () => again))

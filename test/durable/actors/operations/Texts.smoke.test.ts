@@ -25,5 +25,5 @@ it.skipIf(process.platform === "win32").each(ids)("a shell reads the key %j from
   const [command] = dueRow({ kind: "job", due: null, execution: { workflow: "Pay out", key } })
   expect(command).not.toMatch(control)
   const words = execFileSync("bash", ["-c", `printf '%s\\0' ${command}`], { encoding: "utf8" }).split("\0")
-  expect(words).toEqual(["workflows", "terminate", "Pay out", key, ""])
+  expect(words).toEqual(["workflows", "terminate", "Pay out", key, "--yes", ""])
 })

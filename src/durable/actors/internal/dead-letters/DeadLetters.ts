@@ -4,6 +4,7 @@ import { textOf } from "../errors.js"
 import type { Feature, Host, Partition, RequestHandlers } from "../Feature.js"
 import { chargeOf } from "../jobs/Job.js"
 import type { Jobs } from "../jobs/Jobs.js"
+import { noLane, retries } from "../jobs/Retries.js"
 import type { Order } from "../order/Order.js"
 import { type Delivery, type Epoch, removal, type Row, type Send } from "../partition/Epoch.js"
 import { forcePrefix } from "../rows/orderNotes.js"
@@ -15,7 +16,6 @@ import type { Result } from "../step/Result.js"
 import type { Subject } from "../step/Subject.js"
 import { expiryDetail, hasExpiredKeys, originOfLetter, timeIn, usedKeys } from "../step/UsedKeys.js"
 import { readable } from "../stores/listings.js"
-import { noLane, retries } from "./Retries.js"
 
 /** A message that has failed at the last owner of its partition is tried again within this time after the move. */
 const inheritedMillis = 600_000

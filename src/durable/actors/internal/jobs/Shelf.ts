@@ -9,7 +9,6 @@ import * as Schema from "effect/Schema"
 import * as Durations from "../../../../edition/time/Durations.js"
 import { Item } from "../activation/Item.js"
 import type { Actor } from "../activation/types.js"
-import { noLane, retries } from "../dead-letters/Retries.js"
 import type { Host } from "../Feature.js"
 import { type Epoch, removal, type Row } from "../partition/Epoch.js"
 import { PerEpoch } from "../partition/PerEpoch.js"
@@ -22,6 +21,7 @@ import type { Identity } from "../step/Origin.js"
 import { usedKeys } from "../step/UsedKeys.js"
 import type { Job } from "./Job.js"
 import { noteOf } from "./notes.js"
+import { noLane, retries } from "./Retries.js"
 import type { Driver } from "./retrySchedule.js"
 
 const { Boolean: Flag, Int, Number: Num, optional, String: Text } = Schema
@@ -97,7 +97,7 @@ export class Shelf {
   /** Returns false if the job must wait in memory. A replay of a model check keeps it there, as the model does. */
   offer(job: Job): boolean {
     const { actorKey, epoch, epoch: { env } } = job
-    if (!isTaskType(env, job.row.type) || env.controls !== undefined) return false
+    if (!isTaskType(env, job.row.type) || env.tasks.mode.shortcut(job) === undefined) return false
     const offers = this.offers.of(epoch)
     const isPrompted = offers.has(actorKey)
     cached(offers, actorKey, () => new Set()).add(job)
