@@ -100,8 +100,8 @@ export const profiles: Readonly<Record<ProfileName, Profile>> = {
   durable
 }
 
-/** A run that fails to make progress ends long before this. */
-const maxTurns = 1_000_000
+/** Ends a run that makes no progress. A host that is cut from its store for half a day retries for 2 million turns. */
+const maxTurns = 10_000_000
 
 export const runRange = (
   { from, to }: { readonly from: number; readonly to: number },
