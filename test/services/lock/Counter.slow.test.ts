@@ -7,7 +7,7 @@ import { scaled } from "../../scale.js"
 import { it } from "../../simulated.js"
 import { start, visit } from "./fencing.js"
 
-/** No two visits get one number, and the counter has each confirmed visit, and none that was not tried. */
+/** No two visits get one number, a later visit gets a higher one, and the counter has each confirmed visit, and none that was not tried. */
 const counting = (foundation, around) =>
   Effect.gen(function*() {
     const { cluster, nodes } = yield* start(foundation)
@@ -21,13 +21,14 @@ const counting = (foundation, around) =>
     let victim
     // a fault begins at a random moment of a visit
     const visitor = (node) =>
-      Effect.repeat(
-        Effect.map(
-          Effect.exit(node.run(visit((body) => Effect.suspend(() => (victim?.(node), around(body)))))),
-          (exit) => Exit.isSuccess(exit) ? numbers.push(exit.value) : inDoubt++
-        ).pipe(Effect.delay(400)),
-        { until: () => isOver }
-      )
+      Effect.gen(function*() {
+        const highest = Math.max(0, ...numbers)
+        const exit = yield* Effect.exit(node.run(visit((body) => Effect.suspend(() => (victim?.(node), around(body))))))
+        if (Exit.isFailure(exit)) return inDoubt++
+        expect(exit.value).toBeGreaterThan(highest)
+        expect(numbers).not.toContain(exit.value)
+        return numbers.push(exit.value)
+      }).pipe(Effect.delay(400), Effect.repeat({ until: () => isOver }))
     const faults = Effect.forEach([0, 1], (round) =>
       Effect.gen(function*() {
         const node = yield* Effect.async((resume) => void (victim = (one) => resume(Effect.succeed(one))))
@@ -38,7 +39,6 @@ const counting = (foundation, around) =>
     yield* Effect.all([Effect.map(faults, () => isOver = true), ...nodes.map(visitor)], { concurrency: "unbounded" })
     const read = TestCluster.eventually(nodes[0].run(KeyValue.get("visits")), { within: "1 minute" })
     const stored = Number(Option.getOrThrow(yield* Effect.delay(read, 1_000)))
-    expect(numbers).toEqual([...new Set(numbers)].sort((a, b) => a - b))
     expect(stored).toBeGreaterThanOrEqual(Math.max(...numbers))
     expect(stored).toBeLessThanOrEqual(numbers.length + inDoubt)
   })

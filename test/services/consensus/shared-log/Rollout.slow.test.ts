@@ -128,8 +128,12 @@ it.sim(
   { seeds: 1 },
   quiet(Effect.scoped(Effect.gen(function*() {
     const engine = MemoryLog.make()
+    let doomed = ""
     const run = (name: string, release: typeof later) =>
-      start(engine.connect(name), name, release, { snapshotEvery: 1 })
+      start(engine.connect(name), name, release, {
+        snapshotEvery: 1,
+        saving: (save) => Effect.suspend(() => name === doomed ? Effect.void : save)
+      })
     const a = yield* run("a", earlier)
     const propose = (length: number) =>
       Effect.forEach(Array.from({ length }), () => Effect.delay(a.replica.propose(0), 200))
@@ -138,6 +142,8 @@ it.sim(
     yield* propose(150)
     const log = yield* engine.connect("judge").open(JSON.stringify(["rollout", "cart", "commands"]))
     assert.strictEqual((yield* Effect.flip(log.read(100, 1)))._tag, "LogCompacted")
+    // no snapshot has its last command
+    doomed = "b"
     yield* b.replica.propose(0)
     yield* Effect.zipRight(engine.cut("b"), b.stop)
     yield* Effect.flip(propose(400))

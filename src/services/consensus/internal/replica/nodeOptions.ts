@@ -86,7 +86,9 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
         }
       },
       aside: (from, message) => {
-        if (separation?.refuses(from, message) === true || gate.refuses(from)) return true
+        if (separation?.refuses(from, message) === true) return true
+        parts.digests?.answer(from, message)
+        if (gate.refuses(from)) return true
         if (liveMajority.received(from, message) || founding?.received(from, message) === true) return true
         if (parts.digests?.received(from, message) === true) return true
         if (!(message instanceof Report)) {

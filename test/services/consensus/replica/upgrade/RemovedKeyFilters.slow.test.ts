@@ -40,7 +40,8 @@ for (const foundation of ["Raft", "Multi-Paxos", "a shared log"]) {
     const load = yield* Effect.fork(Effect.forever(Effect.delay(Effect.suspend(() => call(`key${answers.size}`)), 100)))
     for (const node of names) yield* Effect.delay(restart(node, unfiltered), 1_500)
     expect(yield* stopped).toEqual({})
-    yield* Effect.all([Fiber.interrupt(load), at("a").propose("last")])
+    // the interrupted call may still be executed
+    yield* Effect.all([Fiber.interrupt(load), Effect.delay(at("a").propose("last"), 1_000)])
     const [keys, ...others] = yield* keysAt(names)
     expect(others).toEqual([keys, keys])
     const allowed = { executed: [true], OutcomeUnknown: [true, false], Unavailable: [false], ApplyFailed: [false] }

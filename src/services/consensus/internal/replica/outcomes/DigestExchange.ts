@@ -85,21 +85,25 @@ export class DigestExchange<S, C, R, P extends Replicating<S, C, R>> {
     this.askedAt.clear()
   }
 
+  /** Call it also for a member whose release this node ignores. That member learns only from the log why it cannot run. */
+  answer(from: NodeId, message: unknown): void {
+    if (!(message instanceof DigestsWanted)) return
+    this.begin()
+    if (this.phase === "starting") return
+    const digests = this.algorithm.layout.outcomes.confirmations.toTell(message.after)
+    this.send(from, new DigestsSent(digests, this.isComplete, this.phase !== "waiting" && this.hasLog))
+  }
+
   /** Returns true if the protocol must not get the message. Members send all the time, so no timer is needed. */
   received(from: NodeId, message: unknown): boolean {
     this.begin()
     if (this.phase === "starting") return true
-    const { confirmations } = this.algorithm.layout.outcomes
     if (message instanceof DigestsSent && !this.answers.has(from)) {
-      confirmations.hear(message.digests)
+      this.algorithm.layout.outcomes.confirmations.hear(message.digests)
       this.answers.set(from, message.isComplete)
       if (message.isServing) this.phase = "serving"
     }
     this.review()
-    if (message instanceof DigestsWanted) {
-      const isServing = this.phase !== "waiting" && this.hasLog
-      this.send(from, new DigestsSent(confirmations.toTell(message.after), this.isComplete, isServing))
-    }
 
     // a member that comes late may know more than the others
     const isUnheard = this.phase !== "fresh" && from !== this.self && !this.answers.has(from)
