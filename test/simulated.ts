@@ -3,6 +3,7 @@
  * detect nondeterminism, which doubles the time of a test with one seed. Here only a soak does that.
  */
 import * as Cause from "effect/Cause"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import process from "node:process"
@@ -32,7 +33,7 @@ const sim: Sim = (name, options, program) =>
     await simulate(name, again, program, (seed) =>
       `replay: ${replayLine(seed, task.file.name, name, schedule.strategy ?? defaultStrategy)}`)
     throw new Error(`seed ${failure.seed} failed, and passed when it ran again`, { cause: failure.cause })
-  })
+  }, options.timeout === undefined ? undefined : Duration.toMillis(options.timeout))
 
 export const it: typeof checking = isSoak ? checking : new Proxy(checking, {
   get: (target, key) => key === "sim" ? sim : Reflect.get(target, key)

@@ -8,7 +8,7 @@ import * as SqlInbox from "synod/durable/SqlInbox"
 import { describe, expect, it } from "vitest"
 import { binaries } from "../../../benchmarks/suites/commit/postgres.js"
 import { message, notes, puppet, range } from "../actors/stage.js"
-import { probe } from "../tasks/world.js"
+import { keysOfOneShard, probe } from "../tasks/world.js"
 import { Job } from "../workflows/office.js"
 import { databases, rolledBack, transaction, until, withSql } from "./live.js"
 
@@ -17,7 +17,7 @@ const Import = Task.make("Import", { payload: { n: Schema.Int } })
 const imports = (count) => range(count).map((n) => ({ payload: { n } }))
 const send = (id, words = "pass") => SqlInbox.send(Ledger, id, message(words))
 const withTable = (use) => withSql((sql) => use(tableOf(sql)))
-const search = { limit: 256, seed: "", fullGroups: [], fullReceivers: [] }
+const search = { limit: 256, seed: "", fullGroups: [], fullActors: [] }
 
 /** Inserts the last row again. */
 const repeat = (count) =>
@@ -55,7 +55,7 @@ describe.skipIf(binaries() === undefined)("a backlog in the SQL inbox", () => {
   it("is not read to find the other rows, also if the table was empty until then", async () => {
     const { client, sql, start } = await open()
     const run = start(sql({ maxConnections: 1 }))
-    const [ann, bob] = [prefixOf("Ledger", "ann"), prefixOf("Ledger", "bob")]
+    const [ann, bob] = [prefixOf({ type: "Ledger", id: "ann" }), prefixOf({ type: "Ledger", id: "bob" })]
     const reads = withTable((table) =>
       Effect.all([
         table.receivers(search),
@@ -91,8 +91,8 @@ describe.skipIf(binaries() === undefined)("a backlog in the SQL inbox", () => {
     const other = body.replace("\"id\":\"", "\"id\":\"Other")
     await client.query("INSERT INTO synod_inbox.messages (body) VALUES ($1), ($2)", [body, other])
     const find = (given) => run(withTable((table) => table.receivers({ ...search, ...given })))
-    const ann = prefixOf("Ledger", "ann")
-    const given = [{}, { fullReceivers: [ann] }, { fullGroups: [groupOf(ann)] }, { fullGroups: [groupOf(other)] }]
+    const ann = prefixOf({ type: "Ledger", id: "ann" })
+    const given = [{}, { fullActors: [ann] }, { fullGroups: [groupOf(ann)] }, { fullGroups: [groupOf(other)] }]
     expect((await Promise.all(given.map(find))).map(({ length }) => length)).toEqual([5, 4, 2, 4])
     const firstsOf = async (seeds) =>
       Promise.all(seeds.map(async (seed) => (await find({ seed: `${seed}` }))[0].prefix))
@@ -114,6 +114,39 @@ describe.skipIf(binaries() === undefined)("a backlog in the SQL inbox", () => {
     await until(() =>
       client.query("SELECT 'synod_inbox.messages_receiver'::regclass, 'synod_inbox.note_commit'::regproc")
     )
+  })
+
+  it("has a queue for each lane of a shard, which follows the rows of format 8", async () => {
+    const { client, sql, start } = await open()
+    const run = start(sql())
+    const [ann, bob] = keysOfOneShard(2)
+    const find = async (given) => (await run(withTable((table) => table.receivers({ ...search, ...given })))).length
+    await run(Effect.forEach([ann, ann, bob], (serialKey) => SqlInbox.addTask(Import, { n: 1 }, { serialKey })))
+    await run(SqlInbox.cancelTask(Import, { key: "k", serialKey: bob }))
+    expect([await find({}), await find({ fullActors: [prefixOf({ type: "Import", id: "0" })] })]).toEqual([2, 0])
+    await client.query(
+      `UPDATE synod_inbox.messages SET body = regexp_replace(body, '"lane":"[^"]*",', '') WHERE seq = 1`
+    )
+    expect(await find({})).toBe(1)
+  })
+
+  it("is not blocked by the upgrade, whose function belongs to the owner of the table", async () => {
+    const { client, connect, host, name } = await open()
+    await client.query("DROP INDEX synod_inbox.messages_receiver; DROP FUNCTION synod_inbox.note_commit CASCADE")
+    await client.query(`CREATE ROLE ${name}; ALTER SCHEMA synod_inbox OWNER TO ${name};
+      ALTER TABLE synod_inbox.messages OWNER TO ${name}`)
+    const statement = Effect.runSync(SqlInbox.sendStatement(Ledger, "ann", message("pass")))
+    const long = await connect()
+    await long.query("BEGIN")
+    await long.query(statement)
+    await host([Ledger, SqlInbox.actor()])(Effect.void)
+    const isWaiting = async () => (await client.query("SELECT FROM pg_locks WHERE NOT granted")).rowCount > 0
+    await expect.poll(isWaiting, { interval: 10, timeout: 20_000 }).toBe(true)
+    await client.query("SET lock_timeout = '10s'")
+    await client.query(statement)
+    await long.query("COMMIT")
+    const owner = "SELECT proowner::regrole::text FROM pg_proc WHERE proname = 'note_commit'"
+    await until(async () => expect((await client.query(owner)).rows).toEqual([{ proowner: name }]))
   })
 
   it("counts towards `after` from the commit on, also for a writer that may only insert", async () => {

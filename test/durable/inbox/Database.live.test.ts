@@ -191,7 +191,7 @@ describe.skipIf(binaries() === undefined)("the database of the SQL inbox", () =>
     const run = start(sql())
     const ids = ["ann", "an", "\",\"tag\":", "\0\\ \u{1F600}"]
     await run(Effect.forEach([...ids, "ann", "bob"], (id) => SqlInbox.send(Ledger, id, message("pass"))))
-    const prefixes = [...ids, "a"].map((id) => prefixOf(Ledger.name, id))
+    const prefixes = [...ids, "a"].map((id) => prefixOf({ type: Ledger.name, id }))
     const ranges = await run(withTable((table) => table.rangesOf(prefixes)))
     expect(prefixes.map((prefix) => ranges.get(prefix)?.join())).toEqual(["1,5", "2,2", "3,3", "4,4", undefined])
     expect(ranges.size).toBe(4)
@@ -214,7 +214,7 @@ describe.skipIf(binaries() === undefined)("the database of the SQL inbox", () =>
         [
           table.owner,
           table.backlog,
-          table.receivers({ limit: 1, seed: "", fullGroups: [], fullReceivers: [] }),
+          table.receivers({ limit: 1, seed: "", fullGroups: [], fullActors: [] }),
           table.oldest([], 1),
           table.rangesOf([]),
           table.hasAny([]),

@@ -1,9 +1,11 @@
 /** The permits for the application's pool, on virtual time. */
 import { Activity } from "@effect/workflow"
 import { Effect, Fiber, Layer, Schema } from "effect"
-import { DurableActors } from "synod"
+import { DurableActors, Task } from "synod"
+import { withFiber } from "synod/actor/internal/fiber"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { PoolShare } from "synod/durable/inbox/internal/PoolShare"
+import { runningIn } from "synod/durable/inbox/internal/work"
 import { expect } from "vitest"
 import { range, story, together } from "../actors/stage.js"
 import { body, Job } from "../workflows/office.js"
@@ -52,6 +54,26 @@ story("work that has a permit never waits for a second one", function*(stage) {
   expect(begun).toEqual(["outer", "nested", "forked", "inner", "next"])
   expect(other.begun).toEqual(["holder", "other pool"])
   yield* Fiber.interrupt(holder)
+})
+
+story("an attempt with a stream gets one spare permit, and no more", function*(stage) {
+  const share = new PoolShare(2)
+  const load = { now: 0, most: 0, ended: 0 }
+  const statement = Effect.gen(function*() {
+    load.most = Math.max(load.most, ++load.now)
+    yield* Effect.sleep(100)
+    load.now--
+    load.ended++
+  })
+  const Export = Task.make("Export", { payload: {} })
+  const code = withFiber((fiber) => {
+    const running = runningIn(fiber)
+    return Effect.zipRight(share.reserve(running), together(range(5), () => share.withPermit(running.env, statement)))
+  })
+  const a = yield* stage.host("a", [Export.on(() => Effect.scoped(code))])
+  yield* a.run(Task.add(Export, {}))
+  yield* Effect.sleep(1_000)
+  expect(load).toEqual({ now: 0, most: 1, ended: 5 })
 })
 
 story("a fiber that outlives its permit is limited again", function*(stage) {

@@ -183,7 +183,7 @@ story("a paused actor with a full outbox holds up only the calls about itself", 
   yield* a.run(Effect.flatMap(DurableActor.ref(Ledger, "bob"), DurableActors.pause))
   database.add(...yield* Effect.forEach(range(100), (n) => row("bob", n)))
   const refusal = yield* soon(a, Effect.flip(notesAfterDelivery("bob")))
-  expect(refusal.message).toMatch(/SQL inbox.*paused, stuck or busy/)
+  expect(refusal.message).toMatch(/SQL inbox.*paused or stuck/)
   database.add(...yield* Effect.forEach(range(10), (n) => row("ann", n)))
   expect(yield* a.run(notesAfterDelivery("ann"))).toEqual(range(10).map(String))
 })

@@ -1,4 +1,4 @@
-import { Effect, Schema } from "effect"
+import { Effect, Schedule, Schema } from "effect"
 import { Task } from "synod"
 import { ActorCheck } from "synod/lab"
 import { describe, expect } from "vitest"
@@ -36,4 +36,33 @@ describe("a model check of tasks", () => {
       maxFaults: 0,
       atEnd: { "both get one in the end": ({ entriesOf }) => entriesOf(mails).length === 2 }
     }))
+})
+
+describe("a model check of a failing task", () => {
+  const verdictOf = (code, options, claims) => {
+    const Mail = Task.make("Mail", { payload: {}, retry: Schedule.recurs(5) })
+    const clients = { shop: Task.add(Mail, {}, { serialKey: "ann" }) }
+    const limits = { allow: ["dead letters"], maxResends: 0, maxFaults: 0 }
+    const check = ActorCheck.make({ actors: [Mail.on(code, options)], clients, ...limits, ...claims })
+    return Effect.map(ActorCheck.run(check), ({ verdict }) => verdict)
+  }
+  const mark = () => mails.update("ann", () => 1)
+  const has = (count) => ({ marks: ({ entriesOf }) => entriesOf(mails).length === count })
+
+  it.live("runs its onGiveUp", () =>
+    Effect.map(
+      Effect.forEach(
+        [0, 1],
+        (count) => verdictOf(() => Effect.fail("down"), { onGiveUp: mark }, { atEnd: has(count) })
+      ),
+      (verdicts) => expect(verdicts).toEqual(["violated", "holds"])
+    ))
+
+  it.live("gives it the number of each attempt", () => {
+    const marksAt = (number) => (_, { attempt }) => attempt === number ? mark() : Effect.fail("down")
+    return Effect.map(
+      Effect.forEach([6, 7], (number) => verdictOf(marksAt(number), {}, { always: has(0) })),
+      (verdicts) => expect(verdicts).toEqual(["violated", "holds"])
+    )
+  })
 })

@@ -118,6 +118,8 @@ export type SelfWith<M, Event, Job, C> = Self<M, Event, Job> & {
 export interface JobContext {
   readonly id: string
   readonly key: string
+  /** One more than the number of failed attempts. One that a crash has cut off does not count. */
+  readonly attempt: number
 }
 
 /**
@@ -183,9 +185,11 @@ export interface Code {
   readonly handlers: Handlers | ((self: Self<Tagged, unknown, Tagged>) => Handlers)
   readonly jobs: Readonly<Record<string, ((job: Tagged, context: JobContext) => JobWork<Tagged, never>) | undefined>>
   /** Like the `onGiveUp` of each class of jobs, but the job is not decoded, and becomes a dead letter all the same. */
-  readonly notices?: Readonly<
-    Record<string, (job: { format: string; tag: string; bytes: Uint8Array }, cause: string) => Tagged>
-  >
+  readonly notices?:
+    | Readonly<
+      Record<string, (job: { format: string; tag: string; bytes: Uint8Array }, cause: string) => Tagged>
+    >
+    | undefined
 }
 
 /** The services that a behaviour needs. Without `exactOptionalPropertyTypes`, the compiler infers `undefined` for none. */

@@ -5,8 +5,8 @@
  * Permits are given in the order of arrival. Effect's semaphore would let a job that makes changes in a loop overtake all others.
  *
  * Work that has a permit never waits for a second one, because all holders might do so at once. It gets that permit above the
- * limit. This applies to a callback of `sql.afterCommit`, and to a forked fiber until the permit of its parent ends. It also applies to
- * the whole attempt that has opened a stream or reserved a connection, because any of its fibers may be the one that ends those.
+ * limit. This applies to a callback of `sql.afterCommit`, and to a forked fiber until the permit of its parent ends. An attempt that
+ * has opened a stream or reserved a connection gets one spare permit for each, because any of its fibers may be the one that ends those.
  */
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
@@ -48,11 +48,15 @@ const stopTimer = (timer: AnyFiber | undefined) => interruptAll(timer === undefi
 const watched = <A, E, R>(env: Environment, effect: Effect.Effect<A, E, R>, millis: number, onLate: () => void) =>
   Effect.acquireUseRelease(timerOf(env, millis, onLate), () => effect, stopTimer)
 
+const countOf = (tickets: ReadonlyMap<Ticket, object>, attempt: object): number =>
+  [...tickets.values()].filter((one) => one === attempt).length
+
 export class PoolShare {
   private readonly permits: number
   /** Each ticket has its attempt, if that is known. */
   private readonly waiting = new Map<Ticket, object | undefined>()
   private readonly reserved = new Map<Ticket, object>()
+  private readonly spares = new Map<Ticket, object>()
   private readonly holding = new Set<Ticket>()
   private readonly slow = new Set<Ticket>()
 
@@ -79,7 +83,7 @@ export class PoolShare {
     const leave = (ticket: Ticket) => Effect.sync(() => this.leave(ticket))
     const hold = (ticket: Ticket) => {
       this.reserved.set(ticket, attempt)
-      for (const [other, owner] of this.waiting) if (owner === attempt) this.grant(other)
+      this.admit()
       return Effect.acquireRelease(timerOf(env, slowMillis, () => this.noteSlow(ticket)), stopTimer)
     }
     return Effect.flatMap(
@@ -93,10 +97,8 @@ export class PoolShare {
   }
 
   private enter(env: Environment, ticket: Ticket, fiber: AnyFiber): Effect.Effect<void> {
-    const attempt = runningIn(fiber)?.attempt
-    const hasPermit = heldPermitsOf(fiber).length > 0 || [...this.reserved.values()].some((one) => one === attempt)
-    if (hasPermit) this.holding.add(ticket)
-    else this.waiting.set(ticket, attempt)
+    if (heldPermitsOf(fiber).length > 0) this.holding.add(ticket)
+    else this.waiting.set(ticket, runningIn(fiber)?.attempt)
     this.admit()
     return this.holding.has(ticket)
       ? Effect.void
@@ -110,9 +112,13 @@ export class PoolShare {
   }
 
   private admit(): void {
-    for (const ticket of this.waiting.keys()) {
-      if (this.holding.size >= this.limit) return
-      this.grant(ticket)
+    for (const [ticket, attempt] of this.waiting) {
+      if (this.holding.size < this.limit) this.grant(ticket)
+      else if (this.reserved.size === 0) return
+      else if (attempt !== undefined && countOf(this.spares, attempt) < countOf(this.reserved, attempt)) {
+        this.spares.set(ticket, attempt)
+        this.grant(ticket)
+      }
     }
   }
 
@@ -131,6 +137,7 @@ export class PoolShare {
     this.waiting.delete(ticket)
     this.holding.delete(ticket)
     this.reserved.delete(ticket)
+    this.spares.delete(ticket)
     this.slow.delete(ticket)
     this.admit()
   }

@@ -7,7 +7,7 @@ import { sqlError } from "../../../edition/Postgres.js"
 import { durableCommit, server } from "../../../postgres/sql.js"
 import { cannotTell, startTime } from "../../../postgres/timeline.js"
 import type { Bodies } from "./body.js"
-import { groupIn, inSchema, prefixIn, query, readCommitted, receiverIn, schemaName } from "./schema.js"
+import { actorIn, groupIn, inSchema, prefixIn, query, readCommitted, receiverIn, schemaName } from "./schema.js"
 
 /** Rows are named by their random `id` too, because a table that is created again repeats each `seq`. */
 export interface Taken {
@@ -32,7 +32,7 @@ export interface Backlog {
   readonly seconds: number
 }
 
-/** The oldest rows of one actor. Their bodies begin with `prefix`. */
+/** The oldest rows of one receiver. Their bodies begin with `prefix`. */
 export interface Portion {
   readonly prefix: string
   readonly rows: number
@@ -43,9 +43,9 @@ export interface Search {
   readonly limit: number
   /** Chooses among the receivers of a group, and shuffles the result. */
   readonly seed: string
-  /** These are skipped. */
+  /** These are skipped. So is a lane while its shard has an older row without a lane. */
   readonly fullGroups: ReadonlyArray<string>
-  readonly fullReceivers: ReadonlyArray<string>
+  readonly fullActors: ReadonlyArray<string>
 }
 
 /** The values of `seq` from `first` to `last`. */
@@ -167,7 +167,10 @@ const receivers = `WITH RECURSIVE groups AS (
     ) AS w
     WHERE hash NOT IN (SELECT hashtextextended(p, 0) FROM json_array_elements_text($4::text::json) AS p)
     LIMIT (SELECT ceil($1::text::numeric * ${maxWholeGroups} / greatest(${maxWholeGroups}, count(*))) FROM open)
-  ) AS w`
+  ) AS w
+  WHERE CASE WHEN ${actorIn("prefix")} = prefix THEN true ELSE coalesce(${
+  seqOf(actorIn("prefix"), "ASC")
+} > w.seq, true) END`
 
 const millisOf = (time: string): string => `ceil(extract(epoch FROM ${time}) * 1000)::text`
 
@@ -276,8 +279,8 @@ export const tableOf = (sql: SqlClient): Table => ({
     read<[string, string]>(sql, backlog),
     ([row]) => ({ rows: Number(row![0]), seconds: Math.max(0, Number(row![1])) })
   ),
-  receivers: ({ fullGroups, fullReceivers, limit, seed }) => {
-    const values = [String(limit), seed, JSON.stringify(fullGroups), JSON.stringify(fullReceivers)]
+  receivers: ({ fullActors, fullGroups, limit, seed }) => {
+    const values = [String(limit), seed, JSON.stringify([...fullGroups, ...fullActors]), JSON.stringify(fullActors)]
     return Effect.map(
       read<[string, string, string]>(sql, receivers, values),
       (found) => inOrder(found).map(([, prefix, rows]) => ({ prefix, rows: Number(rows) }))

@@ -15,7 +15,7 @@ import { briefOf } from "../../actors/internal/errors.js"
 import { DurableActors } from "../../actors/internal/node.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
 import { draftOf } from "../../actors/internal/step/self.js"
-import { bodiesOf, prefixOf } from "./body.js"
+import { bodiesOf, prefixesOf } from "./body.js"
 import { deliver } from "./deliver.js"
 import { peekAt } from "./peek.js"
 import { answered, figuresOf, poll } from "./polls.js"
@@ -82,14 +82,13 @@ export const relayOn = <R>(
   return { ...behavior, attachment }
 }
 
-const upgrade = ({ tasks }: Environment, sql: SqlClient): Effect.Effect<void> =>
-  Effect.catchAll(
-    upgradeTables(sql),
-    (error) =>
-      Effect.sync(() =>
-        tasks.warn("inbox index", `the SQL inbox may lack its index. Run SqlInbox.migrate: ${briefOf(error)}`)
-      )
-  )
+const upgradePauseMillis = 5_000
+
+const upgrade = ({ tasks }: Pick<Environment, "tasks">, sql: SqlClient): Effect.Effect<void> =>
+  Effect.catchAll(upgradeTables(sql), (error) => {
+    tasks.warn("inbox index", `the SQL inbox lacks its index, and this host tries again to add it: ${briefOf(error)}`)
+    return Effect.delay(Effect.suspend(() => upgrade({ tasks }, sql)), upgradePauseMillis)
+  })
 
 export const behaviorOf = (intervalMillis: number) =>
   relayOn(
@@ -132,11 +131,11 @@ const join: Inbox["join"] = (env, type, rows) =>
     return true
   })
 
-const peek: Inbox["peek"] = (env, type, id, { isOfHost = false, only } = {}) =>
+const peek: Inbox["peek"] = (env, receiver, { isOfHost = false, only } = {}) =>
   Effect.gen(function*() {
     const sql = yield* clientOf(env)
     if (sql === undefined || !isOpenOn(sql, yield* Effect.context<never>())) return undefined
-    return yield* inSchemaOf(env, peekAt(sql, prefixOf(type, id, only), isOfHost))
+    return yield* inSchemaOf(env, peekAt(sql, prefixesOf(receiver, only), isOfHost))
   })
 
 const transact: Inbox["transact"] = (env, activity) =>

@@ -11,7 +11,7 @@ import { withFiber } from "../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../actor/internal/types.js"
 import * as Fibers from "../../../edition/Fibers.js"
 import * as Spans from "../../../edition/Spans.js"
-import type { JoinedRow } from "../../actors/internal/calls/Inbox.js"
+import type { JoinedRow, Receiver } from "../../actors/internal/calls/Inbox.js"
 import { Trace } from "../../actors/internal/rows/layouts.js"
 import type { Manifest, Value } from "../../actors/internal/rows/records.js"
 import { typeOf } from "../../actors/internal/schemas/ActorType.js"
@@ -26,6 +26,8 @@ const Body = Schema.Struct({
   layout: Schema.Literal(1),
   type: Text,
   id: Text,
+  /** Only a task has one. It is empty for a task without keys. */
+  lane: Schema.optional(Text),
   tag: Text,
   /** The bytes of the message, in Base64. */
   message: Text,
@@ -62,11 +64,11 @@ export const bodiesOf = ({ declared }: Type<never>, rows: ReadonlyArray<JoinedRo
     if (rows.length === 0) return Effect.succeed({ heads: [], tail: "" })
     const type = typeOf(declared)
     const tag = rows[0]!.message._tag
-    const heads = rows.map(({ id, message }) => {
+    const heads = rows.map(({ id, lane, message }) => {
       assertName("the id", id)
       const bytes = Buffer.from(type.write("message", tag, message).bytes).toString("base64")
       const isDelayed = hasDelay(type, message) || undefined
-      return JSON.stringify({ layout: 1, type: type.name, id, tag, message: bytes, isDelayed }).slice(0, -1)
+      return JSON.stringify({ layout: 1, type: type.name, id, lane, tag, message: bytes, isDelayed }).slice(0, -1)
     })
 
     const { format, manifest: { messageVersion, parts, version } } = type
@@ -82,16 +84,25 @@ export const bodiesOf = ({ declared }: Type<never>, rows: ReadonlyArray<JoinedRo
     return Effect.succeed({ heads, tail: `,${JSON.stringify(rest).slice(1)}` })
   })
 
-export const bodyOf = (type: Type<never>, id: string, message: Tagged): Effect.Effect<string> =>
-  Effect.map(bodiesOf(type, [{ id, message }]), ({ heads, tail }) => heads[0] + tail)
+export const bodyOf = (type: Type<never>, id: string, message: Tagged, lane?: string): Effect.Effect<string> =>
+  Effect.map(bodiesOf(type, [{ id, lane, message }]), ({ heads, tail }) => heads[0] + tail)
 
-/** The text with which each body for this actor begins, or each with this message. The index of the table finds rows by it. */
-export const prefixOf = (type: string, id: string, only?: Value): string => {
+/** The text with which each body for this receiver begins, or each with this message. The index of the table finds rows by it. */
+export const prefixOf = ({ id, lane, type }: Receiver, only?: Value): string => {
   const message = only && { tag: only.tag, message: Buffer.from(only.bytes).toString("base64") }
-  return `${JSON.stringify({ layout: 1, type, id, ...message }).slice(0, -1)},`
+  return `${JSON.stringify({ layout: 1, type, id, lane, ...message }).slice(0, -1)},`
 }
 
-/** Follows the prefix of an actor. No prefix contains it, because JSON escapes the quotes in an id. */
+/** Returns the prefixes of all rows that may concern a receiver, in their order. In format 8, the row of a task has no lane. */
+export const prefixesOf = (receiver: Receiver, only?: Value): ReadonlyArray<string> =>
+  [...new Set([undefined, receiver.lane])].map((lane) => prefixOf({ ...receiver, lane }, only))
+
+export const afterId = "\"lane\":"
+
+/** Returns the part of a prefix that names its actor. */
+export const actorOf = (prefix: string): string => prefix.split(afterId, 1)[0]!
+
+/** Follows the prefix of a receiver. No prefix contains it, because JSON escapes the quotes in an id. */
 export const afterPrefix = "\"tag\":"
 
 export const afterType = "\"id\":"
@@ -99,7 +110,7 @@ export const afterType = "\"id\":"
 /** All workflows share this type. The id of an execution is the name of its workflow, a slash and more. */
 export const prefixOfExecutions = "{\"layout\":1,\"type\":\"WorkflowExecution\","
 
-/** Returns the part of a prefix that names its type, or its workflow. `groupIn` does the same in SQL. */
+/** Returns the part of a prefix that names its type, or its workflow. */
 export const groupOf = (prefix: string): string =>
   prefix.split(prefix.startsWith(prefixOfExecutions) ? "/" : afterType, 1)[0]!
 

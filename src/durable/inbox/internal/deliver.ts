@@ -14,7 +14,7 @@ import { briefOf } from "../../actors/internal/errors.js"
 import type { Node } from "../../actors/internal/node.js"
 import type { Epoch } from "../../actors/internal/partition/Epoch.js"
 import { actorKey, partitionOf, pausedStore } from "../../actors/internal/rows/rowKeys.js"
-import { prefixOf } from "./body.js"
+import { prefixesOf } from "./body.js"
 import { lookUp } from "./lookups.js"
 import { batches, checkOwner, inTurn, owners, relayBatch } from "./polls.js"
 import { withFollowUp } from "./relay.js"
@@ -59,16 +59,18 @@ export const deliver = (
   node: Node,
   table: Table,
   epoch: Epoch,
-  { followUp, id, isOnlyOutbox, millis, type }: DeliveryRequest
+  { followUp, id, isOnlyOutbox, lane, millis, type }: DeliveryRequest
 ): Effect.Effect<void, string> => {
   const key = actorKey(type, id)
-  const prefix = prefixOf(type, id)
-  /** The last row that the first read has found. Later ones are left to the polls. */
-  let upTo: string | undefined
+  const prefixes = isOnlyOutbox ? [] : prefixesOf({ type, id, lane })
+  /** The last rows that the first read has found. Later ones are left to the polls. */
+  let lasts: ReadonlyArray<string | undefined> | undefined
+  /** An actor that is stuck gets no further rows. */
+  let isMoving = false
   let obstacle = "the relay is busy, or its SqlClient does not answer"
 
-  const takeUpTo = Effect.fnUntraced(function*(upTo: string) {
-    if (lastSendTo(epoch, key) !== undefined) return "again"
+  const takeUpTo = Effect.fnUntraced(function*(prefix: string, upTo: string) {
+    if (!isMoving && lastSendTo(epoch, key) !== undefined) return "again"
     if (!owners.has(node.env)) yield* checkOwner(node, table, false)
     const { taken, unhandled } = yield* inTurn(node.env, batches, relayBatch(node, table, { prefix, upTo }))
     if (taken > 0 || unhandled < node.env.settings.outboxCapacity) return "again"
@@ -77,14 +79,13 @@ export const deliver = (
   })
 
   const takeSome = Effect.gen(function*() {
-    const range = isOnlyOutbox ? undefined : yield* lookUp(node.env, table, prefix)
-    if (range === undefined) return "done"
-    const [first, last] = range
-    upTo ??= last
-    if (BigInt(first) > BigInt(upTo)) return "done"
+    const ranges = yield* lookUp(node.env, table, prefixes)
+    const bounds = lasts ??= ranges.map((range) => range?.[1])
+    const next = ranges.findIndex((range, i) => range !== undefined && BigInt(range[0]) <= BigInt(bounds[i] ?? -1))
+    if (next < 0) return "done"
     if (epoch.pauses.holdsAll) return "paused"
     // each attempt of a task with a key may come here. One for each actor is enough, and all would delay the polls
-    return yield* inTurn(node.env, key, takeUpTo(upTo))
+    return yield* inTurn(node.env, key, takeUpTo(prefixes[next]!, bounds[next]!))
   })
 
   const attempt = Effect.catchAllCause(takeSome, (cause: Cause.Cause<unknown>) =>
@@ -100,12 +101,15 @@ export const deliver = (
       if (next === "later") yield* pause(retryMillis)
       else yield* awaitSends(epoch, key)
       if (next === "done") return
+      isMoving = next === "again"
     }
   })
 
   const late = Effect.flatMap(Durations.sleep(millis), () =>
     Effect.fail(
-      lastSendTo(epoch, key) === undefined ? obstacle : "the actor has not handled them: it is paused, stuck or busy"
+      lastSendTo(epoch, key) === undefined
+        ? obstacle
+        : "their receiver has not handled them in time. `synod admin status` shows whether it is paused or stuck"
     ))
   const bounded = Effect.raceFirst(all, late)
   return followUp === undefined ? bounded : withFollowUp(epoch, { type, id, message: followUp }, bounded)

@@ -10,9 +10,11 @@ import { cached } from "../../actors/internal/schemas/manifests.js"
 import { answered } from "./polls.js"
 import type { Range, Table } from "./Table.js"
 
+type Ranges = ReadonlyArray<Range | undefined>
+
 interface Lookup {
-  readonly prefix: string
-  readonly result: Deferred.Deferred<Range | undefined, unknown>
+  readonly prefixes: ReadonlyArray<string>
+  readonly result: Deferred.Deferred<Ranges, unknown>
 }
 
 interface Lookups {
@@ -30,19 +32,26 @@ const readNext = (env: Environment, table: Table, lookups: Lookups): void => {
   lookups.isReading = true
   const batch = [...lookups.waiting].slice(0, maxLookupsInRead)
   for (const lookup of batch) lookups.waiting.delete(lookup)
-  const read = answered(table.rangesOf(batch.map(({ prefix }) => prefix)))
+  const read = answered(table.rangesOf(batch.flatMap(({ prefixes }) => prefixes)))
   env.tasks.run(Effect.withTracerEnabled(read, false), (exit) => {
-    for (const { prefix, result } of batch) Deferred.unsafeDone(result, Exit.map(exit, (found) => found.get(prefix)))
+    for (const { prefixes, result } of batch) {
+      Deferred.unsafeDone(result, Exit.map(exit, (found) => prefixes.map((prefix) => found.get(prefix))))
+    }
     lookups.isReading = false
     readNext(env, table, lookups)
   })
 }
 
-/** Returns the first and the last `seq` of the rows whose bodies begin with `prefix`, if there are any. */
-export const lookUp = (env: Environment, table: Table, prefix: string): Effect.Effect<Range | undefined, unknown> => {
+/** Returns the first and the last `seq` of the rows whose bodies begin with each prefix, if there are any. */
+export const lookUp = (
+  env: Environment,
+  table: Table,
+  prefixes: ReadonlyArray<string>
+): Effect.Effect<Ranges, unknown> => {
+  if (prefixes.length === 0) return Effect.succeed([])
   const lookups = cached(hosts, env, () => ({ waiting: new Set<Lookup>(), isReading: false }))
   return Effect.acquireUseRelease(
-    Effect.map(Deferred.make<Range | undefined, unknown>(), (result): Lookup => ({ prefix, result })),
+    Effect.map(Deferred.make<Ranges, unknown>(), (result): Lookup => ({ prefixes, result })),
     (lookup) => {
       lookups.waiting.add(lookup)
       readNext(env, table, lookups)

@@ -19,17 +19,17 @@ const readable = `SELECT relname::text FROM pg_catalog.pg_class AS c
 const committed = `SELECT seq::text FROM synod_inbox.messages AS m,
     LATERAL (SELECT pg_current_xact_id_if_assigned()::text::bigint AS own) AS o,
     LATERAL (SELECT (m.xmin::text::bigint - own) & ${2 ** 32 - 1} AS later) AS l
-  WHERE ${isOfReceiver("$1::text")} AND starts_with(body, $1::text)
+  WHERE ${isOfReceiver("prefix")} AND starts_with(body, prefix)
     AND CASE WHEN later < ${2 ** 31} THEN pg_xact_status((own + later)::text::xid8) = 'committed' ELSE true END
   LIMIT 1`
 
 /** Above READ COMMITTED the snapshot may be old, and a read can cause serialization failures. */
 const peek = `SELECT CASE WHEN current_setting('transaction_isolation') <> 'read committed' THEN 'unknown'
-  WHEN EXISTS (${committed}) THEN 'some' ELSE 'none' END`
+  WHEN EXISTS (SELECT FROM json_array_elements_text($1::text::json) AS prefix, LATERAL (${committed}) AS m) THEN 'some' ELSE 'none' END`
 
-export const peekAt = (sql: SqlClient, prefix: string, isReadable: boolean): Effect.Effect<Peeked> =>
+export const peekAt = (sql: SqlClient, prefixes: ReadonlyArray<string>, isReadable: boolean): Effect.Effect<Peeked> =>
   Effect.gen(function*() {
     if (!isReadable && (yield* query(sql, readable, [yield* schemaName])).length === 0) return "unknown"
-    const [row] = yield* query<[Peeked]>(sql, peek, [prefix], "fresh")
+    const [row] = yield* query<[Peeked]>(sql, peek, [JSON.stringify(prefixes)], "fresh")
     return row![0]
   }).pipe(Effect.orElseSucceed(() => "unknown" as const))

@@ -7,8 +7,8 @@
  * belongs inside the step, because a batch that was read before it may have been relayed since. The removal belongs outside,
  * because the step before may not have committed. A host that has lost the actor gets no answer, and so removes nothing.
  *
- * The rows of each actor leave in the order of `seq`, among those that have committed. A cursor would skip a row that commits late.
- * There is no order between actors: they share each batch (`Budget.ts`), and a step may also take the rows of one out of turn.
+ * The rows of each receiver leave in the order of `seq`, among those that have committed. A cursor would skip a row that commits late.
+ * There is no order between receivers: they share each batch (`Budget.ts`), and a step may also take the rows of one out of turn.
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -25,7 +25,7 @@ import { rowOfFormat } from "../../actors/internal/schemas/Formats.js"
 import { cached, jsonIn, nameOf } from "../../actors/internal/schemas/manifests.js"
 import { retimed } from "../../actors/internal/schemas/taskMessages.js"
 import type { Draft } from "../../actors/internal/step/Draft.js"
-import { type Content, contentOf, prefixOf } from "./body.js"
+import { afterPrefix, type Content, contentOf, prefixOf } from "./body.js"
 import { Budget } from "./Budget.js"
 import type { Row, Table, Taken } from "./Table.js"
 
@@ -61,7 +61,7 @@ const rowOverhead = 1_024
 
 const maxCauseLength = 300
 
-/** How far the clocks of the database and of the hosts may differ. A delayed task whose row has waited is late by this time. */
+/** How far the clocks of the database and of the hosts may differ. A delayed task is late by this time. */
 const clockMarginMillis = 500
 
 /** Throws with the reason if the row must become a dead letter. */
@@ -93,7 +93,6 @@ const checked = (env: Environment, row: Row): Content => {
  */
 const delayedFromCommit = ({ time }: Environment, { createdAt, readAt }: Row, add: Value): Value => {
   const start = createdAt + clockMarginMillis
-  if (readAt <= start) return add
   return retimed(add, (after) =>
     Math.abs(time.now() - readAt) < clockMarginMillis
       ? { at: Math.ceil(start + after), after: 0 }
@@ -151,26 +150,40 @@ const addFollowUps = (draft: Draft, room: number): void => {
   }
 }
 
-/** Counts the sends of the relay that have not been handled, by the prefixes of their receivers. */
-const sendsOf = ({ env: { driver }, partition }: Epoch, relay: string): Map<string, number> => {
-  const counts = new Map<string, number>()
-  for (const [, lane] of driver.state.lanes) {
+/** The sends of one actor may take half of `maxOutboxBytes`. A message counts as that part of `outboxCapacity` which it takes of those. */
+const weightOf = ({ settings: { maxOutboxBytes, outboxCapacity } }: Environment, bytes: number): number =>
+  Math.max(1, 2 * bytes * outboxCapacity / maxOutboxBytes)
+
+/** Weighs the sends of the relay that have not been handled, by the prefixes of their actors. */
+const sendsOf = ({ env, partition }: Epoch, relay: string): Map<string, number> => {
+  const weights = new Map<string, number>()
+  for (const [, lane] of env.driver.state.lanes) {
     if (lane.source !== partition) continue
-    for (const [, { from, to }] of lane.calls) if (from === relay) counts.set(to, (counts.get(to) ?? 0) + 1)
+    for (const [, { body, from, to }] of lane.calls) {
+      if (from === relay) weights.set(to, (weights.get(to) ?? 0) + weightOf(env, body.length))
+    }
   }
-  return new Map(Array.from(counts, ([key, count]) => {
-    const { id, type } = addressOf(key)
-    return [prefixOf(type, id), count]
-  }))
+  return new Map(Array.from(weights, ([key, weight]) => [prefixOf(addressOf(key)), weight]))
 }
 
 /** Reads the next rows of all receivers that have room. `seed` is random, so each receiver gets its turn if more wait than fit. */
-const readShared = Effect.fnUntraced(function*(table: Table, { actor }: Draft, room: number, seed: string) {
-  const budget = new Budget(room, sendsOf(actor.epoch, actor.key))
-  const { fullGroups, fullReceivers } = budget
-  const portions = budget.share(yield* table.receivers({ limit: maxBatch, seed, fullGroups, fullReceivers }), maxBatch)
-  return portions.length === 0 ? [] : yield* table.oldest(portions, actor.epoch.env.settings.maxStepBytes)
-})
+const readShared = Effect.fnUntraced(
+  function*(table: Table, { actor: { epoch, key } }: Draft, room: number, seed: string) {
+    const { env, env: { settings: { maxStepBytes, outboxCapacity } } } = epoch
+    const used = sendsOf(epoch, key)
+    const budget = new Budget(outboxCapacity, used)
+    const { fullActors, fullGroups } = budget
+    const waiting = yield* table.receivers({ limit: maxBatch, seed, fullGroups, fullActors })
+    const portions = budget.share(waiting, Math.min(room, maxBatch))
+    const rows = portions.length === 0 ? [] : yield* table.oldest(portions, maxStepBytes)
+    // only now are the sizes known
+    if (rows.every(({ bytes }) => weightOf(env, bytes) === 1)) return rows
+    const exact = new Budget(outboxCapacity, used)
+    return rows.filter(({ body, bytes }) =>
+      body === null || exact.take(body.split(afterPrefix, 1)[0]!, weightOf(env, bytes))
+    )
+  }
+)
 
 /** Adds rows to the step, as far as it has room. Returns those in the order of `seq`. */
 const takeNew = Effect.fnUntraced(function*(draft: Draft, rows: ReadonlyArray<Row>) {

@@ -13,7 +13,7 @@ import { isOpenOn } from "../../../edition/OpenTransactions.js"
 import { sqlError, unpreparedValues } from "../../../edition/Postgres.js"
 import { checkedSchema } from "../../../postgres/schema.js"
 import { codeOf, identifier, quoted, reasonOf } from "../../../postgres/sql.js"
-import { afterPrefix, afterType, prefixOfExecutions } from "./body.js"
+import { afterId, afterPrefix, afterType, prefixOfExecutions } from "./body.js"
 
 export const defaultSchema = "synod_inbox"
 
@@ -63,9 +63,13 @@ export const prefixIn = (body: string): string =>
 
 export const receiverIn = (body: string): string => `hashtextextended(${prefixIn(body)}, 0)`
 
+export const actorIn = (prefix: string): string => `split_part(${prefix}, ${quoted(afterId)}, 1)`
+
+/** A search skips whole groups. One is a type or a workflow, or else the lanes of one shard of tasks. */
 export const groupIn = (body: string): string => {
   const isExecution = `starts_with(${body}, ${quoted(prefixOfExecutions)})`
-  const end = `CASE WHEN ${isExecution} THEN '/' ELSE ${quoted(afterType)} END`
+  const hasLane = `strpos(${prefixIn(body)}, ${quoted(afterId)}) > 0`
+  const end = `CASE WHEN ${isExecution} THEN '/' WHEN ${hasLane} THEN ${quoted(afterId)} ELSE ${quoted(afterType)} END`
   return `hashtextextended(split_part(${prefixIn(body)}, ${end}, 1), 0)`
 }
 
@@ -78,7 +82,11 @@ export const isCurrent = (name: string): string =>
  * serialization failure.
  */
 const indexAndTriggerIn = (schema: string): string => {
-  const update = `UPDATE ${schema}.messages SET created_at = clock_timestamp() WHERE ctid = NEW.ctid`
+  const update = "EXECUTE format('UPDATE %s SET created_at = clock_timestamp() WHERE ctid = $1', TG_RELID::regclass) " +
+    "USING NEW.ctid"
+  const owner = `(SELECT relowner::regrole FROM pg_catalog.pg_class WHERE oid = ${
+    quoted(`${schema}.messages`)
+  }::regclass)`
   return `CREATE INDEX IF NOT EXISTS messages_receiver ON ${schema}.messages (
       (${groupIn("body")}),
       (${receiverIn("body")}),
@@ -88,6 +96,7 @@ const indexAndTriggerIn = (schema: string): string => {
       CREATE FUNCTION ${schema}.note_commit() RETURNS trigger LANGUAGE plpgsql
         SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off
         AS ${quoted(`BEGIN ${update}; RETURN NULL; END`)};
+      EXECUTE ${quoted(`ALTER FUNCTION ${schema}.note_commit() OWNER TO `)} || ${owner};
     EXCEPTION WHEN duplicate_function THEN NULL;
     END;
     BEGIN

@@ -48,7 +48,10 @@ const outdated = `SELECT (pg_has_role(relowner, 'USAGE') AND has_schema_privileg
 /** Migrates the tables of an earlier release. Without the index, the rows still leave, but a backlog makes each read slow. */
 export const upgradeTables = Effect.fnUntraced(function*(sql: SqlClient) {
   const name = yield* schemaName
-  if ((yield* query(sql, outdated, [name])).length > 0) yield* sql.unsafe(migrationIn(name)).unprepared
+  if ((yield* query(sql, outdated, [name])).length === 0) return
+  // while it waits for an open transaction, it holds up each insertion of the application
+  const statements = ["SET LOCAL lock_timeout = '200ms'", migrationIn(name)]
+  yield* sql.withTransaction(Effect.forEach(statements, (text) => sql.unsafe(text).unprepared))
 })
 
 export const checkTables = Effect.fnUntraced(function*(sql: SqlClient) {

@@ -5,7 +5,7 @@ import { DurableActors } from "../../actors/internal/node.js"
 import { reservedBytes } from "../../actors/internal/settings.js"
 import { addsOf, checkSizes, rowsOf } from "../../tasks/internal/calls.js"
 import type { Definition } from "../../tasks/internal/declaration.js"
-import { shardOfKeys } from "../../tasks/internal/names.js"
+import { laneOf, shardOfKeys } from "../../tasks/internal/names.js"
 import { type AddOptions, type Address, type Item, keysOf } from "../../tasks/internal/options.js"
 import { type Bodies, bodiesOf, bodyOf } from "./body.js"
 
@@ -26,5 +26,5 @@ export const addTaskBody = (task: Definition, payload: unknown, options: AddOpti
 export const cancelTaskBody = (task: Definition, address: Address): Effect.Effect<string> =>
   Effect.suspend(() => {
     const keys = keysOf(task, address)
-    return bodyOf(task.type, shardOfKeys(keys), new task.messages.Cancel(keys))
+    return bodyOf(task.type, shardOfKeys(keys), new task.messages.Cancel(keys), laneOf(keys))
   })

@@ -151,7 +151,21 @@ export class Step {
   /** A task without a key is named by its number. */
   *cancel(task: Numbered): Program<boolean> {
     yield* this.reconcile()
-    const wasStored = yield* this.drop(task)
+    return yield* this.cancelRest(task, yield* this.drop(task))
+  }
+
+  /** Leaves a task with the same keys and another number alone. */
+  *cancelOnly(task: Numbered): Program<boolean> {
+    yield* this.reconcile()
+    const isStored = (yield* this.stored(idOf(task)))?.seq === task.seq
+    const holder = yield* this.slotWithKeys(task)
+    if (!isStored) return holder?.seq === task.seq && (yield* this.cancelRest(task, false))
+    yield* this.drop(task)
+    return (holder !== undefined && holder.seq !== task.seq) || (yield* this.cancelRest(task, true))
+  }
+
+  /** Cancels the job or the dead letter that has the keys of a task. */
+  private *cancelRest(task: Numbered, wasStored: boolean): Program<boolean> {
     const slot = yield* this.slotWithKeys(task)
     const { _tag, job } = this.phaseOf(task)
     this.cancelJob(task)

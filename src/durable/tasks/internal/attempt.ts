@@ -76,7 +76,8 @@ const jobOf = <Run extends Head>(
   atMostOnce: boolean,
   code: (run: Run, context: Parameters<Code>[1], epoch: Epoch) => Work
 ) =>
-  Effect.fnUntraced(function*(run: Run, { id, key }: JobContext) {
+  Effect.fnUntraced(function*(run: Run, given: JobContext) {
+    const { id, key } = given
     const { messages: { Begin, Succeeded }, title, type } = task
     const { actorKey, epoch, job: running } = yield* CurrentOrigin
     const node = yield* DurableActors
@@ -95,7 +96,13 @@ const jobOf = <Run extends Head>(
       yield* askShard(targetOf(node, type, id), new Begin({ ...run, job: key, epoch: epoch.epoch, isFirst }))
     }
     if (job !== undefined) begun.add(job)
-    const context = { key, attempt: (running?.failures ?? 0) + 1 }
+    // a model check tells attempts apart only if the code reads their number
+    const context = {
+      key,
+      get attempt() {
+        return given.attempt
+      }
+    }
     // an operator has accepted the success of its last attempt
     const work = attempt?.mayOmit === true ? Effect.void : lifted(code(run, context, epoch))
     refusePromise(work, title)

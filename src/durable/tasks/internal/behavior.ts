@@ -33,8 +33,7 @@ const handlersOf = (task: Definition, self: Self) => {
     [Stopped._tag]: (state: State, message: Of<"Stopped">) => change(state, (step) => step.stopped(message)),
     [Poll._tag]: (state: State) => change(state, (step) => step.reconcile()),
     [Cancel._tag]: (state: State, message: Of<"Cancel">) => request(state, (step) => step.cancel(named(message))),
-    [Drop._tag]: (state: State, { seq }: Of<"Drop">) =>
-      request(state, (step) => step.cancel({ key: "", serialKey: "", seq })),
+    [Drop._tag]: (state: State, { task }: Of<"Drop">) => request(state, (step) => step.cancelOnly(task)),
     [Hurry._tag]: (state: State, { id }: Of<"Hurry">) => request(state, (step) => step.hurry(id)),
     [GivenUp._tag]: (state: State, message: Of<"GivenUp">) => change(state, (step) => step.givenUp(message)),
     [Begin._tag]: (state: State, message: Of<"Begin">) => request(state, (step) => step.begin(message)),

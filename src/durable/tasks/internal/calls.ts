@@ -13,7 +13,7 @@ import { assertListed } from "../../actors/internal/partition/Environment.js"
 import { typeOf } from "../../actors/internal/schemas/ActorType.js"
 import { type RunningJob, runningOrigin } from "../../actors/internal/step/Origin.js"
 import type { Definition, Of, Status } from "./declaration.js"
-import { hasLane, type Keys, shardOf, shardOfKeys } from "./names.js"
+import { hasLane, type Keys, laneOf, shardOf, shardOfKeys } from "./names.js"
 import { addOf, type AddOptions, type Address, type Item, keysOf } from "./options.js"
 
 /** Places a task without keys by its content. A `job` names that as its idempotency key does, which outlasts a change of the Schema. */
@@ -24,9 +24,12 @@ export const shardOfAdd = ({ type: { declared } }: Definition, add: Of<"Add">, j
   return shardOf(job?.contentOf(type, message) ?? contentOf(type, message, undefined))
 }
 
-/** Waits until a shard has handled its committed rows of the SQL inbox. */
-const awaitRows = (node: Node, { type }: Definition, id: string) =>
-  Effect.mapError(deliverWaiting(node, type.name, id), ({ detail }) => new Refused({ reason: "Unreachable", detail }))
+/** Waits until the shard has handled the committed rows of the SQL inbox that have the lane of these keys. */
+const awaitRows = (node: Node, { type }: Definition, keys: Keys) =>
+  Effect.mapError(
+    deliverWaiting(node, type.name, shardOfKeys(keys), { lane: laneOf(keys) }),
+    ({ detail }) => new Refused({ reason: "Unreachable", detail })
+  )
 
 const callWithLane = (node: Node, { type }: Definition, message: Keys & Tagged, mode: Mode) =>
   Effect.flatMap(runningOrigin, (origin) => {
@@ -37,10 +40,11 @@ const callWithLane = (node: Node, { type }: Definition, message: Keys & Tagged, 
     return call(target, message, mode, undefined)
   })
 
-/** Calls the shard of these keys after it has handled its committed rows of the SQL inbox. */
+/** Calls the shard of these keys after it has handled their committed rows of the SQL inbox. */
 export const callInTurn = (node: Node, task: Definition, message: Keys & Tagged, mode: Mode) =>
   Effect.gen(function*() {
-    yield* awaitRows(node, task, targetOf(node, task.type, shardOfKeys(message)).id)
+    assertListed(node.env, typeOf(task.type.declared))
+    yield* awaitRows(node, task, message)
     return yield* callWithLane(node, task, message, mode)
   })
 
@@ -51,7 +55,7 @@ export const cancel = Effect.fnUntraced(function*(task: Definition, address: Add
   if (!mayOnlyRead(yield* Effect.context<never>())) return yield* callInTurn(node, task, message, "ask")
 
   const { _tag } = (yield* callInTurn(node, task, new task.messages.Describe(keys), "ask")) as Status // its Schema has decoded it
-  const row = { type: task.type, rows: Effect.succeed([{ id: shardOfKeys(keys), message }]) }
+  const row = { type: task.type, rows: Effect.succeed([{ id: shardOfKeys(keys), lane: laneOf(keys), message }]) }
   yield* joinOr(node.env, { ...row, title: `the cancellation of ${task.title}`, explicit: "cancelTask" }, Effect.void)
   return _tag !== "Unknown" && _tag !== "Succeeded" && _tag !== "Cancelled"
 })
@@ -72,7 +76,7 @@ export const checkSizes = (task: Definition, adds: ReadonlyArray<Of<"Add">>, max
   })
 
 export const rowsOf = (task: Definition, adds: ReadonlyArray<Of<"Add">>): ReadonlyArray<JoinedRow> =>
-  adds.map((message) => ({ id: shardOfAdd(task, message), message }))
+  adds.map((message) => ({ id: shardOfAdd(task, message), lane: hasLane(message) ? laneOf(message) : "", message }))
 
 export const add = (task: Definition, payload: unknown, options: AddOptions) => addAll(task, [{ ...options, payload }])
 
@@ -93,15 +97,18 @@ export const addAll = Effect.fnUntraced(function*(task: Definition, items: Itera
 const maxCalls = 256
 
 const addDirectly = Effect.fnUntraced(function*(node: Node, task: Definition, adds: ReadonlyArray<Of<"Add">>) {
-  yield* forAll([...new Set(adds.filter(hasLane).map(shardOfKeys))], (id) => awaitRows(node, task, id))
   const addOne = (add: Of<"Add">) =>
     hasLane(add) ? callWithLane(node, task, add, "execute") : addWithoutLane(node, task, add)
   // the calls of a handler are recognized by their positions, which concurrent ones would mix up
   const origin = yield* runningOrigin
   const isByPosition = origin !== undefined && (origin.isOfStep || origin.hasEarlierRules)
   const size = isByPosition ? 1 : Math.min(maxCalls, Math.ceil(node.env.settings.maxCalls / 4))
-  for (const round of roundsOf(adds)) {
-    for (let i = 0; i < round.length; i += size) yield* forAll(round.slice(i, i + size), addOne)
+  for (const [number, round] of roundsOf(adds).entries()) {
+    for (let i = 0; i < round.length; i += size) {
+      const some = round.slice(i, i + size)
+      if (number === 0) yield* forAll(some.filter(hasLane), (add) => awaitRows(node, task, add))
+      yield* forAll(some, addOne)
+    }
   }
 })
 

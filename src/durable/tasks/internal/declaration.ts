@@ -115,8 +115,8 @@ const messagesOf = (name: string, payload: Schema.Schema<unknown, unknown>) => {
     Add: Message(tag("Add"), { ...AddHead.fields, payload }),
     Cancel: Request(tag("Cancel"), { payload: keys, success: Flag }),
     Describe: Request(tag("Describe"), { payload: keys, success: Status }),
-    /** An operator cancels a task that has no key. */
-    Drop: Request(tag("Drop"), { payload: { seq: Int }, success: Flag }),
+    /** An operator cancels one task, and no other that has its keys. */
+    Drop: Request(tag("Drop"), { payload: { task: Schema.Struct(numbered) }, success: Flag }),
     /** An operator ends the delay of a row. */
     Hurry: Request(tag("Hurry"), { payload: { id: Text }, success: Flag }),
     /** An attempt asks whether it may begin. `job` is its idempotency key, and `epoch` that of its host. */

@@ -2,7 +2,7 @@
 import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
 import { createHash } from "node:crypto"
-import { afterPrefix, groupOf } from "../../../../src/durable/inbox/internal/body.js"
+import { actorOf, afterPrefix, groupOf } from "../../../../src/durable/inbox/internal/body.js"
 import type { Portion, Range, Search, Table, Taken } from "../../../../src/durable/inbox/internal/Table.js"
 
 /** Runs a function as one statement at the database. It decides about delays and failures. */
@@ -115,10 +115,13 @@ export class Messages {
     return queues
   }
 
-  private receivers({ fullGroups, fullReceivers, seed }: Search): ReadonlyArray<Portion> {
-    const full = new Set([...fullGroups, ...fullReceivers])
-    const all = Array.from(this.queues, ([prefix, { length }]) => ({ prefix, rows: length }))
-      .filter(({ prefix }) => !full.has(prefix) && !full.has(groupOf(prefix)))
+  private receivers({ fullActors, fullGroups, seed }: Search): ReadonlyArray<Portion> {
+    const full = new Set([...fullGroups, ...fullActors])
+    const { queues } = this
+    const firstOf = (prefix: string) => Number(queues.get(prefix)?.[0]!.seq ?? Infinity)
+    const all = Array.from(queues, ([prefix, { length }]) => ({ prefix, rows: length }))
+      .filter(({ prefix }) => !full.has(actorOf(prefix)) && !full.has(groupOf(prefix)))
+      .filter(({ prefix }) => firstOf(actorOf(prefix)) >= firstOf(prefix))
     const start = createHash("sha256").update(seed).digest().readUInt32BE() % all.length
     return [...all.slice(start), ...all.slice(0, start)]
   }

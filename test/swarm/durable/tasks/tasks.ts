@@ -380,10 +380,14 @@ class Trial implements Load {
       // it takes no rows from the inbox, so it has no serial key here
       const call = this.callOf(`the drop of task ${id}`, { kind, id })
       history.cancellations.push(call)
-      return this.call(call, askShard(definition, shard, new definition.messages.Drop({ seq })), (isFound) => {
-        if (isFound) count("tasks: a task is dropped")
-        history.judgeAnswer(call, isFound)
-      })
+      return this.call(
+        call,
+        askShard(definition, shard, new definition.messages.Drop({ task: { key: "", serialKey: "", seq } })),
+        (isFound) => {
+          if (isFound) count("tasks: a task is dropped")
+          history.judgeAnswer(call, isFound)
+        }
+      )
     }
     // the id of a key may be that of a later task, which must not run early
     if (key !== undefined) return Effect.void

@@ -19,8 +19,13 @@ export interface InboxFigures {
   readonly inboxRow: number
 }
 
+/** The rows that keep an order: all of an actor, or those of one `lane` of a shard of tasks. */
+export interface Receiver extends Address {
+  readonly lane?: string | undefined
+}
+
 /** What `deliverWaiting` asks of the host of the relay. */
-export interface DeliveryRequest extends Address {
+export interface DeliveryRequest extends Receiver {
   /** True if the caller has seen that the table has no row for the actor. The host then needs no connection. */
   readonly isOnlyOutbox: boolean
   readonly followUp: Value | undefined
@@ -38,8 +43,7 @@ export interface PeekOptions {
   readonly isOfHost?: boolean
 }
 
-export interface JoinedRow {
-  readonly id: string
+export interface JoinedRow extends Omit<Receiver, "type"> {
   readonly message: { readonly _tag: string }
 }
 
@@ -50,12 +54,7 @@ export interface Inbox {
   /** Does the work of `deliverWaiting` at the host of the relay. */
   readonly deliver: (epoch: Epoch, request: DeliveryRequest) => Effect.Effect<void, string>
   /** Reads in the transaction of the running fiber. Returns undefined if that has none on the client of the inbox. */
-  readonly peek: (
-    env: Environment,
-    type: string,
-    id: string,
-    options?: PeekOptions
-  ) => Effect.Effect<Peeked | undefined>
+  readonly peek: (env: Environment, receiver: Receiver, options?: PeekOptions) => Effect.Effect<Peeked | undefined>
   /** Adds messages with one tag to the transaction of the running fiber. Returns false if that has none on the client of the inbox. */
   readonly join: (
     env: Environment,

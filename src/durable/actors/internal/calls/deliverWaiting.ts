@@ -45,7 +45,7 @@ export const holdsConnection = (error: unknown): boolean =>
 
 const reasonOf = (cause: unknown): string => typeof cause === "string" ? cause : briefOf(cause)
 
-/** The `target` of a request that leaves the table alone. */
+/** The `target` of a request that leaves the table alone. Any other one is a lane, or empty. */
 const onlyOutbox = "outbox"
 
 interface Sender {
@@ -56,6 +56,8 @@ interface Sender {
 export interface DeliveryOptions {
   /** A message that the relay sends in the same step as the rows, if it takes any. The caller must still send it afterwards. */
   readonly followUp?: records.Value | undefined
+  /** Only the rows of this lane of a shard of tasks must be handled. */
+  readonly lane?: string | undefined
   readonly timeout?: number
   /** What the caller has just seen in its transaction of the rows that matter to it. */
   readonly peeked?: Peeked | undefined
@@ -69,7 +71,7 @@ export const deliverWaiting = (
   { caller, env }: Sender,
   type: string,
   id: string,
-  { followUp, peeked, timeout = env.settings.timeout }: DeliveryOptions = {}
+  { followUp, lane, peeked, timeout = env.settings.timeout }: DeliveryOptions = {}
 ): Effect.Effect<boolean, OperationRefused> =>
   Effect.gen(function*() {
     const partition = partitionOf(actorKey(relayType, relayId), env.store.partitions)
@@ -89,15 +91,16 @@ export const deliverWaiting = (
       return outcome._tag === "Conflict" ? yield* Effect.fail(outcome.detail) : outcome._tag === "Done"
     })
 
-    switch (peeked ?? (yield* inboxOf(env)?.peek(env, type, id) ?? Effect.succeed(undefined))) {
+    const all = lane ?? ""
+    switch (peeked ?? (yield* inboxOf(env)?.peek(env, { type, id, lane }) ?? Effect.succeed(undefined))) {
       case undefined:
-        return yield* request("", timeout)
+        return yield* request(all, timeout)
       case "none":
         return yield* request(onlyOutbox, timeout)
       case "some":
-        return yield* Effect.mapError(request("", inTransactionMillis), (cause) => `${reasonOf(cause)}. ${poolAdvice}`)
+        return yield* Effect.mapError(request(all, inTransactionMillis), (cause) => `${reasonOf(cause)}. ${poolAdvice}`)
       case "unknown":
-        return yield* Effect.catchAll(request("", briefMillis), (cause) => {
+        return yield* Effect.catchAll(request(all, briefMillis), (cause) => {
           env.tasks.warn("inbox pool", `a call may overtake rows of the SQL inbox: ${reasonOf(cause)}. ${poolAdvice}`)
           return request(onlyOutbox, timeout)
         })
@@ -139,7 +142,15 @@ export const answerDelivery = (
   const inbox = inboxOf(epoch.env)
   if (inbox === undefined) return epoch.answer(delivery, { _tag: "Absent" })
   const millis = patienceShare * (delivery.call.timeout ?? epoch.env.settings.timeout)
-  const request = { type, id, isOnlyOutbox: target === onlyOutbox, followUp: state, millis }
+  const isOnlyOutbox = target === onlyOutbox
+  const request = {
+    type,
+    id,
+    lane: isOnlyOutbox ? undefined : target || undefined,
+    isOnlyOutbox,
+    followUp: state,
+    millis
+  }
   const obstacle = Effect.match(inbox.deliver(epoch, request), {
     onFailure: (text) => text,
     onSuccess: () => undefined

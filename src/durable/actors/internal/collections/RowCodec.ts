@@ -9,6 +9,7 @@ import { collectionRow, type Value } from "../rows/records.js"
 import { sortKeyOf } from "../rows/sortKeys.js"
 import { type Entry, entryOf, rowName } from "../schemas/ActorType.js"
 import type { Carried } from "../schemas/Carriers.js"
+import { overheadOf } from "../schemas/taskMessages.js"
 import type { Subject } from "../step/Subject.js"
 import { readable } from "../stores/listings.js"
 import type { ActorStoreError } from "../stores/types.js"
@@ -132,7 +133,7 @@ export class RowCodec {
     const [own, map] = type.check("collection", this.name, given)
     const json = this.jsonOf(generation, map)
     const plain = collectionRow.encode({ format: own.format, bytes: own.bytes, json })
-    const most = Math.floor(settings.maxStepBytes / 2)
+    const most = Math.floor(settings.maxStepBytes / 2) + overheadOf(type)
     const bytes = sizeWithoutJson(plain)
     if (bytes > most) {
       throw new RangeError(

@@ -189,7 +189,7 @@ export const attempt = (
     Effect.gen(function*() {
       const { code, job, type } = yield* read(epoch, row)
       const handler = code?.jobs[job._tag] ?? (yield* Effect.fail(`${row.type} has no job ${job._tag}`))
-      const work = lifted(handler(job, { id: row.id, key: row.key }))
+      const work = lifted(handler(job, { id: row.id, key: row.key, attempt: (attempted.failures?.count ?? 0) + 1 }))
       refusePromise(work, `the job ${job._tag}`)
       const whole: Effect.Effect<Tagged | void, unknown, Scope.Scope> = isStream(work)
         ? runStream(attempted, type, work, openOutlet())

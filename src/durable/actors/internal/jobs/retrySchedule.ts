@@ -1,7 +1,7 @@
 /**
- * Runs the `retry` Schedule of a job across owners. The state of a Schedule cannot be stored, and neither can the errors that
- * are objects. So the next owner replays the earlier failures. If the Schedule looks into their errors, it gets the latest error
- * for each of them. If it does not allow that error so often, only the latest failures with equal texts count.
+ * Runs the `retry` Schedule of a job across owners. The state of a Schedule cannot be stored, so the next owner replays the earlier
+ * failures, with sketches of their errors. If the Schedule looks at more than those have, it gets the latest error for each of them.
+ * If it does not allow that error so often, only the latest failures with equal texts count.
  */
 import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
@@ -11,6 +11,7 @@ import * as Clocks from "../../../../edition/Clocks.js"
 import { textOf } from "../errors.js"
 import type { JobNote } from "../rows/records.js"
 import { hashed } from "../rows/rowKeys.js"
+import { sketchOf, standInFor } from "./sketches.js"
 
 type Policy = Schedule.Schedule<unknown, unknown>
 
@@ -25,17 +26,11 @@ export interface Failure {
 }
 
 const maxInputs = 32
-const maxJsonLength = 100
 
-/**
- * A Schedule can compare an error such as a string with a constant, and no replay could detect that. So such errors are stored.
- */
-export const failureOf = (cause: Cause.Cause<unknown>): Failure => {
-  const error = Cause.squash(cause)
-  const isPlain = typeof error === "string" || typeof error === "boolean" || Number.isFinite(error) || error === null
-  const json = isPlain ? JSON.stringify(error) : undefined
-  return { text: textOf(cause), json: json !== undefined && json.length <= maxJsonLength ? json : undefined }
-}
+/** A Schedule can compare an error such as a string with a constant, and no replay could detect that. So such errors are stored. */
+export const failureOf = (cause: Cause.Cause<unknown>): Failure => (
+  { text: textOf(cause), json: sketchOf(Cause.squash(cause)) }
+)
 
 /** Returns the streak of a job after one more failure. */
 export const streakAfter = (streak: Streak | undefined, { json, text }: Failure): Streak => {
@@ -86,12 +81,10 @@ export const resume = (policy: Policy, earlier: Earlier, error: unknown): Effect
         return driver
       })
     let isRead = false
-    // each operation on a proxy first looks for its trap, so this shows whether the Schedule looks into its input
-    const unknownError = new Proxy({}, new Proxy({}, { get: () => void (isRead = true) }))
     const earlierError = (index: number): unknown => {
       let first = count
       const json = inputs.findLast((input) => (first -= input.count) <= index)?.json
-      return json === undefined ? unknownError : JSON.parse(json)
+      return standInFor(json, () => isRead = true)
     }
     const ofAll = alike >= count
       ? yield* replay(count, () => error, firstAt)

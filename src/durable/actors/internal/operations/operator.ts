@@ -13,7 +13,7 @@ import { Refused, StepFailed, textOf } from "../errors.js"
 import type { Node } from "../node.js"
 import { actorKey, type Address, partitionOf, pauseKey } from "../rows/rowKeys.js"
 import { nameOf } from "../runtime/Waits.js"
-import { idOf, type Numbered } from "../schemas/taskKeys.js"
+import { idOf, type Keys, laneOf, type Numbered } from "../schemas/taskKeys.js"
 import { isTaskType, keysIn, shardIds, taskTitleOf } from "../schemas/taskNames.js"
 import { describe } from "./describe.js"
 import { due } from "./due.js"
@@ -39,13 +39,15 @@ const checkShard = ({ env }: Node, { id, type }: Address) =>
       "`synod actors task describe NAME KEY` or `task cancel NAME KEY`, and for all of them `task purge NAME`"
   ))
 
-/** Lets a shard handle its committed rows of the SQL inbox, as `Task.cancel` does. A paused store holds them back. */
-export const catchUp = (node: Node, { id, type }: Address) =>
+/** Lets a shard handle the committed rows of the SQL inbox that have these keys, as `Task.cancel` does. A paused store holds them back. */
+export const catchUp = (node: Node, { id, type }: Address, keys: Keys) =>
   Effect.gen(function*() {
     const partition = partitionOf(actorKey(type, id), node.env.store.partitions)
     const [pause] = yield* node.env.store.get([{ table: "counters", partition, key: pauseKey }])
-    if (pause === undefined) yield* deliverWaiting(node, type, id)
+    if (pause === undefined) yield* deliverWaiting(node, type, id, { lane: laneOf(keys) })
   })
+
+const hasKeys = (message: object): message is Keys => "key" in message && "serialKey" in message
 
 const ask = (node: Node, { id, json, key, tag, type: name }: Message) =>
   Effect.gen(function*() {
@@ -60,7 +62,7 @@ const ask = (node: Node, { id, json, key, tag, type: name }: Message) =>
       key: actorKey(name, id),
       partition: partitionOf(actorKey(name, id), node.env.store.partitions)
     }
-    if (isTaskType(node.env, name)) yield* catchUp(node, { type: name, id })
+    if (isTaskType(node.env, name) && hasKeys(message)) yield* catchUp(node, { type: name, id }, message)
     const answer = (outcome: Answer["outcome"], kind: "success" | "failure", value: unknown) =>
       Effect.succeed<Answer>({
         outcome,
@@ -76,23 +78,24 @@ const ask = (node: Node, { id, json, key, tag, type: name }: Message) =>
   })
 
 /** Returns whether a request has changed anything in a shard of tasks. */
-const askShard = (node: Node, { id, type }: Address, tag: "Cancel" | "Drop" | "Hurry", fields: object) =>
+const askShard = (node: Node, { id, type }: Address, tag: "Drop" | "Hurry", fields: object) =>
   Effect.map(
     ask(node, { type, id, tag: `${type}.${tag}`, json: JSON.stringify(fields) }),
     ({ json }) => json === "true"
   )
 
-const cancelTask = (node: Node, shard: Address, { key, seq, serialKey }: Numbered) =>
-  key === "" ? askShard(node, shard, "Drop", { seq }) : askShard(node, shard, "Cancel", { key, serialKey })
+const cancelTask = (node: Node, shard: Address, task: Numbered) =>
+  askShard(node, shard, "Drop", { task: { key: task.key, serialKey: task.serialKey, seq: task.seq } })
 
 /** The id of a row has only a hash of the keys of its task, which may have become a job since it was listed. */
 export const discardRow = Effect.fnUntraced(function*(node: Node, named: NamedRow) {
   const { env } = node
-  if (named.seq !== undefined) return yield* cancelTask(node, named, { key: "", serialKey: "", seq: named.seq })
+  const { rowId, seq } = named
+  if (rowId === `#${seq}`) return yield* cancelTask(node, named, { key: "", serialKey: "", seq: seq! })
   yield* env.store.coordinate([], [])
-  const shard = yield* readShard(env, named)
-  const task = (yield* taskRowAt(env, shard, named.rowId)) ??
-    (yield* readShard(env, named)).state.window.find((slot) => idOf(slot) === named.rowId)
+  const row = yield* taskRowAt(env, yield* readShard(env, named), rowId)
+  const task = [...row === undefined ? [] : [row], ...(yield* readShard(env, named)).state.window]
+    .find((one) => idOf(one) === rowId && one.seq === (seq ?? one.seq))
   return task !== undefined && (yield* cancelTask(node, named, task))
 })
 

@@ -50,7 +50,7 @@ export const repairTasks = Effect.fnUntraced(function*(node: Node, by: string, r
     // a retry and a cancellation have an order
     { concurrency: action === "hurry" ? 16 : 1 }
   )
-  return { items, cursor: page.cursor, time, upTo } satisfies RepairPage
+  return { items, cursor: page.cursor, time, ...upTo !== undefined && { upTo } } satisfies RepairPage
 })
 
 /** Returns the number of the last task that the preview has seen. */
@@ -60,7 +60,7 @@ const lastToCancel = Effect.fnUntraced(function*(node: Node, shard: Address, { p
   }
   if (upTo !== undefined) return upTo
   if (preview !== true) return yield* invalid("a cancellation of many needs upTo, which its preview has answered")
-  yield* catchUp(node, shard)
+  yield* catchUp(node, shard, { key: "", serialKey })
   yield* node.env.store.coordinate([], [])
   return (yield* readShard(node.env, shard)).state.seq
 })
@@ -73,8 +73,7 @@ const sectionsToCancel = Effect.fnUntraced(function*(node: Node, address: Addres
   const { env } = node
   const shard = yield* readShard(env, address)
   const holder = yield* holderOf(env, shard, filter.serialKey!) // `lastToCancel` has checked it
-  // a later task with its key has the same id, and one cancellation removes both
-  const isHolder = (task: Tasks.Found | undefined) => holder !== undefined && task && idOf(task.head) === idOf(holder)
+  const isHolder = (task: Tasks.Found | undefined) => holder !== undefined && task?.head.seq === holder.seq
   const withoutHolder = (section: Tasks.Section): Tasks.Section => (position) =>
     Effect.map(section(position), ({ examined, next }) => (
       { examined: examined.map((one) => isHolder(one.found) ? { ...one, found: undefined } : one), next }
@@ -86,7 +85,7 @@ const sectionsToCancel = Effect.fnUntraced(function*(node: Node, address: Addres
     const present = yield* readShard(env, address)
     const row = yield* taskRowAt(env, present, idOf(holder))
     const found = jobs.examined.find((one) => isHolder(one.found))?.found ??
-      (row === undefined ? running(address, holder) : Tasks.foundInRow(env, present, row))
+      (row?.seq !== holder.seq ? running(address, holder) : Tasks.foundInRow(env, present, row))
     return { examined: [{ position: "end", bytes: 0, found }], next: null }
   })
 

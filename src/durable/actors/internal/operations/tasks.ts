@@ -9,12 +9,13 @@ import type { Input } from "../../../../cluster/contract/actors/api.js"
 import type { ListedTask, TaskCount, TaskCountPage, TaskPage } from "../../../../cluster/contract/actors/tasks.js"
 import { joinCounts, noTasks } from "../../../../cluster/contract/actors/taskTexts.js"
 import type { ReadError } from "../attachments.js"
+import { deliverWaiting } from "../calls/deliverWaiting.js"
 import { Refused } from "../errors.js"
 import type { Node } from "../node.js"
 import type { Environment } from "../partition/Environment.js"
 import { jobRow, type Value } from "../rows/records.js"
 import { actorKey, type Address, partitionOf } from "../rows/rowKeys.js"
-import { type Head, headOf, shardOf } from "../schemas/taskKeys.js"
+import { type Head, headOf, laneOf, shardOf } from "../schemas/taskKeys.js"
 import { isTaskType, keysIn, shardIds } from "../schemas/taskNames.js"
 import { readable, type Row } from "../stores/listings.js"
 import { afterAllKeys } from "../stores/types.js"
@@ -55,6 +56,8 @@ const maxExaminedBytes = 8 * 1_048_576
 
 const rowsPerRead = 256
 
+const catchUpMillis = 5_000
+
 const nothing = { examined: [], next: null }
 
 const isGiveUp = (tag: string): boolean => tag.endsWith(".GiveUp")
@@ -69,6 +72,16 @@ export const shardsFor = Effect.fnUntraced(function*(env: Environment, { serialK
   if (serialKey === "") return yield* invalid("the serial key must not be empty")
   yield* env.store.coordinate([], [])
   return (serialKey === undefined ? shardIds : [shardOf(serialKey)]).map((id): Address => ({ type, id }))
+})
+
+/** The same, after the tasks of the serial key have left the SQL inbox. Those of a paused shard cannot, and must not hide the others. */
+const caughtUp = Effect.fnUntraced(function*(node: Node, filter: TaskFilter & Pick<Paging, "cursor">) {
+  const { cursor, serialKey } = filter
+  const shards = yield* shardsFor(node.env, filter)
+  if (serialKey === undefined || cursor !== undefined) return shards
+  const options = { lane: laneOf({ key: "", serialKey }), timeout: catchUpMillis }
+  yield* Effect.ignore(deliverWaiting(node, filter.type, shards[0]!.id, options))
+  return yield* shardsFor(node.env, filter)
 })
 
 const askOwner = (node: Node, { id, type }: Address, query: JobQuery) =>
@@ -219,9 +232,11 @@ const listedOf = Effect.fnUntraced(function*(env: Environment, type: string, fou
 
 export const listTasks = Effect.fnUntraced(function*(node: Node, query: Input<"tasks">) {
   const { env } = node
-  const sections = sectionsOf(node, yield* shardsFor(env, query), query)
+  const sections = sectionsOf(node, yield* caughtUp(node, query), query)
   const { cursor, found } = yield* search(env, sections, query, yield* limitOf(query))
   const items = yield* Effect.forEach(found, (task) => listedOf(env, query.type, task), { concurrency: 16 })
+  // the rows lie in the order of their hashes
+  if (query.serialKey !== undefined) items.sort((a, b) => a.number - b.number)
   return { items, cursor } satisfies TaskPage
 })
 
@@ -248,7 +263,7 @@ export const countTasks = Effect.fnUntraced(function*(node: Node, { cursor, seri
   const filter = { type, serialKey }
   const page = yield* search(
     env,
-    sectionsOf(node, yield* shardsFor(env, filter), filter),
+    sectionsOf(node, yield* caughtUp(node, { ...filter, cursor }), filter),
     { ...filter, cursor },
     Infinity
   )

@@ -37,6 +37,9 @@ export class UnreadPayload {
 export const hasUnreadPayload = (message: Tagged): boolean =>
   "payload" in message && message.payload instanceof UnreadPayload
 
+/** The payload of a task may be as large as a message. Its row may exceed that by this much, for its failures. */
+export const overheadOf = ({ manifest }: ActorType): number => isOfTask(manifest) ? 16_384 : 0
+
 const isAdd = ({ manifest, name }: ActorType, tag: string): boolean => tag === `${name}.Add` && isOfTask(manifest)
 
 /** True for the addition of a task with `after`. */

@@ -155,7 +155,7 @@ export class Stage {
     return Clocks.make(() => startTime + this.millis, () => BigInt(Math.round(this.millis)) * 1_000_000n, sleep)
   }
 
-  private codeOf({ handlers, jobs }: Code): Code {
+  private codeOf({ handlers, jobs, notices }: Code): Code {
     const wrapped = <F>(all: Readonly<Record<string, F | undefined>>, wrap: (f: F) => F) =>
       new Proxy<typeof all>({}, { get: (_, tag: string) => all[tag] && wrap(all[tag]) })
     const inTask = (all: Handlers): Handlers =>
@@ -166,6 +166,7 @@ export class Stage {
           : result
       })
     return {
+      notices,
       handlers: typeof handlers === "function" ? (self) => inTask(handlers(self)) : inTask(handlers),
       jobs: wrapped(jobs, (run) => (job, { id }) => {
         const { task } = this
@@ -174,6 +175,9 @@ export class Stage {
             id,
             get key() {
               return String(task.ask({ _tag: "JobKey" }))
+            },
+            get attempt() {
+              return Number(task.ask({ _tag: "Attempt" }))
             }
           }))
           // the check has stopped at such a job, so no counterexample has a step of it

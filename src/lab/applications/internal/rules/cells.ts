@@ -90,6 +90,8 @@ export interface Task extends Identified {
   readonly failures?: number | undefined
   /** Whether the present attempt of a job, or the retry of a reminder, has changed anything. */
   readonly hasEffect?: boolean | undefined
+  /** Whether the present attempt of a job has read its number, so that the next one may do something else. */
+  readonly readsAttempt?: boolean | undefined
   /**
    * An attempt whose result no longer counts. One at a former owner may continue to its end. Of one that was interrupted,
    * only the request under way may still arrive. That also holds for the copy of a task that has abandoned its `request`.

@@ -2,6 +2,7 @@
 import * as Duration from "effect/Duration"
 import type { JobRecord } from "../../../../durable/actors/internal/journal/Journal.js"
 import { unescaped } from "../../../../durable/actors/internal/rows/rowKeys.js"
+import { isOfTask } from "../../../../durable/actors/internal/schemas/manifests.js"
 import { manyAttempts } from "../tasks/job.js"
 import { placeOf } from "../tasks/perform.js"
 import type { Address, End, JobInput, Packed, StepEnd } from "../tasks/Task.js"
@@ -16,6 +17,8 @@ type Job = Task & { readonly input: JobInput }
 const fewAttempts = 3
 /** Without this bound, a job that is replaced again and again would have endless states. */
 const maxEqualStrays = 2
+/** Without this one, so would a job that reads the number of its attempt and is retried forever. */
+const countedAttempts = 20
 
 const jobOf = (move: Move, name: string): Job => move.get("task", name) as Job // only jobs have such names
 
@@ -136,8 +139,11 @@ const giveUp = (move: Move, name: string, detail: string, isTimedOut: boolean): 
   const end = proceed(move, name)
   const result = end?._tag === "Succeeded" ? end.result : undefined
   move.records.push(recordOf(move, name, "given up", detail, result))
-  if (result === undefined) {
-    move.report("dead letters", `the job ${input.job[0]} of ${keyOf(input.actor)} is given up, and has no onGiveUp`)
+  // the `onGiveUp` of a task comes in addition to its dead letter
+  const isTask = isOfTask(move.application.types.get(input.actor.type)!.type.manifest)
+  if (result === undefined || isTask) {
+    const lack = result === undefined ? ", and has no onGiveUp" : ""
+    move.report("dead letters", `the job ${input.job[0]} of ${keyOf(input.actor)} is given up${lack}`)
     addLetter(move, input.actor, { message: input.job, identity, isJob: true, jobName: jobNameIn(name, input.actor) })
   }
   finish(move, name, result)
@@ -193,8 +199,9 @@ export const loseAttempts = (move: Move, actor: Address): void =>
   attemptsOf(move, actor).forEach((name) => moveJob(move, name))
 
 /** An attempt without an effect can repeat until the job is given up, and fewer of them lead to nothing new. */
-const isLastAttempt = ({ failures = 0, hasEffect }: Job, maxAttempts: number): boolean =>
-  maxAttempts < Infinity && (failures + 1 >= maxAttempts || (hasEffect !== true && maxAttempts > fewAttempts))
+const isLastAttempt = ({ failures = 0, hasEffect, readsAttempt }: Job, maxAttempts: number): boolean =>
+  maxAttempts < Infinity &&
+  (failures + 1 >= maxAttempts || (hasEffect !== true && readsAttempt !== true && maxAttempts > fewAttempts))
 
 /** Whether the end of an attempt needs a move of its own. Until its result is stored, others can pass it or cancel it. */
 const endsLater = (move: Move, name: string, end: Exclude<End, StepEnd>): boolean => {
@@ -228,7 +235,11 @@ export const endAttempt = (move: Move, name: string, end: Exclude<End, StepEnd>,
   move.records.push(recordOf(move, name, "failed", end.detail))
   if (end.isCrash === true) move.report("crashes", `the job ${actor.type}.${job[0]} crashes: ${end.detail}`)
   reset(move, name)
-  if (end.maxAttempts === Infinity) return
+  if (end.maxAttempts === Infinity) {
+    if (ended.readsAttempt !== true) return
+    if (failures + 1 < countedAttempts) return void update(move, name, { failures: failures + 1 })
+    return void move.runner.findings.bounds.add(`an endless Schedule counts at most ${countedAttempts} attempts`)
+  }
   if (fault === "stray") lose(move, name, "former owner")
   if (isLast && failures + 1 < end.maxAttempts) {
     const count = end.maxAttempts < manyAttempts ? `${end.maxAttempts} times in all` : "until its Schedule ends"

@@ -92,6 +92,8 @@ const answerTo = (move: Move, name: string, question: Question, tape: ReadonlyAr
     case "JobKey":
       move.deed(name, `its key is ${show(identityOf(move, name))}`)
       return identityOf(move, name)
+    case "Attempt":
+      return (update(move, name, { readsAttempt: true }).failures ?? 0) + 1
     case "Choice": {
       const [index, text] = move.choose([...question.texts.entries()])
       move.label += ` ${index}`

@@ -147,6 +147,8 @@ export type Question =
   /** A name that no run has used. */
   | { readonly _tag: "Id" }
   | { readonly _tag: "JobKey" }
+  /** The number of the attempt of a job. */
+  | { readonly _tag: "Attempt" }
 
 /** A read of the store by a query: the sort keys in an `index`, the states with these `ids`, or else which actors exist. */
 export interface Read {

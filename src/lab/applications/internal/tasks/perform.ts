@@ -90,7 +90,7 @@ export const outsideOf = (sandbox: Sandbox, env: Environment, kind: Detachable =
 })
 
 /** Returns the user's code, whose Effects get the sources and the services of the task. */
-const codeOf = (sandbox: Sandbox, type: string, { handlers, jobs }: Code, provide: Provide): Code => {
+const codeOf = (sandbox: Sandbox, type: string, { handlers, jobs, notices }: Code, provide: Provide): Code => {
   const wrapped = <F>(all: Readonly<Record<string, F | undefined>>, wrap: (f: F) => F) =>
     new Proxy<typeof all>({}, {
       get: (_, tag: string) => {
@@ -104,6 +104,7 @@ const codeOf = (sandbox: Sandbox, type: string, { handlers, jobs }: Code, provid
       return Effect.isEffect(result) && !(result instanceof Answered) ? sandbox.untilCommit(provide(result)) : result
     })
   return {
+    notices,
     handlers: typeof handlers !== "function" ? inTask(handlers) : (self) => {
       sandbox.ban = " in `(self) => ...`, which runs at each wake. Move that into a handler"
       try {
@@ -118,6 +119,9 @@ const codeOf = (sandbox: Sandbox, type: string, { handlers, jobs }: Code, provid
         id,
         get key() {
           return String(sandbox.ask({ _tag: "JobKey" }))
+        },
+        get attempt() {
+          return Number(sandbox.ask({ _tag: "Attempt" }))
         }
       }))
       return isStream(work) ? work : provide(work)
