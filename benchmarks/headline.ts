@@ -119,6 +119,12 @@ export const headline: ReadonlyArray<Row> = [
     others: graphile
   },
   {
+    text: "the same, 100 in each `INSERT`",
+    ...durable("tasks by addTasks in PostgreSQL"),
+    ours: "Task",
+    others: graphile
+  },
+  {
     text: "actors in memory with plain handlers, `unsafeTell` and unbounded mailboxes: operations a CPU second",
     suite: "actor",
     cases: [

@@ -1,5 +1,5 @@
 // Measures how late the tasks of another kind run while the SQL inbox delivers an import. It fails if one is over 2 seconds late.
-// It needs an empty database. With `keys`, all tasks have keys, so each attempt first waits for the rows of its shard.
+// It needs an empty database. With `keys`, all tasks have keys, so each attempt first waits for the rows of its key.
 //
 //     node benchmarks/import.mjs POSTGRES_URL [ROWS] [keys]
 import { Effect, Layer, Logger, LogLevel, ManagedRuntime, Redacted, Schema } from "effect"

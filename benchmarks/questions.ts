@@ -59,7 +59,14 @@ export const questions: { readonly [name: string]: Question } = {
     suite: "durable",
     cases: { "queue items in PostgreSQL": {}, "queue items in PostgreSQL 2 ms away": { operations: 2_000 } }
   },
-  "tasks": { suite: "durable", cases: { "tasks by call in PostgreSQL": {}, "tasks by INSERT in PostgreSQL": {} } },
+  "tasks": {
+    suite: "durable",
+    cases: {
+      "tasks by call in PostgreSQL": {},
+      "tasks by INSERT in PostgreSQL": {},
+      "tasks by addTasks in PostgreSQL": {}
+    }
+  },
   "durable-idle": {
     suite: "durable",
     cases: { "an idle node of three": {} },

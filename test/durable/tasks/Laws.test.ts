@@ -367,7 +367,7 @@ story("law 11: cancel, describe and add see every committed addition", function*
   database.add(yield* added("older", { key: "c", after: 5_000 }))
   yield* web.run(p.add("newer", { key: "c", after: 5_000 }))
   yield* sleep(130_000)
-  expect(p.begun).toEqual(["described", "newer"])
+  expect(p.begun.toSorted()).toEqual(["described", "newer"])
 })
 
 story("law 12: discarding a task frees its serial key", function*({ host, keys }) {

@@ -496,7 +496,7 @@ export class Step {
     for (const [moves, job] of table.shelf.offeredTo(epoch, key).entries()) {
       const head = headOf(job.row.job)
       if (this.phaseOf(head).job !== job) continue
-      if (moves === maxMoves || (moves > 0 && this.isFull)) return false
+      if (moves === maxMoves || this.isFull) return false
       const slot = this.slotOf(head)
       // its attempt may have ended the last owner, or may run at most once. As a new job, it would hide that
       const mayHaveBegun = isInherited(job) && job.firstStartedAt === undefined && job.obstacle === undefined &&
