@@ -92,7 +92,7 @@ describe.skipIf(binaries() === undefined)("the backup of a whole application", (
           startNode(program, { SYNOD_PEERS, SYNOD_ID: name, SYNOD_DATA: path("disks", name), ...settings })
         )
       )
-    const first = await backUpUnderLoad(await onRaft({}), "first", path("1"), path("token"))
+    const first = await backUpUnderLoad(await onRaft({ SYNOD_CREATE: "true" }), "first", path("1"), path("token"))
 
     const intoFolder = (file) => admin("restore", path(file), "--data", path("disks", "a"), "--cluster", "second")
     expect((await intoFolder("1")).stderr).toContain("needs a new folder")
