@@ -67,7 +67,7 @@ class Shift {
 
   /** Ends the thread and the actor. Returns the number of dead letters. */
   private kill(ref: ActorRef.ActorRef<never>, threads: Threads) {
-    return Effect.scoped(Effect.gen(function*() {
+    return Effect.scoped(Effect.gen(this, function*() {
       let letters = 0
       const { deadLetters } = yield* ActorSystem.ActorSystem
       const count = Stream.runForEach(
@@ -76,6 +76,8 @@ class Shift {
       )
       yield* Effect.zipRight(Effect.forkScoped(count), Effect.sleep(1))
       threads.running.forEach((kill) => kill(new Error(injected)))
+      // the stop lets a new thread handle the waiting messages
+      this.counted = 0
       yield* Effect.zipRight(ActorSystem.stop(ref), Effect.sleep(50))
       return letters
     }))

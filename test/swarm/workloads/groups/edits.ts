@@ -86,7 +86,7 @@ const ofEachPart = (["command", "result", "state"] as const).flatMap((part) => {
     edit("Rolling", {}, { memo: part === "state" ? "unused" : "optional" }),
     edit("Rolling", {}, { memo: "default" }),
     edit(part === "result" ? "Stop" : "Rolling", { memo: "required" }, { memo: "optional" }),
-    edit("Stop", { memo: "required" }, {}),
+    edit(part === "state" ? "Unsafe" : "Stop", { memo: "required" }, {}),
     // a node may have no result that it could refuse
     ...part === "result" ? [] : [
       edit(unreadable, {}, { memo: "required" }),
