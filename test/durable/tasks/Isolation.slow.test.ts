@@ -30,6 +30,18 @@ describe("the inbox", () => {
     expect(database.size()).toBeGreaterThan(1_000)
   })
 
+  story("makes a count say that it is too low while it holds tasks of the serial key", function*({ host }) {
+    const database = makeTable()
+    const p = probe()
+    const a = yield* host("a", [...p.types, relayOf(database)])
+    const [serialKey] = keysOfOneShard(1)
+    const one = yield* a.run(operator)
+    yield* a.run(one.pause({ type: "Probe", id: "0" }))
+    database.add(yield* bodyOf(p, "ann", { serialKey }))
+    const { items: [{ problem }] } = yield* a.run(one.taskCounts({ type: "Probe", serialKey }))
+    expect(problem).toContain("SQL inbox")
+  })
+
   story("delivers the rows of format 8 before the later ones of their keys", function*({ host }) {
     const database = makeTable()
     const p = probe()

@@ -32,6 +32,14 @@ class CurrentGround extends Context.Tag("synod/SqlInbox/Ground")<CurrentGround, 
 /** The polls of the relay would otherwise fill the traces of the application. */
 const untraced = <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.withTracerEnabled(effect, false)
 
+/** Gives each statement of a `Take` its own time limit. */
+const bounded = (table: Table): Table => ({
+  ...table,
+  hasAny: (...given) => Effect.orDie(answered(table.hasAny(...given))),
+  oldest: (...given) => Effect.orDie(answered(table.oldest(...given))),
+  receivers: (...given) => Effect.orDie(answered(table.receivers(...given)))
+})
+
 /** `beside` runs for as long as the relay polls a table that it owns. `prepare` is the first check at the start of a host. */
 export const relayOn = <R>(
   table: Effect.Effect<Table, never, R>,
@@ -58,7 +66,7 @@ export const relayOn = <R>(
     },
     Take: (state, { only }) =>
       Effect.gen(function*() {
-        const answer = yield* Effect.orDie(answered(untraced(take(yield* table, draftOf(self), state.listed, only))))
+        const answer = yield* Effect.orDie(untraced(take(bounded(yield* table), draftOf(self), state.listed, only)))
         return reply(answer, answer.batch.length === 0 ? state : { ...state, listed: answer.batch })
       })
   }))

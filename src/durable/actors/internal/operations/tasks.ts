@@ -74,14 +74,16 @@ export const shardsFor = Effect.fnUntraced(function*(env: Environment, { serialK
   return (serialKey === undefined ? shardIds : [shardOf(serialKey)]).map((id): Address => ({ type, id }))
 })
 
-/** The same, after the tasks of the serial key have left the SQL inbox. Those of a paused shard cannot, and must not hide the others. */
-const caughtUp = Effect.fnUntraced(function*(node: Node, filter: TaskFilter & Pick<Paging, "cursor">) {
+/** Lets the tasks of a serial key leave the SQL inbox. Returns why some may not have. Those must not hide the others. */
+const problemOfInbox = Effect.fnUntraced(function*(node: Node, filter: TaskFilter & Pick<Paging, "cursor">) {
   const { cursor, serialKey } = filter
-  const shards = yield* shardsFor(node.env, filter)
-  if (serialKey === undefined || cursor !== undefined) return shards
+  if (serialKey === undefined || cursor !== undefined) return null
+  const [shard] = yield* shardsFor(node.env, filter)
   const options = { lane: laneOf({ key: "", serialKey }), timeout: catchUpMillis }
-  yield* Effect.ignore(deliverWaiting(node, filter.type, shards[0]!.id, options))
-  return yield* shardsFor(node.env, filter)
+  return yield* Effect.match(deliverWaiting(node, filter.type, shard!.id, options), {
+    onFailure: ({ detail }) => detail,
+    onSuccess: () => null
+  })
 })
 
 const askOwner = (node: Node, { id, type }: Address, query: JobQuery) =>
@@ -232,7 +234,8 @@ const listedOf = Effect.fnUntraced(function*(env: Environment, type: string, fou
 
 export const listTasks = Effect.fnUntraced(function*(node: Node, query: Input<"tasks">) {
   const { env } = node
-  const sections = sectionsOf(node, yield* caughtUp(node, query), query)
+  yield* problemOfInbox(node, query)
+  const sections = sectionsOf(node, yield* shardsFor(env, query), query)
   const { cursor, found } = yield* search(env, sections, query, yield* limitOf(query))
   const items = yield* Effect.forEach(found, (task) => listedOf(env, query.type, task), { concurrency: 16 })
   // the rows lie in the order of their hashes
@@ -261,13 +264,14 @@ export const countTasks = Effect.fnUntraced(function*(node: Node, { cursor, seri
 
   if (type === undefined) return yield* invalid("a serial key belongs to one kind of task, so name that too")
   const filter = { type, serialKey }
+  const problem = yield* problemOfInbox(node, { ...filter, cursor })
   const page = yield* search(
     env,
-    sectionsOf(node, yield* caughtUp(node, { ...filter, cursor }), filter),
+    sectionsOf(node, yield* shardsFor(env, filter), filter),
     { ...filter, cursor },
     Infinity
   )
   const counts = { ...noTasks }
   for (const { state } of page.found) counts[state]++
-  return { items: [{ type, counts, problem: null }], cursor: page.cursor } satisfies TaskCountPage
+  return { items: [{ type, counts, problem }], cursor: page.cursor } satisfies TaskCountPage
 })
