@@ -90,11 +90,10 @@ const violationOf = async (seed, some, { disturbance, feature, law, scenario } =
   globalThis.plantedBugs = { has: (name) => on.has(name) && reached.get(name).add(seed).size > 0 }
   const choice = (feature ?? scenario) && { profile: "durable", scenario: scenario ?? "joints", feature, disturbance }
   const [{ violations }] = await runPromise(
-    runRange({ from: seed, to: seed }, {
-      ...choice,
-      strategy: values.strategy,
-      maxTurns: some.length > 0 ? maxTurns : maxTurns / 2
-    })
+    runRange(
+      { from: seed, to: seed },
+      { ...choice, strategy: values.strategy, maxTurns: some.length > 0 ? maxTurns : maxTurns / 2 }
+    )
   )
   return violations.find(({ property }) => property === (law ?? property))
 }

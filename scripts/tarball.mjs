@@ -145,11 +145,13 @@ const typeCheck = (compiler, module, moduleResolution, skipLibCheck = true) => {
   const ours = outcome.text.split("\n").filter((line) => /^(consumer\.ts|node_modules\/synod\/)/.test(line))
   if (skipLibCheck ? outcome.status !== 0 : ours.length > 0) {
     failures.push(`${compiler} with ${moduleResolution}:\n${outcome.text}`)
-  } else {console.log(
+  } else {
+    console.log(
       `types: ${compiler.split("/").slice(1, -2).join("/")} with ${moduleResolution}${
         skipLibCheck ? "" : ", declarations checked"
       }: ok`
-    )}
+    )
+  }
 }
 
 /** Returns the errors in the declarations of a library that exports our values again. They name private files. */

@@ -30,8 +30,12 @@ const sim: Sim = (name, options, program) =>
     if (failure === undefined) return
     // the public search reduces the schedule, and throws the report
     const again = { ...schedule, page, from: failure.seed, seeds: 1 }
-    await simulate(name, again, program, (seed) =>
-      `replay: ${replayLine(seed, task.file.name, name, schedule.strategy ?? defaultStrategy)}`)
+    await simulate(
+      name,
+      again,
+      program,
+      (seed) => `replay: ${replayLine(seed, task.file.name, name, schedule.strategy ?? defaultStrategy)}`
+    )
     throw new Error(`seed ${failure.seed} failed, and passed when it ran again`, { cause: failure.cause })
   }, options.timeout === undefined ? undefined : Duration.toMillis(options.timeout))
 

@@ -2,8 +2,8 @@
 import { type CSSProperties, type ReactNode, useState } from "react"
 import { useView } from "synod/react"
 import { useSession } from "./session.tsx"
-import { Decide, Erase, History, limits, mayErase, pageOf, Rooms, Say } from "./shared.ts"
 import type { Chat, Email, Line } from "./shared.ts"
+import { Decide, Erase, History, limits, mayErase, pageOf, Rooms, Say } from "./shared.ts"
 
 export const Conversation = ({ chat }: { chat: Chat }) => {
   const [oldestPage, setOldestPage] = useState(Infinity)

@@ -2,8 +2,8 @@
 import { Effect, Option, Stream } from "effect"
 import { Actor, DurableActor } from "synod"
 import { answer, sendEmail } from "./agent.ts"
-import { draftOf, Generate, limits, mayErase, NotAllowed, Read, Room, Send, Sent } from "./shared.ts"
 import type { Ended, Line, State, Turn } from "./shared.ts"
+import { draftOf, Generate, limits, mayErase, NotAllowed, Read, Room, Send, Sent } from "./shared.ts"
 
 const idle: Turn = { _tag: "Idle" }
 const blank: Turn = { _tag: "Writing", text: "" }

@@ -2,9 +2,9 @@
 import { Clock, Context, Effect, Option, Schedule, Schema, Stream } from "effect"
 import { Activity, Workflow } from "effect/workflow"
 import { Actor, DurableActor, DurableActors } from "synod"
+import type { Checkout, SeatStatus, Ticket } from "./shared.ts"
 import { Charge, Expired, Held, Hold, Refund, Refunded, Rejected, Release, Sell, Taken } from "./shared.ts"
 import { Customer, hall, maxTickets, Order, priceOf, programme, sectionOf, Show } from "./shared.ts"
-import type { Checkout, SeatStatus, Ticket } from "./shared.ts"
 
 /** A payment provider. It executes the calls with one key once. A call that fails may still have had its effect. */
 export interface Provider {

@@ -1,8 +1,8 @@
 /** The page. It draws what it watches, and has no code for retries or reconnection. */
 import * as ActorClient from "synod/gateway/ActorClient"
+import type { Checkout, SeatStatus, Ticket } from "./shared.ts"
 import { Cancel, Customers, Orders, Pay, Place, Progress, RecentOrders, SeatMap, Shows, Vacancies } from "./shared.ts"
 import { hall, idOf, maxTickets, priceOf, programme, sectionOf } from "./shared.ts"
-import type { Checkout, SeatStatus, Ticket } from "./shared.ts"
 
 const token: string = localStorage["token"] ??= crypto.randomUUID()
 const me = await idOf(token)

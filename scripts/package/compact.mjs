@@ -5,9 +5,11 @@ import { parseAst } from "rollup/parseAst"
 /** Returns the nodes whose text must stay as it is. */
 const literalsOf = (node, found = []) => {
   if (node.type === "Literal" || node.type === "TemplateLiteral") found.push(node)
-  else {for (const child of Object.values(node)) {
+  else {
+    for (const child of Object.values(node)) {
       if (typeof child === "object" && child !== null) literalsOf(child, found)
-    }}
+    }
+  }
   return found
 }
 

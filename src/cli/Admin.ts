@@ -144,8 +144,11 @@ const ofServer = {
           data: settingOf("folder", "--data", given.data)
         }),
         (read) =>
-          Effect.flatMap(restores, ({ restore }) =>
-            restore(name, { algorithm: given.algorithm, store: given.store, json: given.json, ...read }))
+          Effect.flatMap(
+            restores,
+            ({ restore }) =>
+              restore(name, { algorithm: given.algorithm, store: given.store, json: given.json, ...read })
+          )
       )
   ),
   check: action(

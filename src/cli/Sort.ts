@@ -95,36 +95,40 @@ export const sort = Command.make(
       const begun = process.hrtime.bigint()
       const cpu = process.cpuUsage()
       const nodes = Array.from({ length: count }, (_, i) => `n${i + 1}`)
-      const sorted = yield* writeFile({ option: "--output", file: output }, (file) =>
-        Effect.scoped(Effect.gen(function*() {
-          const directory = Option.getOrElse(given.temporaryDirectory, () =>
-            process.env["TMPDIR"] || undefined)
-          const folder = directory === undefined ? dirname(file) : yield* temporaryFolder(directory)
-          const elements = yield* open({
-            input,
-            type: Option.getOrUndefined(given.type),
-            column,
-            format: given.format,
-            folder
-          })
-          const sort = yield* start({ nodes, memory: memory / count, folder, head: elements.head }, network).pipe(
-            Effect.mapError(({ message }) => new CheckFailed({ message: `sort: ${message}` }))
-          )
-          const report = yield* sort.run({
-            kind: elements.kind,
-            input: elements.file,
-            output: elements.sorted ?? file,
-            algorithm,
-            onProgress: (now) => bar.show(line(now))
-          }).pipe(
-            Effect.mapError(({ reason }) => new CheckFailed({ message: `sort: ${nameOf(input)}: ${inWords(reason)}` }))
-          )
-          yield* elements.finish(file)
-          const { bytes, format, type, warnings = [] } = elements
-          return { ...report, format, type, bytes, warnings }
-        }))).pipe(
-          Effect.ensuring(Effect.sync(bar.done))
-        )
+      const sorted = yield* writeFile(
+        { option: "--output", file: output },
+        (file) =>
+          Effect.scoped(Effect.gen(function*() {
+            const directory = Option.getOrElse(given.temporaryDirectory, () => process.env["TMPDIR"] || undefined)
+            const folder = directory === undefined ? dirname(file) : yield* temporaryFolder(directory)
+            const elements = yield* open({
+              input,
+              type: Option.getOrUndefined(given.type),
+              column,
+              format: given.format,
+              folder
+            })
+            const sort = yield* start({ nodes, memory: memory / count, folder, head: elements.head }, network).pipe(
+              Effect.mapError(({ message }) => new CheckFailed({ message: `sort: ${message}` }))
+            )
+            const report = yield* sort.run({
+              kind: elements.kind,
+              input: elements.file,
+              output: elements.sorted ?? file,
+              algorithm,
+              onProgress: (now) => bar.show(line(now))
+            }).pipe(
+              Effect.mapError(({ reason }) =>
+                new CheckFailed({ message: `sort: ${nameOf(input)}: ${inWords(reason)}` })
+              )
+            )
+            yield* elements.finish(file)
+            const { bytes, format, type, warnings = [] } = elements
+            return { ...report, format, type, bytes, warnings }
+          }))
+      ).pipe(
+        Effect.ensuring(Effect.sync(bar.done))
+      )
       const elapsedMillis = Number(process.hrtime.bigint() - begun) / 1e6
       const { system, user } = process.cpuUsage(cpu)
       const maxRssBytes = process.resourceUsage().maxRSS * 1024
@@ -139,8 +143,7 @@ export const sort = Command.make(
         const guesses = warnings.length === 0 ? {} : { warnings }
         return print(JSON.stringify({ ...report, ...guesses, counts, elapsedMillis, cpuMillis, memory, maxRssBytes }))
       }
-      const mib = (bytes: number): string =>
-        `${(bytes / 1024 ** 2).toFixed(0)} MiB`
+      const mib = (bytes: number): string => `${(bytes / 1024 ** 2).toFixed(0)} MiB`
       const seconds = (elapsedMillis / 1_000).toFixed(2)
       print(`${elements} ${type} (${format}, ${mib(size)}) sorted by ${count} nodes in ${seconds} s`)
       print(`memory: bound ${mib(memory)}, largest resident set ${mib(maxRssBytes)}`)

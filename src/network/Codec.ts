@@ -136,45 +136,48 @@ export const combine = <A, const Parts extends ReadonlyArray<unknown>>(
   }
   const encode = (value: A, writer: Writer): void => split(value).forEach((part, i) => all[i]!.encode(part, writer))
   combinations.set(encode, { codecs: all, split, join })
-  return composed({ kind: "combine", parts: all }, {
-    encode,
-    decode: (reader) => joined((codec) => codec.decode(reader)),
-    *steps(value, writer) {
-      for (const [i, part] of split(value).entries()) {
-        const { steps } = all[i]!
-        if (steps === undefined) all[i]!.encode(part, writer)
-        else yield* steps(part, writer)
-      }
-    },
-    *decodeSteps(reader) {
-      const parts: Array<unknown> = []
-      for (const { decode, decodeSteps } of all) {
-        parts.push(decodeSteps === undefined ? decode(reader) : yield* decodeSteps(reader))
-      }
-      return join(...parts as unknown as Parts) // one for each codec, in their order
-    },
-    *digest(value, into) {
-      for (const [i, part] of split(value).entries()) {
-        const { digest } = all[i]!
-        if (digest === undefined) into.bytes(encodeSync(all[i]!, part))
-        else yield* digest(part, into)
-      }
-    },
-    *condense(value, writer) {
-      for (const [i, part] of split(value).entries()) yield* condensedBy(all[i]!)(part, writer)
-    },
-    paged: {
-      *write(value, writer, pages) {
-        const names: Array<PageName> = []
+  return composed(
+    { kind: "combine", parts: all },
+    {
+      encode,
+      decode: (reader) => joined((codec) => codec.decode(reader)),
+      *steps(value, writer) {
         for (const [i, part] of split(value).entries()) {
-          for (const name of yield* pagedBy(all[i]!).write(part, writer, pages)) names.push(name)
+          const { steps } = all[i]!
+          if (steps === undefined) all[i]!.encode(part, writer)
+          else yield* steps(part, writer)
         }
-        return names
       },
-      read: (reader, pages) => joined((codec) => pagedBy(codec).read(reader, pages)),
-      ...(all.some(({ paged }) => paged?.unload !== undefined) && { unload })
+      *decodeSteps(reader) {
+        const parts: Array<unknown> = []
+        for (const { decode, decodeSteps } of all) {
+          parts.push(decodeSteps === undefined ? decode(reader) : yield* decodeSteps(reader))
+        }
+        return join(...parts as unknown as Parts) // one for each codec, in their order
+      },
+      *digest(value, into) {
+        for (const [i, part] of split(value).entries()) {
+          const { digest } = all[i]!
+          if (digest === undefined) into.bytes(encodeSync(all[i]!, part))
+          else yield* digest(part, into)
+        }
+      },
+      *condense(value, writer) {
+        for (const [i, part] of split(value).entries()) yield* condensedBy(all[i]!)(part, writer)
+      },
+      paged: {
+        *write(value, writer, pages) {
+          const names: Array<PageName> = []
+          for (const [i, part] of split(value).entries()) {
+            for (const name of yield* pagedBy(all[i]!).write(part, writer, pages)) names.push(name)
+          }
+          return names
+        },
+        read: (reader, pages) => joined((codec) => pagedBy(codec).read(reader, pages)),
+        ...(all.some(({ paged }) => paged?.unload !== undefined) && { unload })
+      }
     }
-  })
+  )
 }
 
 /**
@@ -206,11 +209,14 @@ export const cached = <A extends object>(
     }
     return encoded
   }
-  return composed({ kind: "cached", parts: [codec] }, {
-    encodeCached,
-    encode: (value, writer) => writer.raw(encodeCached(value)),
-    decode: (reader) => codec.decode(reader)
-  })
+  return composed(
+    { kind: "cached", parts: [codec] },
+    {
+      encodeCached,
+      encode: (value, writer) => writer.raw(encodeCached(value)),
+      decode: (reader) => codec.decode(reader)
+    }
+  )
 }
 
 /**

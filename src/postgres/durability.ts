@@ -41,11 +41,15 @@ const notAllowed = "42501"
 export const checkDurability = (sql: SqlClient): Effect.Effect<void, Refusal | SqlError> =>
   Effect.gen(function*() {
     if (yield* checkFsync(sql)) return
-    yield* Effect.catchIf(sql.unsafe(lookup), cannotTell, (error) =>
-      codeOf(error) !== notAllowed ? Effect.void : new Refusal({
-        reason: "Permission",
-        detail: `the server does not tell its timeline (${reasonOf(error)}), so a node could go on committing on ` +
-          "a former primary. Grant EXECUTE on pg_control_system, pg_current_wal_lsn, pg_walfile_name and " +
-          `pg_postmaster_start_time to the role. ${wayOut}`
-      }))
+    yield* Effect.catchIf(
+      sql.unsafe(lookup),
+      cannotTell,
+      (error) =>
+        codeOf(error) !== notAllowed ? Effect.void : new Refusal({
+          reason: "Permission",
+          detail: `the server does not tell its timeline (${reasonOf(error)}), so a node could go on committing on ` +
+            "a former primary. Grant EXECUTE on pg_control_system, pg_current_wal_lsn, pg_walfile_name and " +
+            `pg_postmaster_start_time to the role. ${wayOut}`
+        })
+    )
   })

@@ -10,8 +10,10 @@ import type * as Pg from "pg"
 /** The setting `bytea_output` chooses between hexadecimal digits and octal escapes. */
 const bytesOf = (text: string): Uint8Array =>
   text.startsWith("\\x") ? Buffer.from(text.slice(2), "hex") : Buffer.from(
-    text.replaceAll(/\\(\\|[0-7]{3})/g, (_, code: string) =>
-      code === "\\" ? code : String.fromCharCode(Number.parseInt(code, 8))),
+    text.replaceAll(
+      /\\(\\|[0-7]{3})/g,
+      (_, code: string) => code === "\\" ? code : String.fromCharCode(Number.parseInt(code, 8))
+    ),
     "latin1"
   )
 

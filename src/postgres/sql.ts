@@ -94,8 +94,9 @@ export const waitsForStandby = "(current_setting('synchronous_standby_names') <>
  * Only a transaction that has written to the WAL waits, so this writes an empty message, which needs no table. A
  * standby cannot write one.
  */
-export const replicationBarrier = (condition: string): string =>
-  `CASE WHEN ${waitsForStandby} AND NOT pg_is_in_recovery() THEN CASE WHEN ${condition} THEN
+export const replicationBarrier = (
+  condition: string
+): string => `CASE WHEN ${waitsForStandby} AND NOT pg_is_in_recovery() THEN CASE WHEN ${condition} THEN
     ${durableCommit}
       || pg_logical_emit_message(true, 'synod', '')
   END END`

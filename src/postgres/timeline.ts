@@ -38,8 +38,10 @@ export const lookup = `SELECT standby, current_database()::text AS database,
   CASE WHEN NOT standby THEN ${label} END AS label FROM ${server}`
 
 /** An expression with the value of an integer, which fails on a primary whose label is not the expected one. */
-export const ifOnTimeline = (integer: string, expected: string): string =>
-  `CASE WHEN pg_is_in_recovery() THEN ${integer}::int WHEN ${label} = ${expected}::text THEN ${integer}::int
+export const ifOnTimeline = (
+  integer: string,
+  expected: string
+): string => `CASE WHEN pg_is_in_recovery() THEN ${integer}::int WHEN ${label} = ${expected}::text THEN ${integer}::int
     ELSE ('${otherServer}: ' || ${label})::int END`
 
 /** The same for commits and reads. It reads no file: a primary keeps its timeline while it runs, so its start is enough. */

@@ -115,8 +115,10 @@ describe("routers", () => {
               reachable: (node) => !isCut && endpoint.reachable(node)
             }))
         }))
-        const [own] = yield* Effect.forEach([here, there, there], (node) =>
-          Effect.tap(node.spawn(counter()), (ref) => node.receptionist.register(counters, ref)))
+        const [own] = yield* Effect.forEach(
+          [here, there, there],
+          (node) => Effect.tap(node.spawn(counter()), (ref) => node.receptionist.register(counters, ref))
+        )
         const router = yield* on(here)(Router.group(counters, { strategy }))
         yield* here.receptionist.register(counters, router) // it never chooses itself
         yield* settle

@@ -307,9 +307,12 @@ describe("ask", () => {
     local(Effect.gen(function*() {
       const ref = yield* ActorSystem.spawn(oracle())
       const answers: Array<number> = []
-      const fiber = yield* Effect.fork(Effect.onInterrupt(Effect.never, () =>
-        Effect.map(Effect.orDie(ActorRef.ask(ref, new Count())), (answer) =>
-          answers.push(answer))))
+      const fiber = yield* Effect.fork(
+        Effect.onInterrupt(
+          Effect.never,
+          () => Effect.map(Effect.orDie(ActorRef.ask(ref, new Count())), (answer) => answers.push(answer))
+        )
+      )
       yield* settle
       yield* Fiber.interrupt(fiber)
       expect(answers).toEqual([0])

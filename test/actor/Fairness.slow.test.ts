@@ -134,10 +134,11 @@ describe("fairness", () => {
 
 describe("edge cases of a cell on a dispatcher", () => {
   for (
-    const [how, supervision] of [["stop", Supervision.stop], ["resume", Supervision.resume], [
-      "restart",
-      Supervision.restart()
-    ]] as const
+    const [how, supervision] of [
+      ["stop", Supervision.stop],
+      ["resume", Supervision.resume],
+      ["restart", Supervision.restart()]
+    ] as const
   ) {
     for (const effectful of [false, true]) {
       it.scoped(`an actor that is stopped and then crashes in the same handler stays terminated (${how}, ${effectful ? "effectful" : "plain"})`, () =>

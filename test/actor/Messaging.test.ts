@@ -340,10 +340,10 @@ describe("messaging", () => {
       const { reason } = yield* ActorSystem.await(actor)
       yield* settle
       expect([seen, reason._tag]).toEqual([[0, 1], "Stopped"])
-      expect(letters.map(({ message, reason }) => [(message as Item).n, reason])).toEqual([[2, "terminated"], [
-        3,
-        "terminated"
-      ]])
+      expect(letters.map(({ message, reason }) => [(message as Item).n, reason])).toEqual([
+        [2, "terminated"],
+        [3, "terminated"]
+      ])
     })))
 
   it.scoped("law 13: a subscriber to dead letters that throws affects no other", () =>

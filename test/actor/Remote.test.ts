@@ -120,10 +120,10 @@ describe("refs that cross the network", () => {
       expect((yield* here.await(far)).reason._tag).toBe("NodeLost")
       yield* here.stop(far)
       yield* settle
-      expect(dead.map(({ message, reason }) => [message, reason])).toEqual([[new Boom(), "unreachable"], [
-        new Total(),
-        "unreachable"
-      ]])
+      expect(dead.map(({ message, reason }) => [message, reason])).toEqual([
+        [new Boom(), "unreachable"],
+        [new Total(), "unreachable"]
+      ])
     }).pipe(Effect.scoped, local))
 })
 
@@ -333,10 +333,10 @@ describe("undecodable messages", () => {
       yield* tell(far, new Foreign())
       expect(unsafeTell(far, new Do({ step: (n) => n }))).toBe("dropped")
       yield* settle
-      expect(dead.map(({ message, reason }) => [(message as Actor.Tagged)._tag, reason])).toEqual([[
-        "Refuse",
-        "undecodable"
-      ], ["Foreign", "undecodable"]])
+      expect(dead.map(({ message, reason }) => [(message as Actor.Tagged)._tag, reason])).toEqual([
+        ["Refuse", "undecodable"],
+        ["Foreign", "undecodable"]
+      ])
       expect(unsent.map(({ reason }) => reason)).toEqual(["undecodable"])
       expect([(yield* here.stats).undecodable, (yield* there.stats).undecodable]).toEqual([2, 1])
       expect(yield* ask(sent(ref, there), new Total())).toBe(0)

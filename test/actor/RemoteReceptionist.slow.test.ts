@@ -98,8 +98,11 @@ describe("the receptionist between nodes", () => {
       yield* enrol(a!, "last")
       yield* pass("3 seconds")
       for (const node of [a!, b!, c!]) expect(yield* listed(node)).toEqual(["a/last", "b/later"])
-      yield* Effect.forEach([a!, b!], (node) =>
-        Effect.flatMap(node.receptionist.find(diaries), (refs) => Effect.forEach(refs, (ref) => node.stop(ref))))
+      yield* Effect.forEach(
+        [a!, b!],
+        (node) =>
+          Effect.flatMap(node.receptionist.find(diaries), (refs) => Effect.forEach(refs, (ref) => node.stop(ref)))
+      )
       yield* pass("2 seconds")
       for (const node of [a!, b!, c!]) {
         expect((Reflect.get(node.receptionist, "byKey") as Map<string, unknown>).size).toBe(0)

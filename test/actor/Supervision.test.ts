@@ -350,11 +350,12 @@ describe("backoff", () => {
   it.effect("law 20: the Schedule receives the cause, and its end stops the actor", () =>
     Effect.gen(function*() {
       const heard: Array<string> = []
-      const backoff = Schedule.recurs(2).pipe(Schedule.tapInput((cause: Cause.Cause<unknown>) =>
-        Effect.sync(() => void heard.push(Cause.pretty(cause).split("\n")[0]!))
-      ))
-      const { began, ref } = yield* lives(backoff, () =>
-        true)
+      const backoff = Schedule.recurs(2).pipe(
+        Schedule.tapInput((cause: Cause.Cause<unknown>) =>
+          Effect.sync(() => void heard.push(Cause.pretty(cause).split("\n")[0]!))
+        )
+      )
+      const { began, ref } = yield* lives(backoff, () => true)
       expect(yield* ActorSystem.await(ref)).toMatchObject({ reason: { _tag: "Failed" } })
       expect(began).toEqual([0, 0, 0])
       expect(heard).toEqual(["Error: boom", "Error: boom", "Error: boom"])

@@ -35,21 +35,22 @@ const group = (implementations: ReadonlyArray<Implementation>): Group => ({
 const plan = { warmups: 2, rounds: 3, quick: false }
 
 /** A session whose rounds have given durations. It records its requests. */
-const scripted = (
-  log: Array<string>,
-  change: (round: Measured, call: number) => Measured = (round) => round
-) =>
-async ({ name }: Implementation): Promise<Session> => {
-  let call = 0
-  log.push(`open ${name}`)
-  return {
-    run: async (n) => {
-      log.push(name)
-      return change({ operations: n, checksum: `sum of ${n}`, wallSeconds: 2, cpuSeconds: 1 }, call++)
-    },
-    stop: async () => void log.push(`stop ${name}`)
+const scripted =
+  (
+    log: Array<string>,
+    change: (round: Measured, call: number) => Measured = (round) => round
+  ) =>
+  async ({ name }: Implementation): Promise<Session> => {
+    let call = 0
+    log.push(`open ${name}`)
+    return {
+      run: async (n) => {
+        log.push(name)
+        return change({ operations: n, checksum: `sum of ${n}`, wallSeconds: 2, cpuSeconds: 1 }, call++)
+      },
+      stop: async () => void log.push(`stop ${name}`)
+    }
   }
-}
 
 const failureOf = async (promise: Promise<unknown>): Promise<Error> => {
   try {
@@ -113,12 +114,10 @@ describe("rounds", () => {
     const turns = Array.from({ length: plan.warmups + plan.rounds }, () => ["ours", "peer"]).flat()
     assert.deepStrictEqual(log, ["open ours", "open peer", ...turns, "stop ours", "stop peer"])
     assert.deepStrictEqual(outcomes.map(({ rounds }) => rounds.length), [3, 3])
-    assert.deepStrictEqual(outcomes.map(({ operations, values }) => [operations, ...values]), [[100, 50, 50, 50], [
-      10,
-      5,
-      5,
-      5
-    ]])
+    assert.deepStrictEqual(outcomes.map(({ operations, values }) => [operations, ...values]), [
+      [100, 50, 50, 50],
+      [10, 5, 5, 5]
+    ])
   })
 
   it("are divided into short turns, whose operations and times add up", async () => {
@@ -225,12 +224,10 @@ describe("reports", () => {
     assert.include(text, "### adding (bound 7)")
     assert.include(text, "| **ours** | 50.0 |")
     assert.include(text, "| floor 1 (floor) | 200 |")
-    assert.deepStrictEqual([short(12_345_678), short(999), short(1_234), short(0.5)], [
-      "12.3 M",
-      "999",
-      "1.23 k",
-      "0.50"
-    ])
+    assert.deepStrictEqual(
+      [short(12_345_678), short(999), short(1_234), short(0.5)],
+      ["12.3 M", "999", "1.23 k", "0.50"]
+    )
   })
 })
 

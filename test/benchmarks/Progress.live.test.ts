@@ -24,10 +24,7 @@ const makeCheckout = () => {
   onTestFinished(() => rmSync(checkout, { recursive: true, force: true }))
   const configs = ["base", "src", "build"].map((name) => [`config/tsconfig.${name}.json`, "{}"])
   const others = [["package.json", "{}"], ["src/index.ts", ""], ["node_modules/esbuild/package.json", "{}"]]
-  const builds = [["scripts/package/dist.mjs", compiler], [
-    "scripts/package/effect3.mjs",
-    translator
-  ]]
+  const builds = [["scripts/package/dist.mjs", compiler], ["scripts/package/effect3.mjs", translator]]
   for (const [file, text] of [...configs, ...others, ...builds]) {
     mkdirSync(dirname(join(checkout, file)), { recursive: true })
     writeFileSync(join(checkout, file), text)

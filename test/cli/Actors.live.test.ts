@@ -90,9 +90,14 @@ describe("synod actors", () => {
     const id = `\u001b[2J\u009b\u202e\r\nfake${"x".repeat(100)}`
     await actors("ask Account", id, "Deposit", `{"amount":1}`)
     for (
-      const words of [["list Account"], ["list Account --json"], ["describe Account", id], ["pause Account", id], [
-        "status"
-      ], ["list", id]]
+      const words of [
+        ["list Account"],
+        ["list Account --json"],
+        ["describe Account", id],
+        ["pause Account", id],
+        ["status"],
+        ["list", id]
+      ]
     ) {
       const { stderr, stdout } = await actors(...words)
       expect(stdout + stderr).toMatch(/^[ -~\n]+$/)

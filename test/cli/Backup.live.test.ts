@@ -209,10 +209,11 @@ describe("a backup", () => {
         assert.strictEqual(cut.status, 1)
         assert.match(cut.stderr, /^synod: http:.*; the backup was not written\n$/)
         assert.deepEqual(readdirSync(folder), [])
-        const damages = [["", "ended too soon"], [`{"sha256":"","keys":1}\n`, "is damaged"], [
-          "{}\n",
-          "line 3"
-        ]] as const
+        const damages = [
+          ["", "ended too soon"],
+          [`{"sha256":"","keys":1}\n`, "is damaged"],
+          ["{}\n", "line 3"]
+        ] as const
         for (const [text, complaint] of damages) {
           tail = text
           const damaged = yield* admin("backup", join(folder, "backup"), "--endpoint", url)

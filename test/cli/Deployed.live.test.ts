@@ -103,17 +103,17 @@ describe.skipIf(!hasNamespaces)(`a container${hasNamespaces ? "" : " (skipped: n
         })
         const ended = new Promise<number | null>((resolve) => void child.once("exit", resolve))
         const isReady = Effect.promise(() =>
-          fetch(`http://127.0.0.1:${http}/health/ready`).then(({ status }) => status === 200, () =>
-            child.exitCode !== null)
+          fetch(`http://127.0.0.1:${http}/health/ready`).then(
+            ({ status }) => status === 200,
+            () => child.exitCode !== null
+          )
         )
         yield* eventually(isReady)
         assert.isNull(child.exitCode, shown)
         const [first] = readFileSync(`/proc/${child.pid}/task/${child.pid}/children`, "utf8").trim().split(" ")
         process.kill(Number(first), "SIGTERM")
         assert.strictEqual(
-          yield* Effect.promise(() =>
-            ended
-          ),
+          yield* Effect.promise(() => ended),
           0,
           shown
         )

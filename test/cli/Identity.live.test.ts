@@ -119,8 +119,11 @@ describe.concurrent("the identity of a cluster", () => {
   it.scopedLive("a member with another algorithm is refused", () =>
     quiet(Effect.gen(function*() {
       const { start } = yield* makeCluster("abc", { settings: fast })
-      const [, , c] = yield* Effect.forEach("abc", (id) =>
-        start(id, id === "c" ? { algorithm: "multi-paxos" } : {}), together)
+      const [, , c] = yield* Effect.forEach(
+        "abc",
+        (id) => start(id, id === "c" ? { algorithm: "multi-paxos" } : {}),
+        together
+      )
       assert.include(yield* c!.outvoted, "--algorithm raft")
     })))
 

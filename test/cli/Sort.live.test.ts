@@ -57,11 +57,11 @@ describe.sequential("synod sort of a text", () => {
   it("names a line without a number, and does not change the file", async () => {
     const file = join(folder, "titled")
     for (
-      const [text, type, line] of [["value\n3\n", "float64", 1], ["3\n\n1,5\n", "float64", 3], [
-        "1\n0.5\n",
-        "int64",
-        2
-      ]] as const
+      const [text, type, line] of [
+        ["value\n3\n", "float64", 1],
+        ["3\n\n1,5\n", "float64", 3],
+        ["1\n0.5\n", "int64", 2]
+      ] as const
     ) {
       writeFileSync(file, text)
       const said = refusal(await call(["sort", "--input", file, "--output", file, "--type", type]))

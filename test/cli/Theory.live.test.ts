@@ -14,10 +14,10 @@ describe.sequential("synod theory", () => {
     const report = JSON.parse(stdout)
     assert.strictEqual(status, 0)
     assert.strictEqual(report.asPredicted, true)
-    assert.deepStrictEqual([...new Set(report.witnesses.map(({ kind }: { readonly kind: string }) => kind))], [
-      "Def",
-      "Ax"
-    ])
+    assert.deepStrictEqual(
+      [...new Set(report.witnesses.map(({ kind }: { readonly kind: string }) => kind))],
+      ["Def", "Ax"]
+    )
     const reads = report.witnesses.find(({ claim }: { readonly claim: string }) =>
       claim.startsWith("reading all nodes")
     )

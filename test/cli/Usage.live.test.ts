@@ -78,12 +78,10 @@ describe.sequential("synod check-history", () => {
     )
     const ended = await synod(["check-history", path, "--format", "synod", "--model", "kv", "--json"])
     const { verdict, longestPrefix, operations } = JSON.parse(ended.stdout)
-    assert.deepStrictEqual({ status: ended.status, verdict, longestPrefix, operations }, {
-      status: 1,
-      verdict: "inconsistent",
-      longestPrefix: 3,
-      operations: 2
-    })
+    assert.deepStrictEqual(
+      { status: ended.status, verdict, longestPrefix, operations },
+      { status: 1, verdict: "inconsistent", longestPrefix: 3, operations: 2 }
+    )
   })
 })
 

@@ -85,8 +85,10 @@ describe("the workload and its history", () => {
 
   it.effect("an executed operation that is recorded as failed is detected", () =>
     Effect.gen(function*() {
-      const liar = endpoint(new Map(), (input, real, count) =>
-        count % 11 === 0 && input._tag === "Put" ? { _tag: "Fail" } : real)
+      const liar = endpoint(
+        new Map(),
+        (input, real, count) => count % 11 === 0 && input._tag === "Put" ? { _tag: "Fail" } : real
+      )
       const { verdict } = yield* judge([liar])
       assert.strictEqual(verdict, "inconsistent")
     }))
@@ -121,8 +123,11 @@ describe("the workload and its history", () => {
   it.effect("the key of a single client may end with a write of unknown outcome", () =>
     Effect.gen(function*() {
       const state = new Map<string, Value>()
-      const real = endpoint(state, (input, real, count) =>
-        input.key === "own1" && input._tag === "Put" && count % 2 === 0 ? { _tag: "Info" } : real)
+      const real = endpoint(
+        state,
+        (input, real, count) =>
+          input.key === "own1" && input._tag === "Put" && count % 2 === 0 ? { _tag: "Info" } : real
+      )
       const workload: Workload.Workload = Workload.make({
         clients: 1,
         keys: 1,

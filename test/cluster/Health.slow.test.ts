@@ -56,15 +56,18 @@ describe("a pause of five seconds", () => {
 const impure = (own: number, version = 1) =>
   on(Layer.scoped(
     Total,
-    Effect.flatMap(ReplicatedStateMachine.Consensus, ({ replicate }) =>
-      replicate(ReplicatedStateMachine.machine("Total", {
-        version,
-        command: Schema.Int,
-        result: Schema.Int,
-        state: Schema.Int,
-        initial: 0,
-        apply: (sum, by) => [sum + by + own, by]
-      })))
+    Effect.flatMap(
+      ReplicatedStateMachine.Consensus,
+      ({ replicate }) =>
+        replicate(ReplicatedStateMachine.machine("Total", {
+          version,
+          command: Schema.Int,
+          result: Schema.Int,
+          state: Schema.Int,
+          initial: 0,
+          apply: (sum, by) => [sum + by + own, by]
+        }))
+    )
   ))
 
 describe("a state that no restart can mend is live and not ready", () => {

@@ -14,12 +14,10 @@ const take = (choice: Choice.Choice, n: number): ReadonlyArray<number> =>
 describe("Prng", () => {
   it("its output never changes, because stored seeds and traces depend on it", () => {
     const prng = Prng.make(1)
-    assert.deepStrictEqual([prng.next(), prng.next(), prng.next(), prng.next()], [
-      1019255492,
-      3283967248,
-      3270494513,
-      3180540723
-    ])
+    assert.deepStrictEqual(
+      [prng.next(), prng.next(), prng.next(), prng.next()],
+      [1019255492, 3283967248, 3270494513, 3180540723]
+    )
   })
 
   it("both words of a seed count: 200,000 seeds have different streams", () => {
@@ -103,9 +101,25 @@ describe("Canonical", () => {
     assert.strictEqual(Canonical.encode({ a: 1, b: 2 }), Canonical.encode({ b: 2, a: 1 }))
     assert.strictEqual(Canonical.encode(new Map([[1, 2], [3, 4]])), Canonical.encode(new Map([[3, 4], [1, 2]])))
     assert.strictEqual(Canonical.encode(new Set(["x", "y"])), Canonical.encode(new Set(["y", "x"])))
-    const different = [0, -0, "0", 0n, null, undefined, false, [], {}, new Map(), new Set(), new Uint8Array(), [0], [[
-      0
-    ]], ["0"]]
+    const different = [
+      0,
+      -0,
+      "0",
+      0n,
+      null,
+      undefined,
+      false,
+      [],
+      {},
+      new Map(),
+      new Set(),
+      new Uint8Array(),
+      [0],
+      [[
+        0
+      ]],
+      ["0"]
+    ]
     assert.strictEqual(new Set(different.map(Canonical.encode)).size, different.length)
     assert.strictEqual(new Set(different.map(Canonical.fingerprint)).size, different.length)
   })

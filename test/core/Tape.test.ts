@@ -81,12 +81,10 @@ describe("a tape", () => {
           ...new Tape.TapeMismatch(path, index, { label, n }, { label: "other", n })
         })
         const length = asked.filter(([one]) => one === stream).length
-        assert.deepInclude({ ...replayOf(tape, [...asked, [stream, n, label]]) }, {
-          path,
-          index: length,
-          expected: undefined,
-          actual: { label, n }
-        })
+        assert.deepInclude(
+          { ...replayOf(tape, [...asked, [stream, n, label]]) },
+          { path, index: length, expected: undefined, actual: { label, n } }
+        )
         const shorter = replayOf(tape, asked.toSpliced(asked.findLastIndex(([one]) => one === stream), 1))
         assert.deepInclude({ ...shorter }, { path, index: length - 1, actual: undefined })
       }),
@@ -111,11 +109,10 @@ describe("a tape", () => {
     assert.strictEqual(bent.below(2, "drop"), 0)
     assert.strictEqual(bent.below(2, "drop"), 1)
     assert.strictEqual(bent.below(2, "drop"), 0)
-    assert.deepInclude({ ...bent.mismatch }, {
-      index: 0,
-      expected: { label: "delay", n: 10 },
-      actual: { label: "delay", n: 5 }
-    })
+    assert.deepInclude(
+      { ...bent.mismatch },
+      { index: 0, expected: { label: "delay", n: 10 }, actual: { label: "delay", n: 5 } }
+    )
   })
 
   it("withDecisions keeps the given decisions, and makes all others benign", () => {

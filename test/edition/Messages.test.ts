@@ -27,10 +27,10 @@ it("a message has the same fingerprint and bytes in both editions", () => {
     schemaOf(message).of,
     Buffer.from(write(message).bytes).toString("hex")
   ])
-  expect(written).toEqual([[3209535817537240, "0530313937302d30312d30315430303a30303a30302e3030305a00"], [
-    3255114675220992,
-    "0261"
-  ]])
+  expect(written).toEqual([
+    [3209535817537240, "0530313937302d30312d30315430303a30303a30302e3030305a00"],
+    [3255114675220992, "0261"]
+  ])
 })
 
 it("a message lacks the optional fields that were not given", () => {

@@ -58,16 +58,17 @@ type Service = (place: Place) => Effect.Effect<
   Ground
 >
 
-const service = <S>(
-  layer: (place: Place) => Layer.Layer<S, unknown, Network.Network | Storage.Storage>,
-  use: (node: string) => Effect.Effect<unknown, unknown, NoInfer<S> | Scope.Scope>,
-  pending = use
-): Service =>
-(place) =>
-  Effect.map(
-    Layer.build(layer(place)),
-    (context) => Effect.as(Effect.provide(use(place.node), context), Effect.provide(pending(place.node), context))
-  )
+const service =
+  <S>(
+    layer: (place: Place) => Layer.Layer<S, unknown, Network.Network | Storage.Storage>,
+    use: (node: string) => Effect.Effect<unknown, unknown, NoInfer<S> | Scope.Scope>,
+    pending = use
+  ): Service =>
+  (place) =>
+    Effect.map(
+      Layer.build(layer(place)),
+      (context) => Effect.as(Effect.provide(use(place.node), context), Effect.provide(pending(place.node), context))
+    )
 
 class Add extends Actor.Request("Add", { success: Schema.Int }) {}
 class Nap extends Actor.Message("Nap", {}) {}

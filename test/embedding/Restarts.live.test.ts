@@ -77,15 +77,15 @@ const services = application({
         Stream.runHead(Stream.flattenIterables(Receptionist.changes(keyOf(node)))).pipe(
           Effect.flatMap((ref) => ActorRef.ask(Option.getOrThrow(ref), new Ping()))
         )),
-      TwoPhaseCommit.run(nodes.map((node) =>
-        TwoPhaseCommit.enlist({ node: id(node), id: "store", payload: TransactionalStore.payload }, [{
-          _tag: "Put",
-          key: "key",
-          value: node
-        }])
-      )).pipe(Effect.filterOrFail(({ _tag }) =>
-        _tag === "Committed"
-      ))
+      TwoPhaseCommit.run(
+        nodes.map((node) =>
+          TwoPhaseCommit.enlist({ node: id(node), id: "store", payload: TransactionalStore.payload }, [{
+            _tag: "Put",
+            key: "key",
+            value: node
+          }])
+        )
+      ).pipe(Effect.filterOrFail(({ _tag }) => _tag === "Committed"))
     ])
 })
 

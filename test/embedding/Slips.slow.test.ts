@@ -110,8 +110,11 @@ describe("a handler that returns a Promise crashes with the remedy, and leaves t
         yield* Effect.ignore(DurableActor.tell(ref, new Slip()))
         yield* Effect.sleep("10 seconds")
         return yield* DurableActor.ask(ref, new Count())
-      }).pipe(Effect.provide(Layer.provide(DurableActors.layer([Durable]), ActorStore.layerMemory)), logging, (all) =>
-        going(all, 1_000))
+      }).pipe(
+        Effect.provide(Layer.provide(DurableActors.layer([Durable]), ActorStore.layerMemory)),
+        logging,
+        (all) => going(all, 1_000)
+      )
       assert.strictEqual(state, 0)
       assert.include(log, `the handler ${remedy}`)
       assert.include(log, `the job Work ${remedy}`)

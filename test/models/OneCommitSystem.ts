@@ -176,9 +176,12 @@ const perform = (setup: Setup, s: System, run: Run, action: Coordinator.Action<P
       const { isCommitted, result } = action
       const released = release(s, run, isCommitted)
       if (isCommitted) return answer(released, id, call, result)
-      return stage(withRun(released, { ...run, phase: "committing" }), home, { _tag: "Answer", id, call, result }, {
-        writes: [{ table: "keys", key: setup.calls[call]!.key, value: result }]
-      })
+      return stage(
+        withRun(released, { ...run, phase: "committing" }),
+        home,
+        { _tag: "Answer", id, call, result },
+        { writes: [{ table: "keys", key: setup.calls[call]!.key, value: result }] }
+      )
     }
   }
 }

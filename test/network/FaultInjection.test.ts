@@ -172,9 +172,10 @@ describe("FaultInjection", () => {
           pause: () => {},
           resume: () => {}
         })
-      const { control, decorated } = yield* FaultInjection.make({ join, stats: Effect.never }, {
-        faults: { delay: { _tag: "Constant", millis: 5 } }
-      })
+      const { control, decorated } = yield* FaultInjection.make(
+        { join, stats: Effect.never },
+        { faults: { delay: { _tag: "Constant", millis: 5 } } }
+      )
       const endpoint = yield* decorated.join({ node: a, codec: text, receive: () => {} })
       const answer = () => endpoint.send(b, "fast")
       endpoint.send(c, "first")

@@ -126,10 +126,10 @@ describe("layerTcp with hosts that are lost, silent or numerous", () => {
       yield* beats(10)
       receiver.resume()
       yield* until(() => got.length === 1)
-      assert.deepStrictEqual([(yield* here.stats).dropped.silent, (yield* there.stats).dropped.silent], [
-        undefined,
-        undefined
-      ])
+      assert.deepStrictEqual(
+        [(yield* here.stats).dropped.silent, (yield* there.stats).dropped.silent],
+        [undefined, undefined]
+      )
     }))
 
   it.scopedLive("silent connections do not prevent members from connecting", () =>
@@ -137,11 +137,11 @@ describe("layerTcp with hosts that are lost, silent or numerous", () => {
       const ports = { a: yield* freePort, b: yield* freePort }
       const there = yield* serviceOf(tcp(b, ports, { ...quick, limits: { maxHandshakes: 4 } }))
       let open = 0
-      const idle = Array.from({ length: 20 }, () =>
-        Net.connect(at(ports.b)).on("connect", () => open++).on("error", () => {}).on("close", () => open--))
-      yield* Effect.addFinalizer(() =>
-        Effect.sync(() => idle.forEach((socket) => socket.destroy()))
+      const idle = Array.from(
+        { length: 20 },
+        () => Net.connect(at(ports.b)).on("connect", () => open++).on("error", () => {}).on("close", () => open--)
       )
+      yield* Effect.addFinalizer(() => Effect.sync(() => idle.forEach((socket) => socket.destroy())))
       yield* counted(there, ({ dropped }) => dropped["too-many-connections"] === 16)
       const here = yield* serviceOf(tcp(a, ports, quick))
       const endpoint = yield* here.join({ node: a, codec: text, receive: () => {} })

@@ -75,20 +75,21 @@ describe("layerNats", () => {
       const { url } = yield* natsServer()
       const names = ["x.y", "x.*", ">", "two words", "节点 ✓", "%", "界".repeat(255)].map(NodeId.make)
       const got: Array<string> = []
-      const endpoints = yield* Effect.forEach(["north.*", "north.1"], (cluster) =>
-        Effect.forEach(names, (node) =>
-          Effect.gen(function*() {
-            const network = yield* serviceOf(nats(node, url, { cluster, peers: names }))
-            const receive = (from: NodeId.NodeId, message: string) =>
-              void got.push(`${cluster}/${from}/${node}/${message}`)
-            return { cluster, ...yield* network.join({ node, channel: "a.> b", codec: text, receive }) }
-          })))
+      const endpoints = yield* Effect.forEach(
+        ["north.*", "north.1"],
+        (cluster) =>
+          Effect.forEach(names, (node) =>
+            Effect.gen(function*() {
+              const network = yield* serviceOf(nats(node, url, { cluster, peers: names }))
+              const receive = (from: NodeId.NodeId, message: string) =>
+                void got.push(`${cluster}/${from}/${node}/${message}`)
+              return { cluster, ...yield* network.join({ node, channel: "a.> b", codec: text, receive }) }
+            }))
+      )
       const expected: Array<string> = []
       for (const { cluster, node, reachable, send } of endpoints.flat()) {
         for (const to of names) {
-          yield* until(() =>
-            reachable(to)
-          )
+          yield* until(() => reachable(to))
           send(to, "hello")
           expected.push(`${cluster}/${node}/${to}/hello`)
         }
@@ -188,14 +189,14 @@ describe("layerNats", () => {
     Effect.gen(function*() {
       const { url } = yield* natsServer()
       const join = (node: NodeId.NodeId, ...peers: ReadonlyArray<string>) =>
-        Effect.flatMap(serviceOf(nats(node, url, { peers, meetsStrangers: true })), (network) =>
-          network.join({ node, codec: text, receive: () => {} }))
+        Effect.flatMap(
+          serviceOf(nats(node, url, { peers, meetsStrangers: true })),
+          (network) => network.join({ node, codec: text, receive: () => {} })
+        )
       const first = yield* join(a)
       const second = yield* join(b, "a")
       const third = yield* join(c, "a")
-      yield* until(() =>
-        first.reachable(b) && second.reachable(c) && third.reachable(b)
-      )
+      yield* until(() => first.reachable(b) && second.reachable(c) && third.reachable(b))
     }))
 
   it.scopedLive("distributed locks work over it", () =>
@@ -211,15 +212,19 @@ describe("layerNats", () => {
           Effect.map((context) => Context.get(context, DistributedLock))
         ), { concurrency: 3 })
       let inside = 0
-      const tokens = yield* Effect.forEach([...locks, ...locks], ({ withLock }) =>
-        withLock("x")(({ token }) =>
-          Effect.gen(function*() {
-            assert.strictEqual(++inside, 1)
-            yield* Effect.sleep("5 millis")
-            inside--
-            return token
-          })
-        ), { concurrency: "unbounded" })
+      const tokens = yield* Effect.forEach(
+        [...locks, ...locks],
+        ({ withLock }) =>
+          withLock("x")(({ token }) =>
+            Effect.gen(function*() {
+              assert.strictEqual(++inside, 1)
+              yield* Effect.sleep("5 millis")
+              inside--
+              return token
+            })
+          ),
+        { concurrency: "unbounded" }
+      )
       assert.strictEqual(new Set(tokens).size, 6)
     }))
 })

@@ -136,15 +136,19 @@ describe.skipIf(!isInstalled)(`PostgresNetwork${isInstalled ? "" : " (PostgreSQL
           Effect.map((context) => Context.get(context, DistributedLock))
         ), { concurrency: 3 })
       let inside = 0
-      const tokens = yield* Effect.forEach([...locks, ...locks], ({ withLock }) =>
-        withLock("x")(({ token }) =>
-          Effect.gen(function*() {
-            expect(++inside).toBe(1)
-            yield* Effect.sleep("5 millis")
-            inside--
-            return token
-          })
-        ), { concurrency: "unbounded" })
+      const tokens = yield* Effect.forEach(
+        [...locks, ...locks],
+        ({ withLock }) =>
+          withLock("x")(({ token }) =>
+            Effect.gen(function*() {
+              expect(++inside).toBe(1)
+              yield* Effect.sleep("5 millis")
+              inside--
+              return token
+            })
+          ),
+        { concurrency: "unbounded" }
+      )
       expect(new Set(tokens).size).toBe(6)
     }))
 })

@@ -142,11 +142,10 @@ describe("law 53: layerTcp frames", () => {
         yield* impostor(port, messages(naming, Uint8Array.of(0, 2, 2, 110, 0), said("before"), bad, said("same frame")))
         assert.deepStrictEqual(got, ["before"])
         const { connections, dropped, received } = yield* network.stats
-        assert.deepStrictEqual({ connections, dropped, received }, {
-          connections: 0,
-          dropped: { malformed: 1 },
-          received: 1
-        })
+        assert.deepStrictEqual(
+          { connections, dropped, received },
+          { connections: 0, dropped: { malformed: 1 }, received: 1 }
+        )
         // the peer is not banned: its next connection is a new start
         yield* impostor(port, messages(naming, said("again")), new Uint8Array(headerBytes))
         assert.deepStrictEqual(got, ["before", "again"])

@@ -275,12 +275,10 @@ describe("disks: the folder of an earlier cluster", () => {
   }
 
   for (
-    const [name, ...parts] of [["PBFT", [...abc, "d"], pbft], [
-      "a restored cluster",
-      abc,
-      storeOn(Raft.layer),
-      restored
-    ]]
+    const [name, ...parts] of [
+      ["PBFT", [...abc, "d"], pbft],
+      ["a restored cluster", abc, storeOn(Raft.layer), restored]
+    ]
   ) {
     story(`stops its node, and changes nothing: ${name}`, function*() {
       const { all, all: [a, ...others], slip } = yield* twoClusters(...parts)

@@ -40,8 +40,10 @@ const claimAt = (epoch: number) =>
   `CALL synod_actors.coordinate(60000, '{}', '{}', '{}', '{}', '', '{0}', '{${epoch}}', '{old}', '{${
     epoch + 1
   }}', NULL)`
-const commitAt = (epoch: number, routine = "commit_batches") =>
-  `CALL synod_actors.${routine}(60000, '{0}', '{${epoch}}', '{1000000}', '{NULL}', '{0}', '{jobs}', '{}', '{0}', '{jobs}',
+const commitAt = (
+  epoch: number,
+  routine = "commit_batches"
+) => `CALL synod_actors.${routine}(60000, '{0}', '{${epoch}}', '{1000000}', '{NULL}', '{0}', '{jobs}', '{}', '{0}', '{jobs}',
     '{late}', '{1}', '{1}', 'x', ${routine === "commit_foreign" ? "'{0}', '{}', '{}', '{}', '{}', " : ""}NULL)`
 
 describe.skipIf(binaries() === undefined)("a store with version 1 of the tables", { concurrent: false }, () => {
@@ -102,10 +104,10 @@ describe.skipIf(binaries() === undefined)("a store with version 1 of the tables"
         const { epoch, open, query, version } = yield* restore(release)
         // a dump under another name of its database begins paused
         const rows = query(
-          [...ownedTables, "schemas"].map((table) =>
-            `SELECT ('${table}', partition, key, value)::text FROM synod_actors.${table}
-            WHERE partition >= 0 AND key <> '~paused'`
-          ).join(" UNION ALL ") + " ORDER BY 1"
+          [...ownedTables, "schemas"].map((
+            table
+          ) => `SELECT ('${table}', partition, key, value)::text FROM synod_actors.${table}
+            WHERE partition >= 0 AND key <> '~paused'`).join(" UNION ALL ") + " ORDER BY 1"
         )
         const before = yield* rows
         const [store] = yield* Effect.all([open(), open(), open()], { concurrency: 3 })

@@ -7,12 +7,10 @@ import { integer } from "../../src/postgres/columns.js"
 
 const timeline = [{ database: "bank", label: "7/00000001/5" }]
 const storeWith = (rows) =>
-  callsOf({ run: (statement) => Effect.succeed(`${statement}`.includes("AS label") ? timeline : rows) }, {
-    partitions: 2,
-    schema: "bank",
-    timeoutMillis: 1_000,
-    now: () => 0
-  })
+  callsOf(
+    { run: (statement) => Effect.succeed(`${statement}`.includes("AS label") ? timeline : rows) },
+    { partitions: 2, schema: "bank", timeoutMillis: 1_000, now: () => 0 }
+  )
 
 const key = { table: "actors", partition: 0, key: "ann" }
 const calls = {

@@ -2,8 +2,8 @@
 import { beforeAll, describe, expect, it } from "vitest"
 import { binaries } from "../../benchmarks/suites/commit/postgres.js"
 import { ensureBuilt } from "../../scripts/build.mjs"
-import { eventually, makeClients, makeCluster, stopAll, whenReady } from "./upgrading.js"
 import type { Entry, Node } from "./upgrading.js"
+import { eventually, makeClients, makeCluster, stopAll, whenReady } from "./upgrading.js"
 
 beforeAll(() => expect(ensureBuilt()).toBe(true), 600_000)
 

@@ -93,9 +93,11 @@ describe("an answer", () => {
       expect(mixed.json().outcomes.map(({ _tag }: { _tag: string }) => _tag))
         .toEqual([...Array(16).fill("CompareAndSet"), ...Array(4).fill("TooLarge"), "Put"])
       // as a client asks that repeats what was unavailable
-      const old = yield* post("/batch", { operations: Array(17).fill("k") }, {
-        accept: `${shortType}, application/json`
-      })
+      const old = yield* post(
+        "/batch",
+        { operations: Array(17).fill("k") },
+        { accept: `${shortType}, application/json` }
+      )
       expect(old.json().outcomes[16]).toMatchObject({ _tag: "Unavailable", reason: "AnswerFull" })
       const values = yield* Effect.all(Array(20).fill(client.get("k")) as Array<ReturnType<typeof client.get>>, {
         concurrency: "unbounded"

@@ -150,10 +150,11 @@ describe("the keys of PBFT", () => {
       const [a, b] = [Pbft.generateKeys(), Pbft.generateKeys()]
       const given = { id: "a", listen: "127.0.0.1:1", peers: "a=127.0.0.1:1,b=127.0.0.1:2", http: "127.0.0.1:3" }
       const outcome = (privateKey: string, ofB: string) =>
-        complete({ ...given, data: "data", algorithm: "pbft" }, {
-          name: "file",
-          content: { privateKey, publicKeys: { a: a.publicKey, b: ofB } }
-        }, {}).pipe(Effect.match({ onFailure: ({ message }) => message, onSuccess: () => "accepted" }))
+        complete(
+          { ...given, data: "data", algorithm: "pbft" },
+          { name: "file", content: { privateKey, publicKeys: { a: a.publicKey, b: ofB } } },
+          {}
+        ).pipe(Effect.match({ onFailure: ({ message }) => message, onSuccess: () => "accepted" }))
       assert.strictEqual(yield* outcome(a.privateKey, b.publicKey), "accepted")
       assert.include(yield* outcome(b.privateKey, b.publicKey), "does not belong to publicKeys.a")
       assert.include(yield* outcome(a.privateKey, a.publicKey), "a and b the same key")

@@ -53,8 +53,7 @@ describe.skipIf(chromium === undefined)(`the status page in Chromium${skipped}`,
       assert.match(asked.dom, /<form id="access">/)
       assert.match(asked.dom, /<div id="content" hidden="">/)
       // imitates a person who enters a token: this server adds a script to the page, and forwards everything else
-      const typing = (token: string) =>
-        `<script>
+      const typing = (token: string) => `<script>
         const type = () => {
           observer.disconnect()
           element("token").value = "${token}"

@@ -182,8 +182,9 @@ describe.skipIf(binaries() === undefined)("with a synchronous standby", { concur
       yield* Effect.repeat(Effect.void, { until: () => messages.length === 3, schedule: often })
       expect(messages.join("\n")).toMatch(/a:1:5, whose outcome this node does not know/)
       expect(yield* promoted`SELECT n FROM item WHERE id = 'failover' ORDER BY n`).toEqual([{ n: 1 }, { n: 3 }])
-      expect(yield* promoted`SELECT right(gid, 1) AS n FROM pg_prepared_xacts ORDER BY 1`).toEqual([{ n: "4" }, {
-        n: "5"
-      }])
+      expect(yield* promoted`SELECT right(gid, 1) AS n FROM pg_prepared_xacts ORDER BY 1`).toEqual([
+        { n: "4" },
+        { n: "5" }
+      ])
     }).pipe(Effect.provide(Logger.remove(Logger.defaultLogger))))
 })

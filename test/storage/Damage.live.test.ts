@@ -289,37 +289,41 @@ describe("a failing file system", () => {
           const directory = yield* temporary
           const disk = failing(nth, "ENOSPC")
           const acknowledged: Array<string> = []
-          const outcome = yield* Effect.either(life(fileStorage(directory, {}, disk.files), (journal) =>
-            Effect.gen(function*() {
-              for (let i = 0; i < 3; i++) {
-                const errors: Array<AppendError | undefined> = []
-                const append = (value: string) =>
-                  journal.unsafeAppend([text(value), new Uint8Array(1400)], (error) => {
-                    errors.push(error)
-                    if (error === undefined) acknowledged.push(value)
-                  })
-                append(`${i}a`)
-                append(`${i}b`)
-                const last = yield* Effect.either(journal.append([]))
-                expect(errors.length).toBe(2)
-                if (Either.isLeft(last)) {
-                  expect(last.left._tag).toBe("StorageFailed")
-                  expect(last.left.message).toContain("the disk is full (ENOSPC)")
-                  const checkpoint = yield* Effect.either(journal.checkpoint(text("c"), 0))
-                  expect(Either.isLeft(checkpoint)).toBe(true)
-                  expect(yield* Effect.orDie(Effect.flip(journal.append([text("later")])))).toBe(last.left)
-                  return
+          const outcome = yield* Effect.either(
+            life(fileStorage(directory, {}, disk.files), (journal) =>
+              Effect.gen(function*() {
+                for (let i = 0; i < 3; i++) {
+                  const errors: Array<AppendError | undefined> = []
+                  const append = (value: string) =>
+                    journal.unsafeAppend([text(value), new Uint8Array(1400)], (error) => {
+                      errors.push(error)
+                      if (error === undefined) acknowledged.push(value)
+                    })
+                  append(`${i}a`)
+                  append(`${i}b`)
+                  const last = yield* Effect.either(journal.append([]))
+                  expect(errors.length).toBe(2)
+                  if (Either.isLeft(last)) {
+                    expect(last.left._tag).toBe("StorageFailed")
+                    expect(last.left.message).toContain("the disk is full (ENOSPC)")
+                    const checkpoint = yield* Effect.either(journal.checkpoint(text("c"), 0))
+                    expect(Either.isLeft(checkpoint)).toBe(true)
+                    expect(yield* Effect.orDie(Effect.flip(journal.append([text("later")])))).toBe(last.left)
+                    return
+                  }
+                  if (i === 1) {
+                    yield* Effect.ignore(journal.checkpoint(text("c"), 3))
+                  }
                 }
-                if (i === 1) yield* Effect.ignore(journal.checkpoint(text("c"), 3))
-              }
-            })))
+              }))
+          )
           if (Either.isLeft(outcome)) {
             expect(outcome.left._tag).toBe("StorageFailed")
           }
           const after = yield* recovered(fileStorage(directory))
-          const expected = show(after.frames).map((frame) =>
-            frame.slice(0, 2)
-          ).filter((value) => value.endsWith("a") || value.endsWith("b"))
+          const expected = show(after.frames).map((frame) => frame.slice(0, 2)).filter((value) =>
+            value.endsWith("a") || value.endsWith("b")
+          )
           const covered = after.checkpointUpTo === 3 ? ["0a", "0b"] : []
           const found = [...covered, ...expected]
           for (const value of acknowledged) {

@@ -27,11 +27,11 @@ describe.skipIf(process.platform === "win32")("no room", () => {
         const refusing = (write: FileSystem["write"]): FileSystem["write"] => (...given) =>
           isFull ? given[5](errorWith(fields), 0) : write(...given)
         const { commit, write } = nodeFileSystem
-        const storage = fileStorage(directory, {}, {
-          ...nodeFileSystem,
-          commit: refusing(commit),
-          write: refusing(write)
-        })
+        const storage = fileStorage(
+          directory,
+          {},
+          { ...nodeFileSystem, commit: refusing(commit), write: refusing(write) }
+        )
         const errors = yield* life(storage, (journal) =>
           Effect.scoped(Effect.gen(function*() {
             const pages = yield* journal.pages!

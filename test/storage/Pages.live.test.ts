@@ -95,19 +95,22 @@ describe("pages in files", () => {
           const acknowledged = yield* Effect.promise(() =>
             killAfter(`${folder}/writer.js`, directory, 1 + draw.below(6), draw.below(20))
           )
-          yield* use(fileStorage(directory, { segmentBytes: 1 << 24 }), (pages, { recovered: { frames } }) =>
-            Effect.gen(function*() {
-              expect(frames.length).toBeGreaterThanOrEqual(acknowledged)
-              const root = show(frames).at(-1)!
-              const { bytes, children } = pages.read(root)
-              expect(new TextDecoder().decode(bytes)).toBe(String(frames.length))
-              for (const [i, child] of children.entries()) {
-                const version = frames.length - ((frames.length + i) % 300)
-                expect(new TextDecoder().decode(pages.read(child).bytes).trimEnd()).toBe(`${i} ${version}`)
-              }
-              yield* pages.retain([root])
-              expect(pages.stats().pages).toBe(301)
-            }))
+          yield* use(
+            fileStorage(directory, { segmentBytes: 1 << 24 }),
+            (pages, { recovered: { frames } }) =>
+              Effect.gen(function*() {
+                expect(frames.length).toBeGreaterThanOrEqual(acknowledged)
+                const root = show(frames).at(-1)!
+                const { bytes, children } = pages.read(root)
+                expect(new TextDecoder().decode(bytes)).toBe(String(frames.length))
+                for (const [i, child] of children.entries()) {
+                  const version = frames.length - ((frames.length + i) % 300)
+                  expect(new TextDecoder().decode(pages.read(child).bytes).trimEnd()).toBe(`${i} ${version}`)
+                }
+                yield* pages.retain([root])
+                expect(pages.stats().pages).toBe(301)
+              })
+          )
         }
       })
   )

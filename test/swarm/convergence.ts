@@ -60,21 +60,22 @@ export const equality = (deployment: Deployment): Obstacle =>
   Effect.suspend(() => {
     const expected = deployment.members.toSorted().join()
     const seen = new Map<string, string>()
-    return firstOf(deployment.members, (node) =>
-      ofReplicas(deployment, node, ({ machine, replica }) =>
-        Effect.gen(function*() {
-          const { members, version, versionChange } = yield* replica.status
-          const names = members.map((member) =>
-            member.node
-          ).sort().join()
-          if (names !== expected) return `has the members ${names}, not ${expected}`
-          if (versionChange !== undefined) return `waits for a version: ${JSON.stringify(versionChange)}`
-          const found = yield* replica.read((state, revision) => {
-            const digest = machine.disk === undefined ? fingerprint(encodeSync(machine.state, state)) : "on disk"
-            return `version ${version}, revision ${revision}, state ${digest}`
-          }, { level: "stale" })
-          const other = seen.get(machine.name) ?? found
-          seen.set(machine.name, found)
-          return found === other ? undefined : `has ${found}, and another member ${other}`
-        }).pipe(Effect.catchAll(({ message }) => Effect.succeed(message)))))
+    return firstOf(
+      deployment.members,
+      (node) =>
+        ofReplicas(deployment, node, ({ machine, replica }) =>
+          Effect.gen(function*() {
+            const { members, version, versionChange } = yield* replica.status
+            const names = members.map((member) => member.node).sort().join()
+            if (names !== expected) return `has the members ${names}, not ${expected}`
+            if (versionChange !== undefined) return `waits for a version: ${JSON.stringify(versionChange)}`
+            const found = yield* replica.read((state, revision) => {
+              const digest = machine.disk === undefined ? fingerprint(encodeSync(machine.state, state)) : "on disk"
+              return `version ${version}, revision ${revision}, state ${digest}`
+            }, { level: "stale" })
+            const other = seen.get(machine.name) ?? found
+            seen.set(machine.name, found)
+            return found === other ? undefined : `has ${found}, and another member ${other}`
+          }).pipe(Effect.catchAll(({ message }) => Effect.succeed(message))))
+    )
   })

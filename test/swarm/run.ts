@@ -285,8 +285,10 @@ const perform = (draws: Draws, observations: Observations, options: Options): Ef
     ) =>
       run.eventually(
         property,
-        Effect.flatMap(fiber.poll, (exit) =>
-          exit._tag === "None" ? Effect.sync(obstacle) : Effect.as(exit.value, undefined))
+        Effect.flatMap(
+          fiber.poll,
+          (exit) => exit._tag === "None" ? Effect.sync(obstacle) : Effect.as(exit.value, undefined)
+        )
       )
 
     yield* Effect.scoped(Effect.gen(function*() {

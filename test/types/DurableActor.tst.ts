@@ -20,10 +20,13 @@ class Rates extends Context.Tag("Rates")<Rates, number>() {}
 
 const options = { messages: [Add], private: [Hidden], state: Schema.Int, initial: () => 0 } as const
 const Plain = DurableActor.make("Plain", options).on({ Add: (n) => Actor.reply(n, n), Hidden: (n) => n })
-const Needy = DurableActor.make("Needy", { ...options, jobs: [Mail] }).on({
-  Add: (n, { by }) => Effect.map(Rates, (rate) => Actor.reply(n, n + by * rate)),
-  Hidden: (n) => Effect.as(DurableActor.ref(Plain, "x"), n)
-}, { Mail: ({ text }) => Effect.map(Mailer, (mail) => mail(text)) })
+const Needy = DurableActor.make("Needy", { ...options, jobs: [Mail] }).on(
+  {
+    Add: (n, { by }) => Effect.map(Rates, (rate) => Actor.reply(n, n + by * rate)),
+    Hidden: (n) => Effect.as(DurableActor.ref(Plain, "x"), n)
+  },
+  { Mail: ({ text }) => Effect.map(Mailer, (mail) => mail(text)) }
+)
 
 declare const ref: Effect.Effect.Success<ReturnType<typeof DurableActor.ref<Add, number, never>>>
 

@@ -63,10 +63,11 @@ export const plainSteps = {
 }
 
 /** Telling several in a loop, where telling is a call. */
-export const loopTellAll = <Ref>(tell: (ref: Ref, message: Message) => unknown) =>
-(
-  ref: Ref,
-  messages: ReadonlyArray<Message>
-): void => {
-  for (const message of messages) tell(ref, message)
-}
+export const loopTellAll =
+  <Ref>(tell: (ref: Ref, message: Message) => unknown) =>
+  (
+    ref: Ref,
+    messages: ReadonlyArray<Message>
+  ): void => {
+    for (const message of messages) tell(ref, message)
+  }

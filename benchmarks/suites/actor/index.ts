@@ -166,19 +166,20 @@ const messaging = shapes.map(({ erlang, name, operations, part = 1, settings, un
   implementations: plain(workload, erlang, part)
 }))
 
-const withEffects = (style: string, rows: typeof effectful, divisor: number) =>
-(
-  { erlang, name, operations, part = 1, settings, unit, workload }: Shape
-): Group => ({
-  name: `${style} ${name}`,
-  unit,
-  basis: "cpu",
-  operations: operations * part / divisor,
-  quickOperations: operations * part / divisor / 10,
-  expected: workload.expected,
-  settings: { ...settings, ...dispatcher },
-  implementations: rows(workload, erlang)
-})
+const withEffects =
+  (style: string, rows: typeof effectful, divisor: number) =>
+  (
+    { erlang, name, operations, part = 1, settings, unit, workload }: Shape
+  ): Group => ({
+    name: `${style} ${name}`,
+    unit,
+    basis: "cpu",
+    operations: operations * part / divisor,
+    quickOperations: operations * part / divisor / 10,
+    expected: workload.expected,
+    settings: { ...settings, ...dispatcher },
+    implementations: rows(workload, erlang)
+  })
 
 const messagingEffectful = [
   ...shapes.filter(({ workload }) => workload !== flood).map(withEffects("effectful", effectful, 2)),

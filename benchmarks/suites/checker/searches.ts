@@ -35,10 +35,11 @@ export const searcher = (states: number, search: () => Size & { readonly bytes?:
 
 const checking = (model: string, parameters: { readonly [name: string]: number }, { states }: Size) => async () =>
   searcher(states, () => {
-    const report = Catalog.build<Report<unknown>>(Catalog.find(model)!, { parameters }, {
-      actions: (built) => check(built),
-      system: (built) => checkSystem(built)
-    })
+    const report = Catalog.build<Report<unknown>>(
+      Catalog.find(model)!,
+      { parameters },
+      { actions: (built) => check(built), system: (built) => checkSystem(built) }
+    )
     const wrong = report.properties.find(({ verdict }) => verdict !== "holds")
     if (wrong !== undefined) throw new Error(`${model}: ${wrong.name} is ${wrong.verdict}`)
     return { states: report.distinctStates, edges: report.generatedStates, bytes: report.bytesPerState }

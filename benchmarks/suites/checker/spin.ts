@@ -29,9 +29,9 @@ const model = (managers: number): string => {
 active proctype system() {
   do
 ${
-    [`manager == 0 && heard == ${all} -> manager = 1`, "manager == 0 -> manager = 2", ...steps]
-      .map((step) => `  :: d_step { ${step} }`).join("\n")
-  }
+  [`manager == 0 && heard == ${all} -> manager = 1`, "manager == 0 -> manager = 2", ...steps]
+    .map((step) => `  :: d_step { ${step} }`).join("\n")
+}
   od
 }
 `

@@ -38,10 +38,14 @@ const round = (n: number, inFlight: number) =>
     )
     // reads wait for what is still being committed
     const all = Array.from({ length: keys }, (_, i) => keyOf(i))
-    const sums = yield* Effect.forEach([left, right], (store) =>
-      Effect.map(store.getAll(all), (values) =>
-        values.reduce((sum, value) =>
-          sum + Number(Option.getOrElse(value, () => "0")), 0)))
+    const sums = yield* Effect.forEach(
+      [left, right],
+      (store) =>
+        Effect.map(
+          store.getAll(all),
+          (values) => values.reduce((sum, value) => sum + Number(Option.getOrElse(value, () => "0")), 0)
+        )
+    )
     return {
       operations: n,
       checksum: sums.join(" "),

@@ -33,8 +33,14 @@ const onBoth = (suite: Suite, names: ReadonlyArray<string>): ReadonlyArray<Group
     const from = (folder: () => string): Implementation => ({
       ...own,
       requires,
-      command:
-        () => [laterNode, "--expose-gc", join(folder(), "harness", "worker.js"), suite.name, group.name, own.name]
+      command: () => [
+        laterNode,
+        "--expose-gc",
+        join(folder(), "harness", "worker.js"),
+        suite.name,
+        group.name,
+        own.name
+      ]
     })
     return {
       ...group,

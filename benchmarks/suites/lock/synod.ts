@@ -27,8 +27,11 @@ export const inMember = async (role: "leader" | "follower"): Promise<Started> =>
     run: (n) =>
       new Promise((resolve) => {
         const begun = performance.now()
-        ask((id) => ({ _tag: "Embedded", id, n, inFlight: 1, round: 0 }), ({ error, value }) =>
-          resolve({ operations: n, checksum: value ?? error, wallSeconds: (performance.now() - begun) / 1_000 }))
+        ask(
+          (id) => ({ _tag: "Embedded", id, n, inFlight: 1, round: 0 }),
+          ({ error, value }) =>
+            resolve({ operations: n, checksum: value ?? error, wallSeconds: (performance.now() - begun) / 1_000 })
+        )
       }),
     stop: members.stop
   }

@@ -64,10 +64,14 @@ const member = (node: number, beats: number, carrier: Carrier) =>
       const send = (peer: Peer) => () => void ActorRef.unsafeTell(peer, alive)
       if (carrier === "fiber") {
         return Effect.as(
-          Effect.forEach(state.others, (peer, i) =>
-            Effect.forkDaemon(Effect.andThen(Effect.sleep(travel(node, i, state.beats)), Effect.sync(send(peer)))), {
-            discard: true
-          }),
+          Effect.forEach(
+            state.others,
+            (peer, i) =>
+              Effect.forkDaemon(Effect.andThen(Effect.sleep(travel(node, i, state.beats)), Effect.sync(send(peer)))),
+            {
+              discard: true
+            }
+          ),
           next
         )
       }
@@ -77,8 +81,7 @@ const member = (node: number, beats: number, carrier: Carrier) =>
       return next
     },
     Alive: (state, { beat }) => ({ ...state, heard: state.heard + beat }),
-    Heard: (state) =>
-      Actor.reply(state.heard, state)
+    Heard: (state) => Actor.reply(state.heard, state)
   }))
 
 const program = (n: number, carrier: Carrier) =>

@@ -20,8 +20,10 @@ const stack = (name: string, dress: Dress): Stack => ({
     }),
   connect: (ports, onEntry) =>
     new Promise((resolve, reject) => {
-      const socket = connect({ host: "127.0.0.1", port: ports.server, noDelay: true }, () =>
-        resolve(dress(socket, onEntry)))
+      const socket = connect(
+        { host: "127.0.0.1", port: ports.server, noDelay: true },
+        () => resolve(dress(socket, onEntry))
+      )
       socket.once("error", reject)
     })
 })

@@ -171,13 +171,11 @@ export const scheduler = async (installed) => {
   const application = await withNewestEffect(installed)
   const folder = join(application, "scheduler")
   cpSync(join(application, "node_modules", "synod", "examples", "scheduler"), folder, { recursive: true })
-  await checkTypes(folder, [
-    "--ignoreConfig",
-    "--allowImportingTsExtensions",
-    "run.ts",
-    "server.ts",
-    "scheduler.test.ts"
-  ], [])
+  await checkTypes(
+    folder,
+    ["--ignoreConfig", "--allowImportingTsExtensions", "run.ts", "server.ts", "scheduler.test.ts"],
+    []
+  )
   assert.match(await runTests(application, "--dir", folder), /Tests +1 passed/)
   return "ok"
 }

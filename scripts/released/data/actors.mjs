@@ -145,10 +145,10 @@ const openActors = async (store, expected) => {
           same(yield* eventsOf(round, 2, 4), numbered(3, [30, 40, 50, 60]))
           yield* call(Account, round, new Book({ cents: 1 }))
           yield* tell(yield* ref(Account, round), new Post({ numbers: [6] }))
-          same([
-            yield* call(Account, `${round} closed`, new Book({ cents: 2 })),
-            yield* eventsOf(`${round} closed`, 1, 1)
-          ], [2, numbered(2, [2])])
+          same(
+            [yield* call(Account, `${round} closed`, new Book({ cents: 2 })), yield* eventsOf(`${round} closed`, 1, 1)],
+            [2, numbered(2, [2])]
+          )
         }
         for (const { key } of yield* list(DurableActors.deadLetters)) same(yield* DurableActors.resend(key), true)
         yield* reaches(states, final)
@@ -168,10 +168,13 @@ const openActors = async (store, expected) => {
       const next = reminders.map((
         { due, id, name: kind }
       ) => [id, kind, kind === "cron" ? due.slice(5, 16) : due >= "2300"])
-      same({ deadLetters, next }, {
-        deadLetters: [],
-        next: rounds.flatMap((id) => [[id, "cron", "06-30T23:30"], [id, "every", true], [id, "far", true]])
-      })
+      same(
+        { deadLetters, next },
+        {
+          deadLetters: [],
+          next: rounds.flatMap((id) => [[id, "cron", "06-30T23:30"], [id, "every", true], [id, "far", true]])
+        }
+      )
     }))
   )
 }

@@ -61,8 +61,10 @@ const storage = Layer.provide(ClusterStorage.layer(), ShardingConfig.layer({ sha
 const using = (act) =>
   within(
     onDisk(storage, Raft.layer(small), path("cluster")),
-    Effect.flatMap(Effect.all([MessageStorage.MessageStorage, RunnerStorage.RunnerStorage]), ([messages, runners]) =>
-      act(messages, runners))
+    Effect.flatMap(
+      Effect.all([MessageStorage.MessageStorage, RunnerStorage.RunnerStorage]),
+      ([messages, runners]) => act(messages, runners)
+    )
   )
 
 const all = (messages, runners) =>
@@ -77,8 +79,10 @@ const all = (messages, runners) =>
         { envelope: { address, headers, payload, requestId, tag } }
       ) => [requestId, String(address.shardId), address.entityId, tag, payload, { ...headers }]),
       replies: yield* messages.repliesForUnfiltered(range(24).map(idOf)),
-      ids: yield* Effect.forEach(range(24), (i) =>
-        messages.requestIdForPrimaryKey({ address: addressOf(i), tag: "Order", id: String(i) }))
+      ids: yield* Effect.forEach(
+        range(24),
+        (i) => messages.requestIdForPrimaryKey({ address: addressOf(i), tag: "Order", id: String(i) })
+      )
     }
     return plain(found)
   })

@@ -26,8 +26,10 @@ export const whileAsked = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effe
           left = true
           interrupt(child)
         })
-        const end = Effect.onInterrupt(restore(Fibers.exitOf(child)), () =>
-          Effect.zipRight(Effect.sync(() => interrupt(child)), ended(child)))
+        const end = Effect.onInterrupt(
+          restore(Fibers.exitOf(child)),
+          () => Effect.zipRight(Effect.sync(() => interrupt(child)), ended(child))
+        )
         return Effect.flatMap(end, (exit) =>
           left && Exit.isFailure(exit) && Cause.isInterruptedOnly(exit.cause)
             ? Effect.die(askerGone)

@@ -44,7 +44,7 @@ const [ofAs, ofFlatMap] = [continuationOf(Effect.as(Effect.void, 0)), continuati
 /** A simulation is the Supervisor of its fibers, unless the program has another. */
 const hasWholeTurn = (fiber: AnyFiber): boolean =>
   (fiber.cache.supervisor as { hasWholeTurn?: (fiber: AnyFiber) => boolean } | undefined)?.hasWholeTurn?.(fiber) ===
-    true
+  true
 
 export const runShort = (fiber: AnyFiber, effect: Program, cell: Cell): boolean => {
   const parked = fiber as ParkedFiber // `effectVersion.ts` checks these parts

@@ -223,8 +223,11 @@ export const read = (actor: Cell, request: Tagged, source: Cell): Stream.Stream<
       Stream.paginateChunkEffect(
         0,
         (batch) =>
-          Effect.map(pull(ref, batch), ({ elements, isLast }) =>
-            [Chunk.unsafeFromArray(elements), isLast ? Option.none() : Option.some(batch + 1)] as const)
+          Effect.map(
+            pull(ref, batch),
+            ({ elements, isLast }) =>
+              [Chunk.unsafeFromArray(elements), isLast ? Option.none() : Option.some(batch + 1)] as const
+          )
       )
   )
 }

@@ -1,8 +1,8 @@
 /** Metrics as text in Prometheus' exposition format 0.0.4. */
 import process from "node:process"
 import * as Metrics from "../../edition/Metrics.js"
-import { single } from "../../services/consensus/internal/replica/status/metrics.js"
 import type { Family, Sample } from "../../services/consensus/internal/replica/status/metrics.js"
+import { single } from "../../services/consensus/internal/replica/status/metrics.js"
 
 export type { Family } from "../../services/consensus/internal/replica/status/metrics.js"
 export { networkFamilies, single, statusFamilies } from "../../services/consensus/internal/replica/status/metrics.js"

@@ -145,8 +145,12 @@ export const follow = (
       : following(tls.certFile, certificates, readCertificates(tls), (next) => void onCertificates(next)),
     memberTls === undefined || onMemberCertificates === undefined
       ? Effect.void
-      : following(memberTls.certFile, ofMembers, readMemberCertificates(memberTls), (next) =>
-        void onMemberCertificates(next))
+      : following(
+        memberTls.certFile,
+        ofMembers,
+        readMemberCertificates(memberTls),
+        (next) => void onMemberCertificates(next)
+      )
   ], { discard: true })
 
 /** Calls `use` for each new content. It returns what is wrong with it. */

@@ -23,10 +23,13 @@ import { ExecutionsView } from "./workflows/ExecutionsView.js"
 import { ExecutionView } from "./workflows/ExecutionView.js"
 import { executionIn, ExecutionLink, executionType } from "./workflows/values.js"
 
-const views = [["", "Overview"], ["actors", "Actors"], ["tasks", "Tasks"], ["workflows", "Workflows"], [
-  "dead-letters",
-  "Dead letters"
-]] as const
+const views = [
+  ["", "Overview"],
+  ["actors", "Actors"],
+  ["tasks", "Tasks"],
+  ["workflows", "Workflows"],
+  ["dead-letters", "Dead letters"]
+] as const
 
 export const Shell = ({ session, signOut }: { session: Output<"session"> | undefined; signOut: () => void }) => {
   const { show } = useInspector()

@@ -31,10 +31,11 @@ const Choice = ({ label, onChange }: { label: string; onChange: (text: string | 
   <Field label={label}>
     <input
       {...verbatim}
-      onInput={({ currentTarget }) =>
-        onChange(currentTarget.value.trim() || undefined)}
+      onInput={({ currentTarget }) => onChange(currentTarget.value.trim() || undefined)}
       onKeyDown={(event) => {
-        if (event.key === "Enter") event.preventDefault()
+        if (event.key === "Enter") {
+          event.preventDefault()
+        }
       }}
     />
   </Field>

@@ -47,25 +47,26 @@ export const connect = (
  * Each role of a database may listen to any channel, and notify it. The names of the channels derive from that of the
  * cluster, so that name includes the secret here. It includes the schema, because a database may hold several clusters.
  */
-const networkIn = (
-  client: Connections["client"],
-  { cluster, id, insecurePlainMessages }: Plan,
-  { schema = defaultSchema }: Database,
-  secret: string
-): Connections["network"] =>
-(limits) => {
-  const hidden = createHmac("sha256", secret).update(JSON.stringify([cluster, schema])).digest("hex")
-  const layer = PostgresNetwork.layer({
-    cluster: hidden,
-    secret,
-    insecurePlainMessages,
-    node: id,
-    peers: [],
-    meetsStrangers: true,
-    limits
-  })
-  return Effect.mapError(
-    built(Network, Layer.provide(layer, client)),
-    ({ detail }) => refusal(`SYNOD_NETWORK is postgres, but this node cannot talk through the database: ${detail}`)
-  )
-}
+const networkIn =
+  (
+    client: Connections["client"],
+    { cluster, id, insecurePlainMessages }: Plan,
+    { schema = defaultSchema }: Database,
+    secret: string
+  ): Connections["network"] =>
+  (limits) => {
+    const hidden = createHmac("sha256", secret).update(JSON.stringify([cluster, schema])).digest("hex")
+    const layer = PostgresNetwork.layer({
+      cluster: hidden,
+      secret,
+      insecurePlainMessages,
+      node: id,
+      peers: [],
+      meetsStrangers: true,
+      limits
+    })
+    return Effect.mapError(
+      built(Network, Layer.provide(layer, client)),
+      ({ detail }) => refusal(`SYNOD_NETWORK is postgres, but this node cannot talk through the database: ${detail}`)
+    )
+  }

@@ -75,11 +75,14 @@ export const make = <A, E, R>(options: Options<A, E, R>) =>
           "Pass the faulty network as an option: ClusterNode.layer({ network })"
       )
     }
-    const plan = yield* choosePlan(settings, (...all) =>
-      Effect.flatMap(onPostgres, (loaded) => loaded.chooseSchema(...all)), {
-      hasOwnNetwork: Layer.isLayer(network),
-      hasOwnStorage: options.storage !== undefined
-    })
+    const plan = yield* choosePlan(
+      settings,
+      (...all) => Effect.flatMap(onPostgres, (loaded) => loaded.chooseSchema(...all)),
+      {
+        hasOwnNetwork: Layer.isLayer(network),
+        hasOwnStorage: options.storage !== undefined
+      }
+    )
     // a node outlives the request that may have started it, and must not use its transaction or its locks
     const connections = yield* Requests.outside(connectionsOf(plan))
     const own: OwnNetwork = Layer.scoped(Network, Requests.outside(networkOf(plan, connections)))

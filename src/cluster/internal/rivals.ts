@@ -144,7 +144,9 @@ export const guardAgainstRivals = (
     return {
       ...consensus,
       replicate: (machine) =>
-        Effect.tap(Effect.provideService(consensus.replicate(machine), RivalNotice, watch), () =>
-          Effect.sync(() => watch.look()))
+        Effect.tap(
+          Effect.provideService(consensus.replicate(machine), RivalNotice, watch),
+          () => Effect.sync(() => watch.look())
+        )
     }
   })

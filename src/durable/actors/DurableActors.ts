@@ -13,8 +13,8 @@ import { purpose } from "../../cluster/internal/purpose.js"
 import type { NetworkJoinError } from "../../network/NetworkError.js"
 import type { OutcomeUnknown } from "../../services/consensus/ReplicatedStateMachine.js"
 import type { Ref } from "./DurableActor.js"
-import { attachedServices, listedOf, type Provided } from "./internal/attachments.js"
 import type { SteeringError } from "./internal/attachments.js"
+import { attachedServices, listedOf, type Provided } from "./internal/attachments.js"
 import { inboxOf } from "./internal/calls/Inbox.js"
 import * as inspection from "./internal/calls/inspection.js"
 import * as deploys from "./internal/deploys/operations.js"
@@ -260,8 +260,11 @@ export const find = <S, Indexes, Name extends keyof Indexes & string>(
   options: NoInfer<queries.Options<Indexes[Name]>> = {}
 ): Stream.Stream<queries.Found<S>, ActorStoreError | QueryRefused, DurableActors> =>
   // they were decoded with the Schema of this type
-  Stream.flatMap(DurableActors, (node) =>
-    queries.find(node.env, listed(node, type), index, options) as Stream.Stream<never, ActorStoreError | QueryRefused>)
+  Stream.flatMap(
+    DurableActors,
+    (node) =>
+      queries.find(node.env, listed(node, type), index, options) as Stream.Stream<never, ActorStoreError | QueryRefused>
+  )
 
 /**
  * Lists the sends, jobs and reminders that no running host can read, as after a rollback. Each waits for a release that
@@ -286,8 +289,10 @@ export const keptStates = <S>(
   type: Type<never, S>
 ): Stream.Stream<deploys.KeptState<S>, ActorStoreError, DurableActors> =>
   // they were decoded with the Schema of this type
-  Stream.flatMap(DurableActors, (node) =>
-    deploys.keptStates(node, listed(node, type)) as Stream.Stream<never, ActorStoreError>)
+  Stream.flatMap(
+    DurableActors,
+    (node) => deploys.keptStates(node, listed(node, type)) as Stream.Stream<never, ActorStoreError>
+  )
 
 /**
  * Rewrites all states, rows and stored messages of a type with its present Schemas. The stream reports the progress, and ends when

@@ -3,8 +3,8 @@ import * as Clock from "effect/Clock"
 import * as ConfigProvider from "effect/ConfigProvider"
 import type * as Context from "effect/Context"
 import type * as Duration from "effect/Duration"
-import * as Base from "effect/Effect"
 import type { Effect as Plain, Success as PlainSuccess } from "effect/Effect"
+import * as Base from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { dual } from "effect/Function"
 import * as PlainLatch from "effect/Latch"
@@ -117,11 +117,12 @@ export const logError = observed(Base.logError)
 
 // ---- services
 
-export const serviceFunctionEffect = <Service, E0, R0, Args extends Array<unknown>, A, E, R>(
-  service: Plain<Service, E0, R0>,
-  member: (service: Service) => (...args: Args) => Plain<A, E, R>
-) =>
-(...args: Args): Plain<A, E | E0, R | R0> => Base.flatMap(service, (found) => member(found)(...args))
+export const serviceFunctionEffect =
+  <Service, E0, R0, Args extends Array<unknown>, A, E, R>(
+    service: Plain<Service, E0, R0>,
+    member: (service: Service) => (...args: Args) => Plain<A, E, R>
+  ) =>
+  (...args: Args): Plain<A, E | E0, R | R0> => Base.flatMap(service, (found) => member(found)(...args))
 
 export const withConfigProvider: {
   (provider: ConfigProvider.ConfigProvider): <A, E, R>(self: Plain<A, E, R>) => Plain<A, E, R>

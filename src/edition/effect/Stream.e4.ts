@@ -9,8 +9,8 @@ import * as Option from "effect/Option"
 import * as Queue from "effect/Queue"
 import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
-import * as Base from "effect/Stream"
 import type { Stream as Plain, Success as PlainSuccess } from "effect/Stream"
+import * as Base from "effect/Stream"
 import { dispatcherOf } from "../resumption.js"
 import { make as makeQueue } from "./Queue.js"
 
@@ -92,8 +92,10 @@ export const unfoldChunkEffect = <S, A, E, R>(
   paginateChunkEffect(
     first,
     (state) =>
-      Effect.map(page(state), (found) =>
-        Option.isSome(found) ? [found.value[0], Option.some(found.value[1])] : [Chunk.empty(), Option.none()])
+      Effect.map(
+        page(state),
+        (found) => Option.isSome(found) ? [found.value[0], Option.some(found.value[1])] : [Chunk.empty(), Option.none()]
+      )
   )
 
 /** `pull` fails with None at the end. */

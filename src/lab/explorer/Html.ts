@@ -113,8 +113,7 @@ const rows = ({ loop, steps }: Trace, { heightOf }: Geometry): string =>
     }, link)
   }).join("\n")
 
-const details = ({ messages }: Trace, place: Place | undefined): string =>
-  `<aside>
+const details = ({ messages }: Trace, place: Place | undefined): string => `<aside>
 <nav><h2 id="place"></h2><button id="back" title="the step before">&larr; back</button><button id="on" title="the next step">on &rarr;</button></nav>
 <p id="event" aria-live="polite"></p>
 <noscript>The details of a step need JavaScript; the diagram does not.</noscript>

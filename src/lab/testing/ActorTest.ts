@@ -223,6 +223,9 @@ const pass = (millis: number, arrival: Effect.Effect<void>): Effect.Effect<void>
     if (testClock === undefined) {
       return Effect.raceFirst(Effect.interruptible(arrival), Effect.interruptible(Durations.sleep(millis)))
     }
-    return Effect.flatMap(testClock.sleeps, (ends) =>
-      testClock.setTime([...ends].reduce((first, due) => due > now && due < first ? due : first, now + millis)))
+    return Effect.flatMap(
+      testClock.sleeps,
+      (ends) =>
+        testClock.setTime([...ends].reduce((first, due) => due > now && due < first ? due : first, now + millis))
+    )
   })

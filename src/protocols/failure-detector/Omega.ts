@@ -30,7 +30,8 @@ export const leaderOf = (nodes: ReadonlyArray<NodeId>, opinion: (node: NodeId) =
  * @since 0.1.0
  * @category constructors
  */
-export const omega = <P extends DetectorWords & { readonly state: { readonly self: NodeContext } }>(
-  { opinion }: Detector<"EventuallyP", P>
-): (state: P["state"]) => NodeId =>
-(state) => leaderOf(state.self.nodes, (node) => opinion(state, node), state.self.id)
+export const omega =
+  <P extends DetectorWords & { readonly state: { readonly self: NodeContext } }>(
+    { opinion }: Detector<"EventuallyP", P>
+  ): (state: P["state"]) => NodeId =>
+  (state) => leaderOf(state.self.nodes, (node) => opinion(state, node), state.self.id)

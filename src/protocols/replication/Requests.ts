@@ -145,20 +145,21 @@ export const serve = (
  *
  * @internal
  */
-export const confirming = <State extends { readonly applied: number; readonly reads: Confirmed }>(
-  copy: (state: State) => State & { reads: Confirmed }
-) =>
-(
-  state: State,
-  id: RequestId,
-  index: number,
-  out: { readonly now: { readonly reply: (id: RequestId, reply: Reply<never>) => void } }
-): State => {
-  if (index <= state.applied) {
-    out.now.reply(id, { _tag: "Readable", index })
-    return state
+export const confirming =
+  <State extends { readonly applied: number; readonly reads: Confirmed }>(
+    copy: (state: State) => State & { reads: Confirmed }
+  ) =>
+  (
+    state: State,
+    id: RequestId,
+    index: number,
+    out: { readonly now: { readonly reply: (id: RequestId, reply: Reply<never>) => void } }
+  ): State => {
+    if (index <= state.applied) {
+      out.now.reply(id, { _tag: "Readable", index })
+      return state
+    }
+    const draft = copy(state)
+    draft.reads = [...state.reads, { id, index }]
+    return draft
   }
-  const draft = copy(state)
-  draft.reads = [...state.reads, { id, index }]
-  return draft
-}

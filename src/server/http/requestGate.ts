@@ -183,12 +183,16 @@ const isForeign = ({ host = "localhost", origin }: Http.IncomingHttpHeaders, isL
   (origin !== undefined && origin !== `http://${host}` && origin !== `https://${host}`) ||
   (isLocalOnly && !isLoopbackHost(host.replace(/:\d+$/, "")))
 
-const foreign = HttpServerResponse.unsafeJson({
-  _tag: "Forbidden",
-  executed: false,
-  message: "requests from web pages of other sites are refused, and without tokens also those for a host other than " +
-    "loopback; nothing was executed"
-}, { status: 403 })
+const foreign = HttpServerResponse.unsafeJson(
+  {
+    _tag: "Forbidden",
+    executed: false,
+    message:
+      "requests from web pages of other sites are refused, and without tokens also those for a host other than " +
+      "loopback; nothing was executed"
+  },
+  { status: 403 }
+)
 
 const bodyOf = (reason: "Stopped" | "Overloaded"): typeof NotExecuted.Encoded => {
   const message = reason === "Stopped"

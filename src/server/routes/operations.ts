@@ -112,13 +112,13 @@ export const backupRoutes = ({ cluster = "synod", store: { replica } }: Options)
           (): Either.Either<unknown, string> => isLocal ? tailOf(replica) : Either.void,
           urlParams
         )
-        yield* Effect.flatMap(Effect.mapError(refused, notExecuted), (tail) =>
-          Sides.toEffect(Either.mapLeft(tail, incomplete)))
+        yield* Effect.flatMap(
+          Effect.mapError(refused, notExecuted),
+          (tail) => Sides.toEffect(Either.mapLeft(tail, incomplete))
+        )
         const taken = replica.read(take, { level: "stale" }).pipe(
           Effect.mapError(notExecuted),
-          Effect.flatMap((found) =>
-            Sides.toEffect(Either.mapLeft(found, incomplete))
-          )
+          Effect.flatMap((found) => Sides.toEffect(Either.mapLeft(found, incomplete)))
         )
         const { log, snapshot } = yield* Effect.acquireRelease(taken, (open) => Effect.sync(open.snapshot.close))
         const pieces = Stream.fromEffect(snapshot.count).pipe(

@@ -136,8 +136,10 @@ export const make: {
         node.host(
           needs,
           (placement) =>
-            open({ ...options, ...placement }, (present) =>
-              includeLocalStore(node, { service: needs.name, store: options.name }, present))
+            open(
+              { ...options, ...placement },
+              (present) => includeLocalStore(node, { service: needs.name, store: options.name }, present)
+            )
         )
     )
   return opened as ReturnType<typeof open> // the overloads tell the two cases apart

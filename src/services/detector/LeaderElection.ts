@@ -148,9 +148,19 @@ export const layerConsensus = <E, R>(
 ): Layer.Layer<LeaderElection, E, R> =>
   Layer.effect(
     LeaderElection,
-    Effect.flatMap(replica, ({ status, statusChanges }) =>
-      Effect.map(status, ({ node }) =>
-        make(node, Effect.map(status, leadershipOf), Stream.concat(Stream.map(statusChanges, leadershipOf), stopped))))
+    Effect.flatMap(
+      replica,
+      ({ status, statusChanges }) =>
+        Effect.map(
+          status,
+          ({ node }) =>
+            make(
+              node,
+              Effect.map(status, leadershipOf),
+              Stream.concat(Stream.map(statusChanges, leadershipOf), stopped)
+            )
+        )
+    )
   )
 
 /**

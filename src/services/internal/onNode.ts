@@ -69,10 +69,11 @@ export const onNode = <Options extends Pick<Placement, "node" | "nodes">, A, E, 
         ClusterNode,
         (node) =>
           Effect.tap(
-            node.host(needs, (placement) =>
-              Layer.build(complete({ ...defaultsOf(options, node.lostAfter), ...placement }))),
-            (services) =>
-              onStart(services, node)
+            node.host(
+              needs,
+              (placement) => Layer.build(complete({ ...defaultsOf(options, node.lostAfter), ...placement }))
+            ),
+            (services) => onStart(services, node)
           )
       )
     )

@@ -37,17 +37,17 @@ import type {
   Unavailable
 } from "../consensus/ReplicatedStateMachine.js"
 import { Consensus, machine } from "../consensus/ReplicatedStateMachine.js"
-import { contentOf, operationOf } from "./internal/bytes.js"
 import type { Content } from "./internal/bytes.js"
-import { expire, leasesOf } from "./internal/leases.js"
+import { contentOf, operationOf } from "./internal/bytes.js"
 import type { Leases } from "./internal/leases.js"
-import { KeyListing } from "./internal/listing.js"
+import { expire, leasesOf } from "./internal/leases.js"
 import type { ListOptions, Page } from "./internal/listing.js"
+import { KeyListing } from "./internal/listing.js"
 import { definition } from "./internal/machine.js"
 import type { LeaseNotFound } from "./internal/transactions.js"
 import { transact } from "./internal/transactions.js"
-import { watch as watchKeys } from "./internal/watch.js"
 import type { Change, WatchOptions } from "./internal/watch.js"
+import { watch as watchKeys } from "./internal/watch.js"
 /** @since 0.2.0 */
 export type { Change, WatchOptions } from "./internal/watch.js"
 /** @since 0.2.0 */

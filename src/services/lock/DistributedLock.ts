@@ -187,11 +187,12 @@ export const layerMemory = DistributedLock.layerMemory
  * @since 0.2.0
  * @category operations
  */
-export const withLock = (name: string, options?: LockOptions) =>
-<A, E, R>(
-  body: (grant: LockGrant) => Effect.Effect<A, E, R>
-): Effect.Effect<A, E | LockError | SessionLost, R | DistributedLock> =>
-  Effect.flatMap(DistributedLock, (locks) => locks.withLock(name, options)(body))
+export const withLock =
+  (name: string, options?: LockOptions) =>
+  <A, E, R>(
+    body: (grant: LockGrant) => Effect.Effect<A, E, R>
+  ): Effect.Effect<A, E | LockError | SessionLost, R | DistributedLock> =>
+    Effect.flatMap(DistributedLock, (locks) => locks.withLock(name, options)(body))
 
 /**
  * Holds a lock until the Scope closes.

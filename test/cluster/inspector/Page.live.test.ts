@@ -322,10 +322,10 @@ describe.skipIf(chromium === undefined)(`the inspector in Chromium${skipped}`, (
   it("names a silent store, a silent host, and the pause after a restore", async () => {
     await page.route("**/api/overview", async (route) => {
       const real = await (await route.fetch()).json()
-      const hosts = [{ ...real.hosts[0], node: "b", report: null, problem: "b is silent" }, {
-        ...real.hosts[0],
-        node: "c"
-      }]
+      const hosts = [
+        { ...real.hosts[0], node: "b", report: null, problem: "b is silent" },
+        { ...real.hosts[0], node: "c" }
+      ]
       await route.fulfill({ json: { ...real, node: "c", hosts, problem: "no majority", isPaused: true } })
     })
     for (const words of ["no majority", "no store", "b is silent", "b has sent no report", "4 without a host"]) {

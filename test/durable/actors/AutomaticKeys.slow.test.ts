@@ -102,10 +102,14 @@ describe("a call has its effect once", () => {
 
   story("if a reminder makes it, and onWake of the next owner gives that another message", function*({ host }) {
     let [wakes, runs] = [0, 0]
-    const Shop = puppet("Shop", {
-      wake: (self) => self.remind("r", { every: 60_000, after: 500 }, message(`pay ${++wakes}`)),
-      pay: () => Effect.tap(deposit, () => ++runs === 1 ? Effect.never : Effect.void)
-    }, { onWake: () => message("wake") })
+    const Shop = puppet(
+      "Shop",
+      {
+        wake: (self) => self.remind("r", { every: 60_000, after: 500 }, message(`pay ${++wakes}`)),
+        pay: () => Effect.tap(deposit, () => ++runs === 1 ? Effect.never : Effect.void)
+      },
+      { onWake: () => message("wake") }
+    )
     const a = yield* host("a", [Shop, Bank])
     yield* Effect.all([a.run(notes(Shop, "x")), Effect.sleep(1_000), a.restart(), Effect.sleep(5_000)])
     expect([runs, yield* a.run(notes(Bank, "x"))]).toEqual([2, ["paid"]])
@@ -123,9 +127,11 @@ describe("a call has its effect once", () => {
 story("the key of a job's call lasts for as long as its attempts repeat it", function*({ host }) {
   let attempts = 0
   const pay = () => Effect.zipRight(call(Bank, "x", "note paid"), ++attempts < 4 ? Effect.fail("down") : Effect.void)
-  const Shop = puppet("Shop", { run, pay }, {
-    jobOptions: { Work: { retry: Schedule.union(Schedule.exponential("10 hours"), Schedule.spaced("20 hours")) } }
-  })
+  const Shop = puppet(
+    "Shop",
+    { run, pay },
+    { jobOptions: { Work: { retry: Schedule.union(Schedule.exponential("10 hours"), Schedule.spaced("20 hours")) } } }
+  )
   const a = yield* host("a", [Shop, Bank], { lostAfter: "2 hours", timeout: "1 hour" })
   yield* Effect.zipRight(a.run(call(Shop, "x", "run pay")), Effect.sleep("3 days"))
   expect([attempts, yield* a.run(notes(Bank, "x"))]).toEqual([4, ["paid"]])

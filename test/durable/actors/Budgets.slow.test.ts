@@ -119,10 +119,14 @@ describe("jobs that hang", () => {
 
 story("the actors of a class of jobs get its places in turns", function*({ host }) {
   const order = []
-  const Shop = puppet("Shop", {
-    take: ({ id }) => (order.push(id), Effect.sleep(100)),
-    run: (self, count) => range(Number(count)).forEach(() => self.run(work("take")))
-  }, { jobOptions: { Work: { concurrency: 1 } } })
+  const Shop = puppet(
+    "Shop",
+    {
+      take: ({ id }) => (order.push(id), Effect.sleep(100)),
+      run: (self, count) => range(Number(count)).forEach(() => self.run(work("take")))
+    },
+    { jobOptions: { Work: { concurrency: 1 } } }
+  )
   const a = yield* host("a", [Shop])
   yield* a.run(Effect.zipRight(call(Shop, "a", "run 6"), call(Shop, "b", "run 2")))
   yield* Effect.sleep(1_000)
@@ -153,12 +157,16 @@ story("a backlog of reminders keeps to the rate, and does not delay another type
 
 story("reminders that are declined again and again do not starve the later ones", function*({ host }) {
   let [isBroken, hasFired] = [false, false]
-  const Shop = puppet("Shop", {
-    plan: (self) => range(100).forEach((n) => self.remind(`${n}`, { after: 2_000 }, message("pass"))),
-    later: (self) => self.remind("r", { after: 3_000 }, message("fire")),
-    fire: () => hasFired = true,
-    wake: () => {}
-  }, { onWake: () => isBroken && !hasFired ? JSON.parse("{") : message("wake"), singletons: ["good"] })
+  const Shop = puppet(
+    "Shop",
+    {
+      plan: (self) => range(100).forEach((n) => self.remind(`${n}`, { after: 2_000 }, message("pass"))),
+      later: (self) => self.remind("r", { after: 3_000 }, message("fire")),
+      fire: () => hasFired = true,
+      wake: () => {}
+    },
+    { onWake: () => isBroken && !hasFired ? JSON.parse("{") : message("wake"), singletons: ["good"] }
+  )
   const a = yield* host("a", [Shop], { maxRemindersPerSecond: 10, sleepAfter: 100 })
   yield* a.run(Effect.all([call(Shop, "bad", "plan"), call(Shop, "good", "later")]))
   isBroken = true

@@ -9,22 +9,27 @@ const atOnce = { supervision: Supervision.resume }
 
 const begin = function*({ host, keys }, first, options = atOnce, millis = 3_500) {
   const world = { isDown: true, setsOnWake: false }
-  const Seat = puppet("Seat", {
-    expire: () => world.isDown ? Effect.die("down") : "expired",
-    hold: (self) => self.remind("expiry", { after: 100 }, message("expire")),
-    poll: (self) => self.remind("expiry", { every: 1_000 }, message("expire")),
-    extend: (self, name) => self.remind(name || "expiry", { after: "1 day" }, message("pass")),
-    wake: (self) => world.setsOnWake && self.remind("expiry", { after: "1 day" }, message("pass")),
-    pay: (self) => self.cancel("expiry"),
-    regret: (self) => (self.cancel("expiry"), Effect.fail("regret")),
-    delete: (self) => self.delete(),
-    crowd: (self, count) => range(Number(count)).forEach((i) => self.remind(`r${i}`, { after: 1 }, message("expire"))),
-    start: (self) => self.run(work("job"), { name: "n" }),
-    replace: (self) => self.run(work("pass"), { name: "n" }),
-    stop: (self, name) => self.cancelJob(name || "n"),
-    job: () => message("expire"),
-    slowly: (self) => Effect.map(Effect.sleep(500), () => self.cancel("expiry"))
-  }, { onWake: () => message("wake"), order: "relaxed", ...options })
+  const Seat = puppet(
+    "Seat",
+    {
+      expire: () => world.isDown ? Effect.die("down") : "expired",
+      hold: (self) => self.remind("expiry", { after: 100 }, message("expire")),
+      poll: (self) => self.remind("expiry", { every: 1_000 }, message("expire")),
+      extend: (self, name) => self.remind(name || "expiry", { after: "1 day" }, message("pass")),
+      wake: (self) => world.setsOnWake && self.remind("expiry", { after: "1 day" }, message("pass")),
+      pay: (self) => self.cancel("expiry"),
+      regret: (self) => (self.cancel("expiry"), Effect.fail("regret")),
+      delete: (self) => self.delete(),
+      crowd: (self, count) =>
+        range(Number(count)).forEach((i) => self.remind(`r${i}`, { after: 1 }, message("expire"))),
+      start: (self) => self.run(work("job"), { name: "n" }),
+      replace: (self) => self.run(work("pass"), { name: "n" }),
+      stop: (self, name) => self.cancelJob(name || "n"),
+      job: () => message("expire"),
+      slowly: (self) => Effect.map(Effect.sleep(500), () => self.cancel("expiry"))
+    },
+    { onWake: () => message("wake"), order: "relaxed", ...options }
+  )
   const a = yield* host("a", [Seat])
   const perform = (words) => a.run(outcomeOf(call(Seat, "x", words)))
   yield* Effect.zipRight(perform(first), Effect.sleep(millis))

@@ -165,11 +165,14 @@ story("the next run of a handler that alternates two messages takes no second it
 story("onWake may read, and needs a key to change an actor", function*({ host }) {
   const calls = [call(Bank, "x", "pass"), call(Bank, "x", "note paid"), call(Relay, "x", "pass paid")]
   const own = call(Bank, "x", "note own", { key: "k" })
-  const Shop = puppet("Shop", { wake: () => Effect.map(Effect.forEach([...calls, own], outcomeOf), String) }, {
-    onWake: () => message("wake")
-  })
+  const Shop = puppet(
+    "Shop",
+    { wake: () => Effect.map(Effect.forEach([...calls, own], outcomeOf), String) },
+    { onWake: () => message("wake") }
+  )
   const a = yield* host("a", [Shop, Bank, Relay])
-  expect(yield* a.run(Effect.all([notes(Shop, "x"), notes(Bank, "x")]))).toEqual([[",KeyReused,KeyReused,own"], [
-    "own"
-  ]])
+  expect(yield* a.run(Effect.all([notes(Shop, "x"), notes(Bank, "x")]))).toEqual([
+    [",KeyReused,KeyReused,own"],
+    ["own"]
+  ])
 })

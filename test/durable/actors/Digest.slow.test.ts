@@ -72,9 +72,13 @@ const samples: Record<string, readonly [Schema.Schema.Any, ...ReadonlyArray<unkn
   list: [Schema.Array(Schema.Array(Int)), [[1], [2]], [[1], [2]], [[2], [1]], [[1, 2], []], [[1, 2]]],
   chunk: [Schema.Chunk(Int), Chunk.make(1, 2), Chunk.make(1, 2), Chunk.make(2, 1)],
   tuple: [Schema.Tuple([Text], Int, Text), ["a", 1, "b"], ["a", 1, "b"], ["a", "b"], ["a", 1, 1, "b"], ["a", 1, "c"]],
-  absent: [Schema.Struct({ a: Schema.optional(Int), b: Schema.optional(Int) }), {}, { a: undefined }, { a: 0 }, {
-    b: 0
-  }],
+  absent: [
+    Schema.Struct({ a: Schema.optional(Int), b: Schema.optional(Int) }),
+    {},
+    { a: undefined },
+    { a: 0 },
+    { b: 0 }
+  ],
   option: [Schema.OptionFromSelf(Int), Option.some(1), Option.some(1), Option.some(2), Option.none()],
   union: [Schema.Union(Text, Int, Schema.Null), "1", "1", 1, null, ""],
   date: [Schema.DateFromSelf, new Date(5), new Date(5), new Date(6)],

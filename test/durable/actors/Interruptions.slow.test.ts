@@ -26,19 +26,25 @@ for (const [name, handler] of Object.entries(handlers)) {
 
 story("the automatic keys behind a relay last as long as their job", function*({ host }) {
   const Relay = puppet("Relay", { relay: () => pay("x") })
-  const Shop = puppet("Shop", {
-    start: (self) => self.run(work("job")),
-    job: () => Effect.zipRight(call(Relay, "r", "relay"), Effect.fail("down"))
-  }, { jobOptions: { Work: { retry: Schedule.intersect(Schedule.spaced(8_000), Schedule.recurs(2)) } } })
+  const Shop = puppet(
+    "Shop",
+    {
+      start: (self) => self.run(work("job")),
+      job: () => Effect.zipRight(call(Relay, "r", "relay"), Effect.fail("down"))
+    },
+    { jobOptions: { Work: { retry: Schedule.intersect(Schedule.spaced(8_000), Schedule.recurs(2)) } } }
+  )
   const a = yield* host("a", [Shop, Relay, Ledger], { keyLifetime: 2_000 })
   yield* Effect.zipRight(a.run(call(Shop, "x", "start")), Effect.sleep(20_000))
   expect(yield* a.run(notes(Ledger, "x"))).toEqual(["paid"])
 })
 
 story("a due reminder fires although onWake cancels it and sets it again", function*({ host }) {
-  const Shop = puppet("Shop", {
-    wake: (self) => (self.cancel("r"), self.remind("r", { after: 3_000 }, message("note fired")))
-  }, { onWake: () => message("wake") })
+  const Shop = puppet(
+    "Shop",
+    { wake: (self) => (self.cancel("r"), self.remind("r", { after: 3_000 }, message("note fired"))) },
+    { onWake: () => message("wake") }
+  )
   const a = yield* host("a", [Shop], { sleepAfter: 500 })
   yield* Effect.zipRight(a.run(notes(Shop, "x")), Effect.sleep(4_000))
   expect(yield* a.run(notes(Shop, "x"))).toEqual(["fired"])

@@ -92,12 +92,16 @@ describe("the resources of an actor", () => {
     const note = (text) => Effect.sync(() => void events.push(text))
     const open = (_, name) =>
       Effect.asVoid(Effect.acquireRelease(note(`open ${name}`), () => Effect.zipRight(closing, note(`close ${name}`))))
-    return puppet("Shop", {
-      open,
-      fail: (_, name) => Effect.zipRight(open(_, name), Effect.fail("no")),
-      die: (_, name) => Effect.zipRight(open(_, name), Effect.die("boom")),
-      stall: (_, name) => Effect.zipRight(open(_, name), Effect.never)
-    }, { stepTimeout: 1_000 })
+    return puppet(
+      "Shop",
+      {
+        open,
+        fail: (_, name) => Effect.zipRight(open(_, name), Effect.fail("no")),
+        die: (_, name) => Effect.zipRight(open(_, name), Effect.die("boom")),
+        stall: (_, name) => Effect.zipRight(open(_, name), Effect.never)
+      },
+      { stepTimeout: 1_000 }
+    )
   }
 
   story("close at once for an attempt that fails, and otherwise when it sleeps", function*({ host }) {

@@ -12,16 +12,20 @@ const jobNotes = (keys) => Effect.map(keys("counters"), (all) => all.filter((key
 /** A type whose job makes the calls of one plan in each attempt, and fails unless that plan is the last. */
 const planned = (plans, retry = Schedule.spaced(1_000)) => {
   const attempts = []
-  const Shop = puppet("Shop", {
-    run: (self) => self.run(work("job")),
-    job: () =>
-      Effect.gen(function*() {
-        const plan = plans[attempts.length]
-        attempts.push(plan)
-        for (const text of plan) yield* post(Bank, "x", `note ${text}`)
-        return attempts.length < plans.length ? yield* Effect.fail("broken") : "done"
-      })
-  }, { jobOptions: { Work: { retry } } })
+  const Shop = puppet(
+    "Shop",
+    {
+      run: (self) => self.run(work("job")),
+      job: () =>
+        Effect.gen(function*() {
+          const plan = plans[attempts.length]
+          attempts.push(plan)
+          for (const text of plan) yield* post(Bank, "x", `note ${text}`)
+          return attempts.length < plans.length ? yield* Effect.fail("broken") : "done"
+        })
+    },
+    { jobOptions: { Work: { retry } } }
+  )
   return { attempts, Shop }
 }
 

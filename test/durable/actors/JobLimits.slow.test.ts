@@ -32,10 +32,14 @@ describe("the next owner of a job with a Schedule", () => {
   for (const [name, [retry, errors, moves, expected]] of Object.entries(cases)) {
     story(name, function*({ host }) {
       let runs = 0
-      const Shop = puppet("Shop", {
-        run: (self) => self.run(work("job")),
-        job: () => ++runs > errors.length ? "done" : Effect.fail(errors[runs - 1])
-      }, { jobOptions: { Work: { retry } } })
+      const Shop = puppet(
+        "Shop",
+        {
+          run: (self) => self.run(work("job")),
+          job: () => ++runs > errors.length ? "done" : Effect.fail(errors[runs - 1])
+        },
+        { jobOptions: { Work: { retry } } }
+      )
       const a = yield* host("a", [Shop])
       yield* a.run(call(Shop, "x", "run"))
       for (const count of moves) {
@@ -59,12 +63,16 @@ describe("an attempt that ignores its interruption", () => {
   for (const [reason, Work, options] of cases) {
     const limits = Object.keys({ ...Work, ...options })
     story(`and ${reason} is listed with the job behind it, under ${limits}`, function*({ host, logged }) {
-      const Shop = puppet("Shop", {
-        run: (self, text) => self.run(work(text), { name: "n" }),
-        mail: (self, text) => self.run(mail(text)),
-        cancel: (self) => self.cancelJob("n"),
-        deaf: () => Effect.uninterruptible(Effect.sleep(30_000))
-      }, { jobOptions: { Work } })
+      const Shop = puppet(
+        "Shop",
+        {
+          run: (self, text) => self.run(work(text), { name: "n" }),
+          mail: (self, text) => self.run(mail(text)),
+          cancel: (self) => self.cancelJob("n"),
+          deaf: () => Effect.uninterruptible(Effect.sleep(30_000))
+        },
+        { jobOptions: { Work } }
+      )
       const a = yield* host("a", [Shop], { warnAfter: 10_000, ...options })
       const stuckAfter = (millis) => Effect.map(Effect.delay(operatorAt(a).report(), millis), ({ stuck }) => stuck)
       yield* a.run(call(Shop, "x", "run deaf"))
@@ -88,9 +96,11 @@ describe("a job whose result is", () => {
   const circular = { text: "x" }
   circular.self = circular
   const cases = {
-    "a copy of a message is a dead letter": [{ ...new Rendered({ text: "x" }) }, [], [
-      /fields of Rendered.*`new Rendered/
-    ]],
+    "a copy of a message is a dead letter": [
+      { ...new Rendered({ text: "x" }) },
+      [],
+      [/fields of Rendered.*`new Rendered/]
+    ],
     "a Stream inside an Effect is a dead letter": [Stream.make(new Rendered({ text: "x" })), [], [/Stream.unwrap/]],
     "an Effect inside an Effect is a dead letter": [Effect.sync(() => new Rendered({ text: "x" })), [], [/yield\*/]],
     "a list of messages is a dead letter": [[new Rendered({ text: "x" })], [], [/only contains one/]],

@@ -16,11 +16,11 @@ import {
 } from "./stage.js"
 
 const shop = (scripts, options = {}) =>
-  puppet("Shop", {
-    run: (self, words) => self.run(work(words)),
-    mail: (self, words) => self.run(mail(words)),
-    ...scripts
-  }, { jobOptions: { Work: options } })
+  puppet(
+    "Shop",
+    { run: (self, words) => self.run(work(words)), mail: (self, words) => self.run(mail(words)), ...scripts },
+    { jobOptions: { Work: options } }
+  )
 
 /** A job that fails, and the seconds at which it has begun. */
 const failing = () => {

@@ -19,15 +19,19 @@ describe("a job and a migration", () => {
         earlier && name === migrated &&
         { version: 2, migration: { from: earlier[name], state: (all) => all, ...convert && { message: convert } } }
       const Bank = puppet("Bank", {}, versionOf("Bank") || {})
-      const Shop = puppet("Shop", {
-        start: (self) => self.run(work("pay 5"), { name: "n" }),
-        pay: (_, text) =>
-          Effect.gen(function*() {
-            const cents = versionOf("Bank") && convert ? "00" : ""
-            if (calls || earlier) yield* call(Bank, "b", `note ${text}${cents}`)
-            if (world.isDown) yield* Effect.fail("down")
-          })
-      }, { jobOptions: { Work }, ...rest, ...versionOf("Shop") })
+      const Shop = puppet(
+        "Shop",
+        {
+          start: (self) => self.run(work("pay 5"), { name: "n" }),
+          pay: (_, text) =>
+            Effect.gen(function*() {
+              const cents = versionOf("Bank") && convert ? "00" : ""
+              if (calls || earlier) yield* call(Bank, "b", `note ${text}${cents}`)
+              if (world.isDown) yield* Effect.fail("down")
+            })
+        },
+        { jobOptions: { Work }, ...rest, ...versionOf("Shop") }
+      )
       return { Bank, Shop }
     }
     const first = releaseOf()
@@ -77,11 +81,15 @@ describe("a job and a migration", () => {
 
 describe("a dead letter after keyLifetime", () => {
   const begin = function*({ host }, words, world) {
-    const Shop = puppet("Shop", {
-      send: (self) => self.send(Shop, "y", message("pay")),
-      repeat: (self) => self.remind("r", { every: 30_000 }, message("pay")),
-      pay: () => Effect.zipRight(Effect.orDie(call(Shop, "bank", world.call)), Effect.die("down"))
-    }, { order: "relaxed", supervision: Supervision.resume })
+    const Shop = puppet(
+      "Shop",
+      {
+        send: (self) => self.send(Shop, "y", message("pay")),
+        repeat: (self) => self.remind("r", { every: 30_000 }, message("pay")),
+        pay: () => Effect.zipRight(Effect.orDie(call(Shop, "bank", world.call)), Effect.die("down"))
+      },
+      { order: "relaxed", supervision: Supervision.resume }
+    )
     const a = yield* host("a", [Shop], { keyLifetime: 10_000, lostAfter: 60_000 })
     yield* a.run(post(Shop, "x", words))
     return { a, after: (millis) => Effect.delay(a.run(deadLetters), millis) }
@@ -101,11 +109,17 @@ describe("a dead letter after keyLifetime", () => {
 
   story("needs force if only an attempt at its last owner has called", function*({ host }) {
     let attempts = 0
-    const Shop = puppet("Shop", {
-      send: (self) => self.send(Shop, "y", message("pay")),
-      pay: () =>
-        ++attempts > 1 ? Effect.die("down") : Effect.zipRight(Effect.orDie(call(Shop, "bank", "note 5")), Effect.never)
-    }, { order: "relaxed", supervision: Supervision.resume })
+    const Shop = puppet(
+      "Shop",
+      {
+        send: (self) => self.send(Shop, "y", message("pay")),
+        pay: () =>
+          ++attempts > 1
+            ? Effect.die("down")
+            : Effect.zipRight(Effect.orDie(call(Shop, "bank", "note 5")), Effect.never)
+      },
+      { order: "relaxed", supervision: Supervision.resume }
+    )
     const a = yield* host("a", [Shop], { keyLifetime: 10_000 })
     yield* Effect.all([a.run(post(Shop, "x", "send")), Effect.sleep(100), a.kill, a.restart()])
     expect(yield* Effect.delay(a.run(deadLetters), 40_000)).toMatchObject([{ needsForce: true }])

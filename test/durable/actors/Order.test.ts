@@ -51,11 +51,15 @@ story("each call of a handler waits until the earlier steps of its actor are dur
 
 story("a job that succeeds while its cancellation is committed frees its place", function*({ host }) {
   const isCancelled = yield* Deferred.make()
-  const Worker = puppet("Worker", {
-    start: (self, script) => self.run(work(`${script} done`), { name: script }),
-    wait: () => Effect.zipRight(Deferred.await(isCancelled), Effect.sleep(1)),
-    cancel: (self) => Effect.as(Deferred.succeed(isCancelled, undefined), self.cancelJob("wait"))
-  }, { jobOptions: { Work: { concurrency: 1 } } })
+  const Worker = puppet(
+    "Worker",
+    {
+      start: (self, script) => self.run(work(`${script} done`), { name: script }),
+      wait: () => Effect.zipRight(Deferred.await(isCancelled), Effect.sleep(1)),
+      cancel: (self) => Effect.as(Deferred.succeed(isCancelled, undefined), self.cancelJob("wait"))
+    },
+    { jobOptions: { Work: { concurrency: 1 } } }
+  )
   const node = yield* host("a", [Worker])
   for (const words of ["start wait", "cancel", "start note"]) {
     yield* node.run(Effect.delay(post(Worker, "x", words), 100))

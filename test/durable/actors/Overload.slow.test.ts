@@ -34,10 +34,11 @@ for (const place of ["its host", "another node"]) {
 
 story("a call that is refused as late learns what holds the mailbox", function*({ host }) {
   const supervision = Supervision.restart({ intensity: 50, backoff: Schedule.spaced(300) })
-  const Shop = puppet("Shop", {
-    crash: () => Effect.die("planted"),
-    begin: (self) => self.send(Shop, "crashing", message("crash"))
-  }, { supervision })
+  const Shop = puppet(
+    "Shop",
+    { crash: () => Effect.die("planted"), begin: (self) => self.send(Shop, "crashing", message("crash")) },
+    { supervision }
+  )
   const a = yield* host("a", [Shop])
   yield* a.run(call(Shop, "x", "begin"))
   yield* Effect.fork(a.run(call(Shop, "hanging", "hang")))

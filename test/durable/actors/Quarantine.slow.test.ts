@@ -44,10 +44,14 @@ for (const kind of ["send", "reminder", "job"]) {
 story("an onWake that ends its process no longer runs, and other actors serve", function*(stage) {
   const deaths = yield* Queue.unbounded()
   let count = 0
-  const Shop = puppet("Shop", {
-    wake: ({ id }) =>
-      id === "bad" ? Effect.delay(Effect.zipRight(Queue.offer(deaths, count++), Effect.never), 50) : "awake"
-  }, { singletons: ["bad"], onWake: () => message("wake") })
+  const Shop = puppet(
+    "Shop",
+    {
+      wake: ({ id }) =>
+        id === "bad" ? Effect.delay(Effect.zipRight(Queue.offer(deaths, count++), Effect.never), 50) : "awake"
+    },
+    { singletons: ["bad"], onWake: () => message("wake") }
+  )
   const a = yield* stage.host("a", [Shop], { lostAfter: 1_000 })
   yield* Effect.fork(Effect.forever(Effect.zipRight(Queue.take(deaths), a.restart())))
   yield* Effect.sleep(20_000)

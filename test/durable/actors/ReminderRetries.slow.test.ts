@@ -20,26 +20,32 @@ const makeSeat = (options = {}) => {
       if (text === "expired") yield* Effect.orDie(post(Seat, "log", "note called"))
       return service.isDown ? yield* Effect.die("the service is down") : text
     })
-  const Seat = puppet("Seat", {
-    need,
-    reminder: (self, text) => self.remind("expiry", { after: 200 }, message(`need ${text || "expired"}`)),
-    result: (self, texts) => (texts || "expired").split(" ").forEach((text) => self.run(work(`finish ${text}`))),
-    finish: (_, text) => message(text === "fine" ? "note fine" : `need ${text}`),
-    repeat: (self, millis) => self.remind("expiry", { every: Number(millis) }, message("need tick")),
-    many: (self) => range(20).forEach((i) => self.remind(`${i}`, { after: "1 day" }, message("pass"))),
-    wake: (self) => self.id === "x" && self.remind("expiry", { after: 5_000 }, message("need expired")),
-    cancel: (self) => self.cancel("expiry"),
-    named: (self, text) => self.run(work(`finish ${text}`), { name: "a=b@c/d" }),
-    cancelJob: (self) => self.cancelJob("a=b@c/d"),
-    send: (self) => self.send(Seat, "x", message("need expired")),
-    echo: (self) => self.send(Seat, "x", message("note echo")),
-    slowly: () => Effect.sleep(500),
-    replaceLate: (self, text) => {
-      self.run(work("finish old"), { name: "a=b@c/d" })
-      for (const words of ["slowly", `named ${text || "fine"}`]) self.send(Seat, self.id, message(words))
+  const Seat = puppet(
+    "Seat",
+    {
+      need,
+      reminder: (self, text) => self.remind("expiry", { after: 200 }, message(`need ${text || "expired"}`)),
+      result: (self, texts) => (texts || "expired").split(" ").forEach((text) => self.run(work(`finish ${text}`))),
+      finish: (_, text) => message(text === "fine" ? "note fine" : `need ${text}`),
+      repeat: (self, millis) => self.remind("expiry", { every: Number(millis) }, message("need tick")),
+      many: (self) => range(20).forEach((i) => self.remind(`${i}`, { after: "1 day" }, message("pass"))),
+      wake: (self) => self.id === "x" && self.remind("expiry", { after: 5_000 }, message("need expired")),
+      cancel: (self) => self.cancel("expiry"),
+      named: (self, text) => self.run(work(`finish ${text}`), { name: "a=b@c/d" }),
+      cancelJob: (self) => self.cancelJob("a=b@c/d"),
+      send: (self) => self.send(Seat, "x", message("need expired")),
+      echo: (self) => self.send(Seat, "x", message("note echo")),
+      slowly: () => Effect.sleep(500),
+      replaceLate: (self, text) => {
+        self.run(work("finish old"), { name: "a=b@c/d" })
+        for (const words of ["slowly", `named ${text || "fine"}`]) {
+          self.send(Seat, self.id, message(words))
+        }
+      },
+      delete: (self) => self.delete()
     },
-    delete: (self) => self.delete()
-  }, { order: "relaxed", ...options })
+    { order: "relaxed", ...options }
+  )
   return { Seat, service }
 }
 
@@ -298,12 +304,16 @@ describe("a result that waits", () => {
   story("may cancel its own name, and others that are together larger than a step", function*({ host }) {
     let isDown = true
     const names = ["a", "b", "c", "own"]
-    const Shop = puppet("Shop", {
-      start: (self) => names.forEach((name) => self.run(work(`job ${name}`), { name })),
-      job: (_, name) => message(name === "own" ? "stop" : `fail ${"-".repeat(8_000)}`),
-      fail: () => Effect.die("down"),
-      stop: (self) => isDown ? Effect.die("down") : (names.forEach((name) => self.cancelJob(name)), "stopped")
-    }, { order: "relaxed" })
+    const Shop = puppet(
+      "Shop",
+      {
+        start: (self) => names.forEach((name) => self.run(work(`job ${name}`), { name })),
+        job: (_, name) => message(name === "own" ? "stop" : `fail ${"-".repeat(8_000)}`),
+        fail: () => Effect.die("down"),
+        stop: (self) => isDown ? Effect.die("down") : (names.forEach((name) => self.cancelJob(name)), "stopped")
+      },
+      { order: "relaxed" }
+    )
     const a = yield* host("a", [Shop], { maxStepBytes: 20_000 })
     yield* Effect.all([a.run(post(Shop, "x", "start")), Effect.sleep(500)])
     isDown = false

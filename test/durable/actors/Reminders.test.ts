@@ -11,13 +11,17 @@ describe("a repeated reminder that onWake sets", () => {
   const firings = function*(host, plan) {
     const fired = []
     let wakes = 0
-    const Shop = puppet("Shop", {
-      wake: (self) => {
-        const [every, text] = plan(wakes++)
-        self.remind("r", { every }, message(`fire ${text}`))
+    const Shop = puppet(
+      "Shop",
+      {
+        wake: (self) => {
+          const [every, text] = plan(wakes++)
+          self.remind("r", { every }, message(`fire ${text}`))
+        },
+        fire: (_, text) => Effect.map(Clock.currentTimeMillis, (now) => fired.push([Math.floor(now / 1_000), text]))
       },
-      fire: (_, text) => Effect.map(Clock.currentTimeMillis, (now) => fired.push([Math.floor(now / 1_000), text]))
-    }, { onWake: () => message("wake") })
+      { onWake: () => message("wake") }
+    )
     const a = yield* host("a", [Shop], { sleepAfter: 500 })
     yield* Effect.replicateEffect(Effect.zipRight(a.run(notes(Shop, "x")), Effect.sleep(1_900)), 6)
     expect(wakes).toBeGreaterThanOrEqual(6)
@@ -39,10 +43,11 @@ describe("a repeated reminder that onWake sets", () => {
 
 story("a single reminder that onWake sets fires when it wakes its actor", function*({ host }) {
   let fired = 0
-  const Shop = puppet("Shop", {
-    wake: (self) => self.remind("r", { after: 3_000 }, message("fire")),
-    fire: () => fired++
-  }, { onWake: () => message("wake") })
+  const Shop = puppet(
+    "Shop",
+    { wake: (self) => self.remind("r", { after: 3_000 }, message("fire")), fire: () => fired++ },
+    { onWake: () => message("wake") }
+  )
   const a = yield* host("a", [Shop], { sleepAfter: 500 })
   yield* Effect.zipRight(a.run(notes(Shop, "x")), Effect.sleep(4_000))
   expect(fired).toBe(1)
@@ -53,9 +58,11 @@ describe("an onWake that throws is a defect of a stored actor", () => {
     const defects = []
     story(`that ${waker} wakes`, function*({ host }) {
       let isBroken = false
-      const Shop = puppet("Shop", {
-        plan: (self) => self.remind("r", { after: 5_000 }, message("pass"))
-      }, { onWake: () => isBroken ? JSON.parse("{") : message("pass") })
+      const Shop = puppet(
+        "Shop",
+        { plan: (self) => self.remind("r", { after: 5_000 }, message("pass")) },
+        { onWake: () => isBroken ? JSON.parse("{") : message("pass") }
+      )
       const a = yield* host("a", [Shop], { sleepAfter: 100 })
       yield* Effect.zipRight(a.run(call(Shop, "x", "plan")), Effect.sleep(3_000))
       expect(defects).toEqual([])
@@ -76,10 +83,14 @@ story("a singleton that cannot start tries again by itself", function*({ host })
 
 story("a repeated reminder that fails has one dead letter, with a count and the latest cause", function*({ host }) {
   let runs = 0
-  const Shop = puppet("Shop", {
-    plan: (self) => self.remind("r", { every: 1_000 }, message("fail")),
-    fail: () => Effect.die(`failure ${++runs}`)
-  }, { supervision: Supervision.restart({ intensity: 0 }) })
+  const Shop = puppet(
+    "Shop",
+    {
+      plan: (self) => self.remind("r", { every: 1_000 }, message("fail")),
+      fail: () => Effect.die(`failure ${++runs}`)
+    },
+    { supervision: Supervision.restart({ intensity: 0 }) }
+  )
   const a = yield* host("a", [Shop])
   yield* Effect.all([a.run(call(Shop, "x", "plan")), Effect.sleep(2_500), a.stop, a.restart(), Effect.sleep(2_000)])
   expect(yield* a.run(deadLetters)).toMatchObject([{ count: 4, cause: "failure 4" }])
@@ -105,10 +116,14 @@ describe("the events of a deleted actor", () => {
   })
 
   story("go without a run of onWake, which would bring the actor back", function*({ host, keys }) {
-    const Waking = puppet("Waking", {
-      wake: (self) => self.remind("r", { every: 20_000 }, message("note tick")),
-      end: (self) => (self.publish("last"), self.delete())
-    }, { onWake: () => message("wake") })
+    const Waking = puppet(
+      "Waking",
+      {
+        wake: (self) => self.remind("r", { every: 20_000 }, message("note tick")),
+        end: (self) => (self.publish("last"), self.delete())
+      },
+      { onWake: () => message("wake") }
+    )
     const a = yield* host("a", [Waking], { lostAfter: 10_000, sleepAfter: 5_000 })
     yield* Effect.zipRight(a.run(call(Waking, "x", "end")), Effect.sleep(70_000))
     expect([yield* keys("events"), yield* keys("reminders")]).toEqual([[], []])

@@ -113,13 +113,17 @@ describe("a store that fills", () => {
 
   describe("judges a step that deletes rows of unknown size by their real sizes:", () => {
     const text = (bytes) => "x".repeat(Number(bytes))
-    const Log = puppet("Log", {
-      fill: (_, bytes) => text(bytes),
-      event: (self, bytes) => void self.publish(text(bytes)),
-      reminder: (self, bytes) => self.remind("r", { after: "1 day" }, message(`pass ${text(bytes)}`)),
-      job: (self, bytes) => self.run(work(`hang ${text(bytes)}`), { name: "j" }),
-      leave: (self) => (self.send(Log, "x", message(`pass ${text(500)}`)), self.delete())
-    }, { keptEvents: 1 })
+    const Log = puppet(
+      "Log",
+      {
+        fill: (_, bytes) => text(bytes),
+        event: (self, bytes) => void self.publish(text(bytes)),
+        reminder: (self, bytes) => self.remind("r", { after: "1 day" }, message(`pass ${text(bytes)}`)),
+        job: (self, bytes) => self.run(work(`hang ${text(bytes)}`), { name: "j" }),
+        leave: (self) => (self.send(Log, "x", message(`pass ${text(500)}`)), self.delete())
+      },
+      { keptEvents: 1 }
+    )
 
     const fillUp = function*({ host, store }, kind) {
       const a = yield* host("a", [Log])

@@ -9,17 +9,21 @@ import { all } from "./worker.js"
 const short = { sleepAfter: 200 }
 
 const roomOf = (lines = [], options = {}) =>
-  puppet("Room", {
-    prepare: (self) =>
-      Effect.gen(function*() {
-        self.remind("sweep", { every: "1 hour" }, message("pass"))
-        lines.push("acquired")
-        yield* Effect.addFinalizer(() => Effect.sync(() => lines.push("released")))
-        return "prepared"
-      }),
-    closeSlowly: (self) => Effect.map(Effect.sleep(100), () => self.delete()),
-    close: (self) => void (self.publish("closed"), self.delete())
-  }, { onWake: () => message("prepare"), ...options })
+  puppet(
+    "Room",
+    {
+      prepare: (self) =>
+        Effect.gen(function*() {
+          self.remind("sweep", { every: "1 hour" }, message("pass"))
+          lines.push("acquired")
+          yield* Effect.addFinalizer(() => Effect.sync(() => lines.push("released")))
+          return "prepared"
+        }),
+      closeSlowly: (self) => Effect.map(Effect.sleep(100), () => self.delete()),
+      close: (self) => void (self.publish("closed"), self.delete())
+    },
+    { onWake: () => message("prepare"), ...options }
+  )
 
 for (const [name, options] of [["stays awake", {}], ["sleeps", short]]) {
   story(
@@ -115,11 +119,15 @@ story(
 const importerOf = (wake, finish = () => "imported") => {
   const keys = []
   let isDone = false
-  const Importer = puppet("Importer", {
-    wake: (self) => isDone ? undefined : wake(self),
-    load: ({ key }) => (keys.push(key), Effect.as(Effect.sleep(3_000), message("finish"))),
-    finish: () => Effect.tap(Effect.sync(finish), () => isDone = true)
-  }, { onWake: () => message("wake") })
+  const Importer = puppet(
+    "Importer",
+    {
+      wake: (self) => isDone ? undefined : wake(self),
+      load: ({ key }) => (keys.push(key), Effect.as(Effect.sleep(3_000), message("finish"))),
+      finish: () => Effect.tap(Effect.sync(finish), () => isDone = true)
+    },
+    { onWake: () => message("wake") }
+  )
   return { Importer, keys }
 }
 const runImport = (self) => self.run(work("load"), { name: "import" })
@@ -158,9 +166,11 @@ for (const [how, wake] of Object.entries(restarts)) {
 }
 
 story("wakes do not put off a reminder that onWake sets with a delay", function*({ host }) {
-  const Alarm = puppet("Alarm", {
-    wake: (self) => self.remind("ring", { after: 4_500 }, message("note rang"))
-  }, { onWake: () => message("wake") })
+  const Alarm = puppet(
+    "Alarm",
+    { wake: (self) => self.remind("ring", { after: 4_500 }, message("note rang")) },
+    { onWake: () => message("wake") }
+  )
   const a = yield* host("a", [Alarm], short)
   yield* poll(a, Alarm, 6)
   expect(yield* a.run(notes(Alarm, "x"))).toEqual(["rang"])

@@ -22,9 +22,11 @@ describe("stepTimeout", () => {
 
   story("ends a step that hangs in an acquire, and releases the resource if it still arrives", function*({ host }) {
     let isReleased = false
-    const Slow = puppet("Slow", {
-      connect: () => Effect.acquireRelease(Effect.sleep(20_000), () => Effect.sync(() => isReleased = true))
-    }, { stepTimeout: 1_000 })
+    const Slow = puppet(
+      "Slow",
+      { connect: () => Effect.acquireRelease(Effect.sleep(20_000), () => Effect.sync(() => isReleased = true)) },
+      { stepTimeout: 1_000 }
+    )
     const a = yield* host("a", [Slow])
     expect(yield* Effect.flip(a.run(call(Slow, "x", "connect")))).toMatchObject({ _tag: "StepFailed" })
     expect(yield* a.run(call(Slow, "x", "note next"))).toBe("next")
@@ -33,9 +35,11 @@ describe("stepTimeout", () => {
   })
 
   story("ends the wait for a finalizer of a failed step", function*({ host }) {
-    const Slow = puppet("Slow", {
-      fail: () => Effect.zipRight(Effect.addFinalizer(() => Effect.never), Effect.fail("no"))
-    }, { stepTimeout: 1_000 })
+    const Slow = puppet(
+      "Slow",
+      { fail: () => Effect.zipRight(Effect.addFinalizer(() => Effect.never), Effect.fail("no")) },
+      { stepTimeout: 1_000 }
+    )
     const a = yield* host("a", [Slow])
     expect(yield* Effect.flip(a.run(call(Slow, "x", "fail")))).toBe("no")
     expect(yield* a.run(call(Slow, "x", "note next"))).toBe("next")

@@ -45,8 +45,10 @@ export const onRaft = (node, types, options = {}) =>
 export const database = (options = {}) =>
   Layer.scoped(
     ActorStore.ActorStore,
-    Effect.flatMap(Network.Network, (network) =>
-      Effect.tap(makeMemory({ node: NodeId.make("store"), network, partitions: 4, ...options }), serve))
+    Effect.flatMap(
+      Network.Network,
+      (network) => Effect.tap(makeMemory({ node: NodeId.make("store"), network, partitions: 4, ...options }), serve)
+    )
   )
 
 export const remote = (node) => ActorStore.layerRemote({ node, replicas: ["store"] })

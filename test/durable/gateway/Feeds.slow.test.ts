@@ -157,9 +157,11 @@ story("a view that writes is a crash, and a declared failure is not", function*(
     row: (self) => self.collections.rows.set(1, 1),
     state: () => "changed"
   }
-  const Shop = puppet("Shop", { ...scripts, fail: () => Effect.fail("closed") }, {
-    collections: { rows: DurableActor.map(Schema.Int, Schema.Int) }
-  })
+  const Shop = puppet(
+    "Shop",
+    { ...scripts, fail: () => Effect.fail("closed") },
+    { collections: { rows: DurableActor.map(Schema.Int, Schema.Int) } }
+  )
   const a = yield* host("a", [Shop])
   const read = (script) =>
     a.run(

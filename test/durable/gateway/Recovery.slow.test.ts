@@ -102,9 +102,10 @@ for (const field of ["_tag", "kind"]) {
     for (const [kind, unit] of [["C", "EUR"], ["A", "EUR"], ["A", "USD"]]) {
       yield* client.tell(exposed, "x", new Put({ text: JSON.stringify({ [field]: kind, unit }) }))
     }
-    expect(yield* collect(client.events(exposed, "x", { after: 0, skipUnknown: true }))).toMatchObject([{ number: 2 }, {
-      reason: "Event"
-    }])
+    expect(yield* collect(client.events(exposed, "x", { after: 0, skipUnknown: true }))).toMatchObject([
+      { number: 2 },
+      { reason: "Event" }
+    ])
   })
 }
 

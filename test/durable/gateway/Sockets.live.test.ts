@@ -50,10 +50,11 @@ describe.each(forms)("%s", (form) => {
     await connect({ origin })
     await connect({ origin: "https://friend.example" })
     for (
-      const headers of [{ origin: "https://other.example" }, { origin: "null" }, {
-        origin,
-        "x-forwarded-proto": "https"
-      }]
+      const headers of [
+        { origin: "https://other.example" },
+        { origin: "null" },
+        { origin, "x-forwarded-proto": "https" }
+      ]
     ) {
       await expect(connect(headers)).rejects.toThrow(/403/)
       expect((await send("/Desk/x/Wait", "POST", headers)).statusCode).toBe(403)

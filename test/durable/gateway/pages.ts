@@ -108,12 +108,13 @@ export const begin = function*(
       }
       if (net.isDown === true || net.isDown === url) cut()
       for (const queue of queues) {
-        const deliver = Effect.flatMap(Queue.take(queue), ({ millis, run }) =>
-          Effect.delay(Effect.sync(run), wire.isCut ? 1 : millis))
+        const deliver = Effect.flatMap(
+          Queue.take(queue),
+          ({ millis, run }) => Effect.delay(Effect.sync(run), wire.isCut ? 1 : millis)
+        )
         yield* fork(Effect.delay(Effect.forever(deliver), isHttp ? 5 : net.upgradeMillis ?? 5))
       }
-      return yield* Socket.fromWebSocket(Effect.acquireRelease(Effect.succeed(ends[0]), () =>
-        Effect.sync(cut)))
+      return yield* Socket.fromWebSocket(Effect.acquireRelease(Effect.succeed(ends[0]), () => Effect.sync(cut)))
     })
   const world = {
     ...transport !== "HTTP" && { socket: dial(false) },

@@ -20,8 +20,7 @@ const withTable = (use) => withSql((sql) => use(tableOf(sql)))
 const search = { limit: 256, seed: "", fullGroups: [], fullActors: [] }
 
 /** Inserts the last row again. */
-const repeat = (count) =>
-  `INSERT INTO synod_inbox.messages (body)
+const repeat = (count) => `INSERT INTO synod_inbox.messages (body)
   SELECT body FROM (SELECT body FROM synod_inbox.messages ORDER BY seq DESC LIMIT 1) AS m, generate_series(1, ${count})`
 
 describe.skipIf(binaries() === undefined)("a backlog in the SQL inbox", () => {
@@ -64,10 +63,10 @@ describe.skipIf(binaries() === undefined)("a backlog in the SQL inbox", () => {
         table.hasAny([{ seq: "1", id: "0".repeat(32), isRejected: false }])
       ])
     )
-    const fetched = withSql((sql) =>
-      sql`SELECT (pg_stat_get_xact_tuples_returned(oid) + pg_stat_get_xact_tuples_fetched(oid))::int AS n
-        FROM pg_class WHERE relname IN ('messages', 'messages_receiver', 'messages_pkey')`
-    )
+    const fetched = withSql((
+      sql
+    ) => sql`SELECT (pg_stat_get_xact_tuples_returned(oid) + pg_stat_get_xact_tuples_fetched(oid))::int AS n
+        FROM pg_class WHERE relname IN ('messages', 'messages_receiver', 'messages_pkey')`)
     const sum = (rows) => rows.reduce((all, { n }) => all + n, 0)
     await client.query("VACUUM ANALYZE synod_inbox.messages")
     for (const _ of range(10)) await run(reads)

@@ -14,9 +14,11 @@ const itemsOf = (count) => range(count).map((n) => ({ payload: { text: `${n}` } 
 story("addAll stores nothing if one item is invalid", function*({ host }) {
   const p = probe()
   const a = yield* host("a", p.types, { maxStepBytes: 20_000 })
-  const invalid = [{ payload: { text: 1 } }, { payload: { text: "" }, key: "" }, {
-    payload: { text: "x".repeat(11_000) }
-  }]
+  const invalid = [
+    { payload: { text: 1 } },
+    { payload: { text: "" }, key: "" },
+    { payload: { text: "x".repeat(11_000) } }
+  ]
   for (const item of invalid) {
     expect((yield* a.run(Effect.exit(Task.addAll(p.task, [...itemsOf(300), item]))))._tag).toBe("Failure")
   }

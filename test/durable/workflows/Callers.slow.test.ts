@@ -122,14 +122,18 @@ story("a job awaits an execution that calls the job's actor, and joins it after 
 })
 
 story("each attempt of a job polls the present status", function*({ host, step }) {
-  const Shop = puppet("Shop", {
-    order: (self, id) => void self.run(work(`check ${id}`)),
-    check: (_, id) =>
-      Effect.flatMap(
-        Effect.zipRight(start(id), poll(id)),
-        (found) => found?._tag === "Complete" ? Effect.succeed("complete") : Effect.fail("not yet")
-      )
-  }, { jobOptions: { Work: { retry: Schedule.spaced(1_000) } } })
+  const Shop = puppet(
+    "Shop",
+    {
+      order: (self, id) => void self.run(work(`check ${id}`)),
+      check: (_, id) =>
+        Effect.flatMap(
+          Effect.zipRight(start(id), poll(id)),
+          (found) => found?._tag === "Complete" ? Effect.succeed("complete") : Effect.fail("not yet")
+        )
+    },
+    { jobOptions: { Work: { retry: Schedule.spaced(1_000) } } }
+  )
   const a = yield* host("a", waiting(step), { actors: [Shop] })
   yield* a.run(Effect.zipRight(post(Shop, "s", "order a"), Effect.delay(signal("go"), 3_000)))
   expect(yield* a.run(Effect.delay(notes(Shop, "s"), 3_000))).toEqual(["complete"])

@@ -83,7 +83,7 @@ it("equal calls of two activities both take effect, and a parent gets the result
         twice: (view) => refunds(view) === 2,
         failed: ({ executionsOf }) =>
           executionsOf(Job).map(({ error, payload, status }) => `${payload.id} ${status} ${error}`).join() ===
-            "a failed no"
+          "a failed no"
       }
     }),
     "holds"

@@ -165,9 +165,10 @@ for (const [name, loop] of Object.entries(loops)) {
     expect(logged(/is not retried/)).toHaveLength(Number(name.includes("Effect.retry")))
     isDown = false
     yield* Effect.sleep("5 minutes")
-    expect([yield* troubles(a), yield* troubles(a, "slow")]).toEqual([[], [
-      "key \"b\": the activity \"mail\" has not ended"
-    ]])
+    expect([yield* troubles(a), yield* troubles(a, "slow")]).toEqual([
+      [],
+      ["key \"b\": the activity \"mail\" has not ended"]
+    ])
     expect(logged(/the activity "mail" .* has not ended after/)).not.toEqual([])
   })
 }
@@ -217,9 +218,10 @@ story(
     )
     yield* a.run(Effect.all([start(), start("hangs")]))
     yield* Effect.sleep("1 minute")
-    expect([yield* troubles(a), yield* troubles(a, "slow")]).toEqual([[], [
-      "key \"hangs\": code outside of an activity has not ended"
-    ]])
+    expect([yield* troubles(a), yield* troubles(a, "slow")]).toEqual([
+      [],
+      ["key \"hangs\": code outside of an activity has not ended"]
+    ])
   }
 )
 

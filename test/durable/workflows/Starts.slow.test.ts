@@ -257,8 +257,10 @@ story("a patch in a finalizer of a success is false after a loss", function*({ h
   const layerOf = (which) =>
     body(function*() {
       yield* Workflow.addFinalizer(() =>
-        Effect.flatMap(which, (yes) =>
-          Effect.zipRight(Effect.orDie(call(Notes, "n", yes ? "tap new" : "tap old")), Effect.sleep(10_000)))
+        Effect.flatMap(
+          which,
+          (yes) => Effect.zipRight(Effect.orDie(call(Notes, "n", yes ? "tap new" : "tap old")), Effect.sleep(10_000))
+        )
       )
       return "done"
     })

@@ -49,13 +49,14 @@ export const layersOf = (log, isRecording) => {
       Effect.zipRight(Workflow.withCompensation(activity("room"), () => Effect.ignore(wait("go"))), wait("never")),
     long: () =>
       Effect.gen(function*() {
-        const attempt = Effect.flatMap(Activity.CurrentAttempt, (n) =>
-          n < 3 ? Effect.fail("busy") : Effect.succeed(`${n}`))
+        const attempt = Effect.flatMap(
+          Activity.CurrentAttempt,
+          (n) => n < 3 ? Effect.fail("busy") : Effect.succeed(`${n}`)
+        )
         const crash = activity("crash", Effect.die(new Error("lost")))
         return [
           yield* Activity.retry(activity("retried", attempt), { times: 5 }),
-          yield* Effect.catchAllDefect(crash, ({ message }) =>
-            Effect.succeed(message)),
+          yield* Effect.catchAllDefect(crash, ({ message }) => Effect.succeed(message)),
           yield* ActorWorkflows.patched("detour"),
           yield* Effect.raceAll([wait("x"), wait("y")]),
           yield* DurableDeferred.raceAll({

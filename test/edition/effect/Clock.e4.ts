@@ -20,7 +20,9 @@ export const clockWith = (use) =>
 /** Converts a Clock that a test has made with the members of Effect 3. */
 export const adopt = (clock) =>
   "unsafeCurrentTimeNanos" in clock && !extended.has(clock)
-    ? Clocks.make(() => clock.unsafeCurrentTimeMillis(), () =>
-      clock.unsafeCurrentTimeNanos(), (time) =>
-      clock.sleep(time))
+    ? Clocks.make(
+      () => clock.unsafeCurrentTimeMillis(),
+      () => clock.unsafeCurrentTimeNanos(),
+      (time) => clock.sleep(time)
+    )
     : clock

@@ -18,11 +18,11 @@ const [pay, paid] = [new Pay({ card: "4242" }), new Paid({ payment: "p" })]
 const look = (id: string) =>
   Effect.gen(function*() {
     const { status } = yield* DurableActor.ask(yield* DurableActor.ref(Order, id), new Progress())
-    const maps = yield* Effect.forEach(["quorum", "paxos"], (show) =>
-      Effect.flatMap(DurableActor.ref(Show, show), DurableActor.ask(new SeatMap({ section: 0 }))))
-    return `${status}: ${
-      maps.map(([first]) => first).join(" ")
-    }`
+    const maps = yield* Effect.forEach(
+      ["quorum", "paxos"],
+      (show) => Effect.flatMap(DurableActor.ref(Show, show), DurableActor.ask(new SeatMap({ section: 0 })))
+    )
+    return `${status}: ${maps.map(([first]) => first).join(" ")}`
   })
 
 const makeProvider = () => ({ charges: new Set<string>(), refunds: new Set<string>(), losesAnswers: false })

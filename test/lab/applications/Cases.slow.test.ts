@@ -53,16 +53,22 @@ describe("the lines of the verdict name", () => {
     })
   const Go = () => String(Math.random())
   says("a stored clock", "no decision depends on a time", { Go: stamp }, { clock: "stored" })
-  says("chosen times", "only at the times", { Go: stamp, Next: (_, at) => `${Date.now() - Number(at)} ms` }, {
-    clock: [day]
-  })
+  says(
+    "chosen times",
+    "only at the times",
+    { Go: stamp, Next: (_, at) => `${Date.now() - Number(at)} ms` },
+    { clock: [day] }
+  )
   says("chosen fractions", "only for the fractions 0.5", { Go }, { random: [0.5] })
   says("random ids", "only become ids", { Go }, { random: "ids" })
   says("allowed variables", "on a variable", {}, { allow: ["variables"] })
   says("a mistyped id", `Toy "A"`, { Go: () => "x" }, { always: is("A", "") })
-  says("a client that never finishes", "the client bob", {}, {
-    clients: { bob: Effect.all([execute("a", new Refuse()), tell("a", go)]) }
-  })
+  says(
+    "a client that never finishes",
+    "the client bob",
+    {},
+    { clients: { bob: Effect.all([execute("a", new Refuse()), tell("a", go)]) } }
+  )
 })
 
 it("a Semaphore is no log or cache", () => {

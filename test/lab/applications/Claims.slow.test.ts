@@ -39,22 +39,40 @@ describe("claims", () => {
     "forever",
     (hasBug) => check({ Go, Next: () => hasBug ? "" : "done" }, { eventually: is("a", "done") })
   )
-  pair("a cycle does not starve a send", "forever", (hasBug) =>
-    check({
-      ...blinking,
-      Go: (self, state) => [Go(self, state), self.send(Toy, hasBug ? "c" : "b", put("done"))]
-    }, { eventually: is("b", "done") }))
-  pair("an answer that stays possible comes", "forever", (hasBug) =>
-    check({
-      Go: (self) => self.run(work()),
-      job: { retry: Schedule.spaced("1 second") },
-      Work: () => ActorCheck.mayFail(ActorCheck.choose(go, hasBug ? go : put("done")))
-    }, { eventually: is("a", "done") }))
-  pair("no run has to have a fault", "violated: claim", (hasBug) =>
-    check({}, {
-      clients: { ann: Effect.retry(tell("a", put("1")), { times: 1 }) },
-      [hasBug ? "eventually" : "sometimes"]: is("a", "11")
-    }))
+  pair(
+    "a cycle does not starve a send",
+    "forever",
+    (hasBug) =>
+      check(
+        { ...blinking, Go: (self, state) => [Go(self, state), self.send(Toy, hasBug ? "c" : "b", put("done"))] },
+        { eventually: is("b", "done") }
+      )
+  )
+  pair(
+    "an answer that stays possible comes",
+    "forever",
+    (hasBug) =>
+      check(
+        {
+          Go: (self) => self.run(work()),
+          job: { retry: Schedule.spaced("1 second") },
+          Work: () => ActorCheck.mayFail(ActorCheck.choose(go, hasBug ? go : put("done")))
+        },
+        { eventually: is("a", "done") }
+      )
+  )
+  pair(
+    "no run has to have a fault",
+    "violated: claim",
+    (hasBug) =>
+      check(
+        {},
+        {
+          clients: { ann: Effect.retry(tell("a", put("1")), { times: 1 }) },
+          [hasBug ? "eventually" : "sometimes"]: is("a", "11")
+        }
+      )
+  )
   pair(
     "sometimes needs a run",
     "true in no run",

@@ -28,13 +28,16 @@ describe("timeouts and interruptions", () => {
     "a stub outlasts the stepTimeout",
     "stepTimeout",
     (hasBug) =>
-      check({ Go: () => choose("x"), ...hasBug && { stepTimeout: 500 } }, {
-        clients: {
-          ann: Effect.flatMap(DurableActor.ref(Toy, "a"), DurableActor.execute(go)).pipe(
-            Effect.catchTag("StepFailed", () => Effect.die("too slow"))
-          )
+      check(
+        { Go: () => choose("x"), ...hasBug && { stepTimeout: 500 } },
+        {
+          clients: {
+            ann: Effect.flatMap(DurableActor.ref(Toy, "a"), DurableActor.execute(go)).pipe(
+              Effect.catchTag("StepFailed", () => Effect.die("too slow"))
+            )
+          }
         }
-      })
+      )
   )
   ends(
     "each stub under a timeout can be the slow one",
@@ -47,9 +50,12 @@ describe("timeouts and interruptions", () => {
       }
     })
   )
-  unknown("a handler has a finalizer", "Toy.Go goes on after an interruption", {
-    Go: () => Effect.onInterrupt(table.get("x"), () => table.add("undone", 1))
-  }, {})
+  unknown(
+    "a handler has a finalizer",
+    "Toy.Go goes on after an interruption",
+    { Go: () => Effect.onInterrupt(table.get("x"), () => table.add("undone", 1)) },
+    {}
+  )
   unknown("a handler sleeps longer than its caller waits", "Toy.Go sleeps beyond", { Go: () => Effect.sleep(day) })
   it("a loop does not return", async () => {
     const spin = Effect.sync(() => {
@@ -89,9 +95,12 @@ describe("errors", () => {
     "violated: no failed clients",
     (hasBug) => check({}, { clients: { ann: Effect.all([tell("a", go, "k"), tell("a", next, hasBug ? "k" : "l")]) } })
   )
-  unknown("in a fiber that nobody joins", "one of its fibers has crashed", {}, {
-    clients: { ann: Effect.zipRight(Effect.fork(Effect.die("wrong")), tell("a", go)) }
-  })
+  unknown(
+    "in a fiber that nobody joins",
+    "one of its fibers has crashed",
+    {},
+    { clients: { ann: Effect.zipRight(Effect.fork(Effect.die("wrong")), tell("a", go)) } }
+  )
 })
 
 describe("a stored clock", () => {
@@ -107,10 +116,12 @@ describe("a stored clock", () => {
     Go: () => Effect.all([table.add("x", Date.now()), table.add("y", Date.now())]),
     Next: () => Effect.zipWith(table.get("x"), table.get("y"), (x, y) => bad(x! < y!))
   }, stored)
-  unknown("is compared in answers", decides, {
-    Go: () => String(Date.now()),
-    Next: () => Effect.zipWith(get("b"), get("c"), (x, y) => bad(x < y))
-  }, { ...stored, clients: { ann: Effect.all([tell("b", go), tell("c", go), tell("a", next)]) } })
+  unknown(
+    "is compared in answers",
+    decides,
+    { Go: () => String(Date.now()), Next: () => Effect.zipWith(get("b"), get("c"), (x, y) => bad(x < y)) },
+    { ...stored, clients: { ann: Effect.all([tell("b", go), tell("c", go), tell("a", next)]) } }
+  )
   unknown("measures a request", decides, {
     Go: () => {
       const start = Date.now()
@@ -200,23 +211,33 @@ describe("state", () => {
 })
 
 describe("work without an end", () => {
-  pair("puts off a longer reminder, but no shorter one", "violated: claim", (hasBug) =>
-    check({
-      Go: (self) => self.remind("flush", { after: hasBug ? day : 1_000 }, put("x")),
-      Next: (self) => (self.send(Toy, "a", go), self.remind("tick", { after: minute }, next)),
-      Put: () => "flushed"
-    }, { ...twoActors, eventually: is("a", "flushed") }))
+  pair(
+    "puts off a longer reminder, but no shorter one",
+    "violated: claim",
+    (hasBug) =>
+      check(
+        {
+          Go: (self) => self.remind("flush", { after: hasBug ? day : 1_000 }, put("x")),
+          Next: (self) => (self.send(Toy, "a", go), self.remind("tick", { after: minute }, next)),
+          Put: () => "flushed"
+        },
+        { ...twoActors, eventually: is("a", "flushed") }
+      )
+  )
   describe("with longer reminders", () => {
     const putOff = `may put off the reminder Toy "a" "flush" forever`
     const flushed = { ...calm, eventually: is("a", "flushed") }
     const Put = () => "flushed"
     /** Each ticker puts off the flush of its target once a minute. */
     const ticking = (after: number, targets: Record<string, string>, more?: Code["Go"]) =>
-      check({
-        Go: (self, state) => (self.remind("flush", { after }, put("")), more?.(self, state)),
-        Next: (self) => (self.send(Toy, targets[self.id]!, go), self.remind("tick", { after: minute }, next)),
-        Put
-      }, { ...flushed, clients: { ann: Effect.forEach(Object.keys(targets), (id) => tell(id, next)) } })
+      check(
+        {
+          Go: (self, state) => (self.remind("flush", { after }, put("")), more?.(self, state)),
+          Next: (self) => (self.send(Toy, targets[self.id]!, go), self.remind("tick", { after: minute }, next)),
+          Put
+        },
+        { ...flushed, clients: { ann: Effect.forEach(Object.keys(targets), (id) => tell(id, next)) } }
+      )
     const staggered = ticking(45_000, { b: "a", c: "a" })
     it("is undecided if they can take turns", () => gives(staggered, "unknown", putOff, "only if it is not pending"))
     it("holds if they must leave a gap", async () => {
@@ -248,32 +269,41 @@ describe("work without an end", () => {
     })
     it("holds with a deadline that stays", () =>
       gives(
-        ticking(45_000, { b: "a", c: "a" }, (self, state) =>
-          state || (self.remind("last", { after: day }, put("")), "set")),
+        ticking(
+          45_000,
+          { b: "a", c: "a" },
+          (self, state) => state || (self.remind("last", { after: day }, put("")), "set")
+        ),
         "holds"
       ))
   })
   for (const name of [undefined, "ping"]) {
     it(`repeats ${name === undefined ? "a" : "a named"} job within a stated bound`, () =>
       gives(
-        check({
-          Go: (self) => self.remind("tick", { every: minute }, next),
-          Next: (self) => self.run(work(), name === undefined ? {} : { name }),
-          Work: () => Effect.succeed(put("")),
-          Put: () => "synced"
-        }, { ...calm, eventually: is("a", "synced") }),
+        check(
+          {
+            Go: (self) => self.remind("tick", { every: minute }, next),
+            Next: (self) => self.run(work(), name === undefined ? {} : { name }),
+            Work: () => Effect.succeed(put("")),
+            Put: () => "synced"
+          },
+          { ...calm, eventually: is("a", "synced") }
+        ),
         "holds",
         "does not repeat while"
       ))
   }
   it("replaces a job before its sleep ends", async () => {
     const sleeping = (millis: number) =>
-      check({
-        Go: (self) => self.remind("tick", { every: minute }, next),
-        Next: (self) => self.run(work(), { name: "sync" }),
-        Work: () => Effect.delay(Effect.succeed(put("")), millis),
-        Put: () => "synced"
-      }, { ...calm, eventually: is("a", "synced") })
+      check(
+        {
+          Go: (self) => self.remind("tick", { every: minute }, next),
+          Next: (self) => self.run(work(), { name: "sync" }),
+          Work: () => Effect.delay(Effect.succeed(put("")), millis),
+          Put: () => "synced"
+        },
+        { ...calm, eventually: is("a", "synced") }
+      )
     await gives(sleeping(2 * minute), "unknown", "may put off the job Toy.Work forever")
     await gives(sleeping(1_000), "holds")
   })
@@ -305,10 +335,10 @@ describe("work without an end", () => {
     "is a deadlock in a client that has missed its event",
     "waits forever for an event",
     (hasBug) =>
-      check({ Go: (self) => self.publish("done") }, {
-        ...calm,
-        clients: { ann: Effect.zipRight(tell("a", go), eventOf("a", hasBug ? undefined : 0)) }
-      })
+      check(
+        { Go: (self) => self.publish("done") },
+        { ...calm, clients: { ann: Effect.zipRight(tell("a", go), eventOf("a", hasBug ? undefined : 0)) } }
+      )
   )
   it("is no deadlock in a watcher with a timeout", () =>
     gives(check({}, { clients: { ann: tell("a", go), bob: Effect.timeoutOption(eventOf("a"), day) } }), "holds"))

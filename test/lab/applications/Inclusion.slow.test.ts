@@ -120,13 +120,17 @@ if (isSoak) {
   rare("a reminder passes a shorter one of its step", "start y x", calm, remind("y", 200), write(), remind("x", 100))
 }
 rare("each attempt of a job has its effect", "x x", calm, job("x", write(), { does: "fail" }))
-rare("a cancelled job has its effect and no result", "x", calm, { ...job("x", write()), name: "j" }, {
-  ...send("y", { does: "cancelJob" }),
-  to: "a"
-})
+rare(
+  "a cancelled job has its effect and no result",
+  "x",
+  calm,
+  { ...job("x", write()), name: "j" },
+  { ...send("y", { does: "cancelJob" }), to: "a" }
+)
 rare("a call with an unknown outcome has its effect", /start ann.*OutcomeUnknown/, { trouble: "outage", way: 0 })
-rare("a notice arrives twice", /"x ann","x ann".*"0"/, { trouble: "outage", way: 2 }, {
-  does: "notify",
-  to: "b",
-  next: script("x")
-})
+rare(
+  "a notice arrives twice",
+  /"x ann","x ann".*"0"/,
+  { trouble: "outage", way: 2 },
+  { does: "notify", to: "b", next: script("x") }
+)

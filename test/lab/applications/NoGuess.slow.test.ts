@@ -13,15 +13,18 @@ describe("times", () => {
   for (const clock of [undefined, ["5 minutes"]]) {
     pair(`a late bid extends an auction, with the clock ${clock}`, "advances by 5", (hasBug) => {
       const endAt = (self, time) => (self.remind("end", { at: new Date(time) }, next), String(time))
-      return check({
-        Go: (self, end) => {
-          const now = Date.now()
-          if (end === "") return endAt(self, now + 60 * minute)
-          const later = Math.max(Number(end), now + 5 * minute)
-          return now < Number(end) && (hasBug ? String(later) : endAt(self, later))
+      return check(
+        {
+          Go: (self, end) => {
+            const now = Date.now()
+            if (end === "") return endAt(self, now + 60 * minute)
+            const later = Math.max(Number(end), now + 5 * minute)
+            return now < Number(end) && (hasBug ? String(later) : endAt(self, later))
+          },
+          Next: (_, end) => Date.now() < Number(end) ? "early" : "closed"
         },
-        Next: (_, end) => Date.now() < Number(end) ? "early" : "closed"
-      }, { ...inTurn(tell("a", go), tell("a", go)), clock, atEnd: is("a", "closed") })
+        { ...inTurn(tell("a", go), tell("a", go)), clock, atEnd: is("a", "closed") }
+      )
     })
   }
 
@@ -35,11 +38,14 @@ describe("times", () => {
   )
 
   const twoSteps = (Go, Next) =>
-    check({ Go, Next }, {
-      ...inTurn(tell("a", go), tell("a", next)),
-      maxClockJumps: 2,
-      always: { claim: ({ stateOf }) => stateOf(Toy, "a") !== "true" }
-    })
+    check(
+      { Go, Next },
+      {
+        ...inTurn(tell("a", go), tell("a", next)),
+        maxClockJumps: 2,
+        always: { claim: ({ stateOf }) => stateOf(Toy, "a") !== "true" }
+      }
+    )
   const stamp = () => String(Date.now())
 
   it("finds the last minutes before a deadline that is not stored", () =>
@@ -90,11 +96,16 @@ describe("queries", () => {
 
   pair("two clients find a name free", "read of the index name of User", (hasBug) => {
     const register = (id) => Effect.flatMap(owners, (taken) => taken ? Effect.void : rename(id, "ace"))
-    return withUsers(check({ Go: () => register("x"), Next: () => register("y") }, {
-      maxFaults: 0,
-      clients: { ann: tell("a", go), bob: hasBug ? register("y") : tell("a", next) },
-      always: { unique: ({ stateOf }) => stateOf(User, "x") !== "ace" || stateOf(User, "y") !== "ace" }
-    }))
+    return withUsers(
+      check(
+        { Go: () => register("x"), Next: () => register("y") },
+        {
+          maxFaults: 0,
+          clients: { ann: tell("a", go), bob: hasBug ? register("y") : tell("a", next) },
+          always: { unique: ({ stateOf }) => stateOf(User, "x") !== "ace" || stateOf(User, "y") !== "ace" }
+        }
+      )
+    )
   })
 
   for (const [name, query] of Object.entries({ find: owners, ids: listOf(DurableActors.ids(User)) })) {
@@ -123,10 +134,10 @@ describe("promises", () => {
       await new Promise((resolve) => setTimeout(resolve, 10))
       await Effect.runPromise(ActorCheck.mayFail(charges.add(hasBug ? crypto.randomUUID() : key, 1)))
     }
-    return check({ Go: (self) => self.run(work()), Work: (_, { key }) => Effect.tryPromise(() => charge(key)) }, {
-      allow: ["dead letters"],
-      always: { once: ({ entriesOf }) => entriesOf(charges).length < 2 }
-    })
+    return check(
+      { Go: (self) => self.run(work()), Work: (_, { key }) => Effect.tryPromise(() => charge(key)) },
+      { allow: ["dead letters"], always: { once: ({ entriesOf }) => entriesOf(charges).length < 2 } }
+    )
   })
 
   it("a race that leaves its timeout, and passes on the error of a stub", () => {
@@ -139,10 +150,13 @@ describe("promises", () => {
   it("async code gets the very error of its stub, or no verdict", async () => {
     const error = new Error("timeout")
     const using = (run) =>
-      check({
-        Go: () =>
-          Effect.promise(() => run(ActorCheck.mayFail(Effect.void, error)).catch((one) => String(one === error)))
-      }, { maxFaults: 0, always: is("a", "", "false") })
+      check(
+        {
+          Go: () =>
+            Effect.promise(() => run(ActorCheck.mayFail(Effect.void, error)).catch((one) => String(one === error)))
+        },
+        { maxFaults: 0, always: is("a", "", "false") }
+      )
     await gives(using(ActorCheck.toPromise), "violated")
     expect((await Effect.runPromise(ActorCheck.run(using(Effect.runPromise)))).verdict).not.toBe("holds")
   })
@@ -161,11 +175,10 @@ describe("promises", () => {
 
 describe("an operator", () => {
   const holding = (Go, options = {}) =>
-    check({ Go, Next: (_, state) => state === "" ? Effect.die("down") : `${state} held` }, {
-      ...inTurn(tell("b", go), tell("a", put("open"))),
-      allow: ["dead letters"],
-      ...options
-    })
+    check(
+      { Go, Next: (_, state) => state === "" ? Effect.die("down") : `${state} held` },
+      { ...inTurn(tell("b", go), tell("a", put("open"))), allow: ["dead letters"], ...options }
+    )
   const hold = (self) => self.send(Toy, "a", next)
   const holdAndRelease = (self) => (hold(self), self.send(Toy, "a", put("free")))
   const always = { "no hold follows its release": ({ stateOf }) => !/free.* held/.test(stateOf(Toy, "a")) }
@@ -228,13 +241,16 @@ describe("a check ends", () => {
 describe("past its limit a check walks at random", () => {
   const clients = Object.fromEntries(["x", "y"].map((name) => [name, Effect.repeatN(tell("a", put(name)), 2)]))
   const large = (claim) =>
-    check({}, {
-      clients,
-      maxStates: 10,
-      maxFaults: 0,
-      timeout: "1 day",
-      always: { claim: ({ stateOf }) => claim(stateOf(Toy, "a")) }
-    })
+    check(
+      {},
+      {
+        clients,
+        maxStates: 10,
+        maxFaults: 0,
+        timeout: "1 day",
+        always: { claim: ({ stateOf }) => claim(stateOf(Toy, "a")) }
+      }
+    )
 
   it("and finds a deep violation", () => gives(large((state) => state !== "xyyxxy"), "violated", "has repeated"))
 

@@ -21,12 +21,15 @@ describe("a stub without a table", () => {
 })
 
 describe("a job", () => {
-  pair("that polls does not end because its service might fail", "violated: claim", (hasBug) =>
-    check({
-      Go,
-      Work: () => Effect.as(mayFail(Effect.void), hasBug ? go : put("paid")),
-      job: { onGiveUp }
-    }, { eventually: is("a", "paid", "given up"), maxFaults: 0 }))
+  pair(
+    "that polls does not end because its service might fail",
+    "violated: claim",
+    (hasBug) =>
+      check(
+        { Go, Work: () => Effect.as(mayFail(Effect.void), hasBug ? go : put("paid")), job: { onGiveUp } },
+        { eventually: is("a", "paid", "given up"), maxFaults: 0 }
+      )
+  )
   pair("that has a defect crashes", "violated: no crashes", (hasBug) =>
     check({
       Go,
@@ -54,11 +57,10 @@ describe("a job", () => {
 
 describe("the clock", () => {
   const after = (isBad: (millis: number) => boolean) =>
-    check({ Go: () => String(Date.now()), Next: (_, start) => isBad(Date.now() - Number(start)) ? "bad" : "good" }, {
-      ...goAndNext,
-      clock: ["14 days", "3 days"],
-      atEnd: is("a", "good")
-    })
+    check(
+      { Go: () => String(Date.now()), Next: (_, start) => isBad(Date.now() - Number(start)) ? "bad" : "good" },
+      { ...goAndNext, clock: ["14 days", "3 days"], atEnd: is("a", "good") }
+    )
   it("jumps twice in a row", () => gives(after((millis) => millis > 17 * day && millis < 18 * day), "violated"))
   if (isSoak) {
     it("jumps far", () => gives(after((millis) => millis > 99 * day), "violated"))
@@ -69,16 +71,23 @@ describe("the clock", () => {
       ...inSoak(["after a request", locks.get("lock")] as const)
     ]
   ) {
-    pair(`moves between a reminder that is set ${name} and a later read`, "early", (hasBug) =>
-      check({
-        Go: (self) =>
-          Effect.map(Effect.asVoid(first), () => {
-            const before = hasBug ? undefined : Date.now()
-            self.remind("expiry", { after: day }, next)
-            return String((before ?? Date.now()) + day)
-          }),
-        Next: (_, deadline) => Date.now() < Number(deadline) ? "early" : "expired"
-      }, { clock: [], maxClockJumps: 1, maxFaults: 0, atEnd: is("a", "expired") }))
+    pair(
+      `moves between a reminder that is set ${name} and a later read`,
+      "early",
+      (hasBug) =>
+        check(
+          {
+            Go: (self) =>
+              Effect.map(Effect.asVoid(first), () => {
+                const before = hasBug ? undefined : Date.now()
+                self.remind("expiry", { after: day }, next)
+                return String((before ?? Date.now()) + day)
+              }),
+            Next: (_, deadline) => Date.now() < Number(deadline) ? "early" : "expired"
+          },
+          { clock: [], maxClockJumps: 1, maxFaults: 0, atEnd: is("a", "expired") }
+        )
+    )
   }
 })
 

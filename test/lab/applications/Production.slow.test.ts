@@ -47,11 +47,18 @@ describe("sends", () => {
       Next: (self) => self.send(Toy, "a", put(self.id))
     })
   )
-  pair("are overtaken by way of a third actor", `from Toy "c"`, (hasBug) =>
-    check({
-      Go: (self) => [self.send(Toy, "b", put("1")), self.send(Toy, hasBug ? "c" : "a", next)],
-      Next: (self) => self.send(Toy, "b", put("2"))
-    }, { atEnd: is("b", "12") }))
+  pair(
+    "are overtaken by way of a third actor",
+    `from Toy "c"`,
+    (hasBug) =>
+      check(
+        {
+          Go: (self) => [self.send(Toy, "b", put("1")), self.send(Toy, hasBug ? "c" : "a", next)],
+          Next: (self) => self.send(Toy, "b", put("2"))
+        },
+        { atEnd: is("b", "12") }
+      )
+  )
   ends(
     "are not overtaken by an ask of a later step",
     ["1"],
@@ -87,10 +94,13 @@ describe("reminders", () => {
   ends(
     "of two actors have no order",
     ["ab", "ba"],
-    check({
-      Go: (self) => self.remind("z", self.id === "a" ? minute : hour, next),
-      Next: (self) => self.send(Toy, "a", put(self.id))
-    }, { clients: { ann: Effect.all([tell("a", go), tell("b", go)]) }, maxFaults: 0 })
+    check(
+      {
+        Go: (self) => self.remind("z", self.id === "a" ? minute : hour, next),
+        Next: (self) => self.send(Toy, "a", put(self.id))
+      },
+      { clients: { ann: Effect.all([tell("a", go), tell("b", go)]) }, maxFaults: 0 }
+    )
   )
   ends(
     "replace one of the same name",
@@ -100,19 +110,33 @@ describe("reminders", () => {
       Next: (self) => self.remind("z", hour, put("2"))
     }, goAndNext)
   )
-  pair("fire unless they are cancelled", `from its reminder "expiry"`, (hasBug) =>
-    check({
-      Go: (self) => self.remind("expiry", hour, put(" and expired")),
-      Next: (self) => (hasBug || self.cancel("expiry"), "sold")
-    }, { ...goAndNext, atEnd: is("a", "sold") }))
+  pair(
+    "fire unless they are cancelled",
+    `from its reminder "expiry"`,
+    (hasBug) =>
+      check(
+        {
+          Go: (self) => self.remind("expiry", hour, put(" and expired")),
+          Next: (self) => (hasBug || self.cancel("expiry"), "sold")
+        },
+        { ...goAndNext, atEnd: is("a", "sold") }
+      )
+  )
   for (
     const [name, when] of Object.entries({ every: { every: 60_000 }, cron: { cron: Cron.unsafeParse("0 8 * * *") } })
   ) {
-    pair(`with ${name} repeat until they are cancelled`, `"xx" → "xxx"`, (hasBug) =>
-      check({
-        Go: (self) => self.remind("tick", when, next),
-        Next: (self, state) => (hasBug || state === "" || self.cancel("tick"), `${state}x`)
-      }, { always: is("a", "", "x", "xx") }))
+    pair(
+      `with ${name} repeat until they are cancelled`,
+      `"xx" → "xxx"`,
+      (hasBug) =>
+        check(
+          {
+            Go: (self) => self.remind("tick", when, next),
+            Next: (self, state) => (hasBug || state === "" || self.cancel("tick"), `${state}x`)
+          },
+          { always: is("a", "", "x", "xx") }
+        )
+    )
   }
   it("are counted by maxReminders, which says nothing of the future", async () => {
     const ticking = check({ Go: (self) => self.remind("tick", { every: "1 hour" }, put("x")) }, { maxReminders: 2 })
@@ -143,36 +167,45 @@ describe("jobs", () => {
     "AGAIN",
     (hasBug) => check({ Go, Work: (_, { key }) => hasBug ? mail(key) : mailOnce(key) }, oneMail)
   )
-  pair("run again after a lost answer, which needs no fault", "its answer is lost", (hasBug) =>
-    check({
-      Go,
-      job: endless,
-      Work: (_, { key }) => ActorCheck.mayFail(hasBug ? mail(key) : mailOnce(key))
-    }, { ...oneMail, maxFaults: 0 }))
+  pair(
+    "run again after a lost answer, which needs no fault",
+    "its answer is lost",
+    (hasBug) =>
+      check(
+        { Go, job: endless, Work: (_, { key }) => ActorCheck.mayFail(hasBug ? mail(key) : mailOnce(key)) },
+        { ...oneMail, maxFaults: 0 }
+      )
+  )
   pair("run on two hosts at once", "another host", (hasBug) =>
     check({
       Go,
       Work: () => hasBug ? Effect.flatMap(mails.get("ann"), (count) => count ? Effect.void : mail()) : mailOnce("ann")
     }, oneMail))
-  pair("make a call once for each content, whatever their attempts leave out", "violated: claim", (hasBug) =>
-    check({
-      Go,
-      job: endless,
-      Work: () =>
-        Effect.gen(function*() {
-          const text = yield* ActorCheck.choose("1", "2")
-          if (hasBug || text === "1") yield* Effect.orDie(tell("b", put(text)))
-          yield* Effect.orDie(tell("b", put("2")))
-          yield* ActorCheck.mayFail(Effect.void)
-        })
-    }, { always: is("b", "", "1", "2", "12", "21"), maxFaults: 0 }))
+  pair(
+    "make a call once for each content, whatever their attempts leave out",
+    "violated: claim",
+    (hasBug) =>
+      check(
+        {
+          Go,
+          job: endless,
+          Work: () =>
+            Effect.gen(function*() {
+              const text = yield* ActorCheck.choose("1", "2")
+              if (hasBug || text === "1") yield* Effect.orDie(tell("b", put(text)))
+              yield* Effect.orDie(tell("b", put("2")))
+              yield* ActorCheck.mayFail(Effect.void)
+            })
+        },
+        { always: is("b", "", "1", "2", "12", "21"), maxFaults: 0 }
+      )
+  )
   it("are given up at once if their result cannot be stored", () =>
     gives(
-      check({ Go, job: { ...endless, onGiveUp }, Work: () => Effect.succeed(Object.assign(put(""), { text: 1 })) }, {
-        allow: ["crashes"],
-        atEnd: is("a", "given up"),
-        maxFaults: 0
-      }),
+      check(
+        { Go, job: { ...endless, onGiveUp }, Work: () => Effect.succeed(Object.assign(put(""), { text: 1 })) },
+        { allow: ["crashes"], atEnd: is("a", "given up"), maxFaults: 0 }
+      ),
       "holds"
     ))
   pair("have different keys", "one mail", (hasBug) =>
@@ -185,24 +218,33 @@ describe("jobs", () => {
     "violated: no dead letters",
     (hasBug) => check({ Go, job: hasBug ? {} : { onGiveUp }, Work: () => ActorCheck.mayFail(Effect.void) })
   )
-  pair("may have had their effect when they are given up", "given up", (hasBug) =>
-    check({
-      Go,
-      job: hasBug ? { onGiveUp } : endless,
-      Work: () => ActorCheck.mayFail(mailOnce("ann"))
-    }, { always: { mailsUnlessGivenUp } }))
-  pair("are given up after their timeouts", "no answer in time", (hasBug) =>
-    check({
-      Go,
-      job: { onGiveUp, timeout: hasBug ? "1 second" : undefined },
-      Work: () => mailOnce("ann")
-    }, { always: { mailsUnlessGivenUp } }))
-  pair("make as many attempts as their Schedule allows", "attempt 3", (hasBug) =>
-    check({
-      Go,
-      job: { onGiveUp, retry: Schedule.recurs(hasBug ? 2 : 1) },
-      Work: () => ActorCheck.mayFail(mail())
-    }, { always: { "two mails": (view) => sent(view) <= 2 }, maxFaults: 0 }))
+  pair(
+    "may have had their effect when they are given up",
+    "given up",
+    (hasBug) =>
+      check(
+        { Go, job: hasBug ? { onGiveUp } : endless, Work: () => ActorCheck.mayFail(mailOnce("ann")) },
+        { always: { mailsUnlessGivenUp } }
+      )
+  )
+  pair(
+    "are given up after their timeouts",
+    "no answer in time",
+    (hasBug) =>
+      check(
+        { Go, job: { onGiveUp, timeout: hasBug ? "1 second" : undefined }, Work: () => mailOnce("ann") },
+        { always: { mailsUnlessGivenUp } }
+      )
+  )
+  pair(
+    "make as many attempts as their Schedule allows",
+    "attempt 3",
+    (hasBug) =>
+      check(
+        { Go, job: { onGiveUp, retry: Schedule.recurs(hasBug ? 2 : 1) }, Work: () => ActorCheck.mayFail(mail()) },
+        { always: { "two mails": (view) => sent(view) <= 2 }, maxFaults: 0 }
+      )
+  )
   ends(
     "that have ended deliver their result also after cancelJob",
     ["-", "1-", "-1"],
@@ -212,13 +254,20 @@ describe("jobs", () => {
       Work: () => Effect.succeed(put("1"))
     }, goAndNext)
   )
-  pair("may have their effect after cancelJob", "cancels the job", (hasBug) =>
-    check({
-      Go,
-      Next: (self) => [self.cancelJob("mail"), self.run(work("undo"))],
-      Work: ({ text }) =>
-        text === "" ? mailOnce("ann") : Effect.asVoid(mails.update("ann", () => hasBug ? undefined : 0))
-    }, { ...goAndNext, atEnd: { "no mail": (view) => sent(view) === 0 } }))
+  pair(
+    "may have their effect after cancelJob",
+    "cancels the job",
+    (hasBug) =>
+      check(
+        {
+          Go,
+          Next: (self) => [self.cancelJob("mail"), self.run(work("undo"))],
+          Work: ({ text }) =>
+            text === "" ? mailOnce("ann") : Effect.asVoid(mails.update("ann", () => hasBug ? undefined : 0))
+        },
+        { ...goAndNext, atEnd: { "no mail": (view) => sent(view) === 0 } }
+      )
+  )
   pair(
     "that can only fail are a deadlock",
     "fails again and again",
@@ -283,9 +332,7 @@ describe("calls", () => {
   ends(
     "carry their caller",
     ["bank"],
-    check({ Go: (self) => self.caller }, {
-      clients: { ann: ActorCheck.notify(Toy, "a", go, { caller: "bank" }) }
-    })
+    check({ Go: (self) => self.caller }, { clients: { ann: ActorCheck.notify(Toy, "a", go, { caller: "bank" }) } })
   )
 })
 
@@ -309,21 +356,28 @@ describe("a handler", () => {
     // a late Put can arrive between Next and Get, and Next then has no effect at all
     return gives(check(code, { atEnd: is("b", "01", "012") }), "holds")
   })
-  pair("that crashes keeps its calls, and loses its sends", "CRASHES", (hasBug) =>
-    check({
-      Go: (self) =>
-        Effect.zipRight(
-          hasBug ? tell("b", put("1")) : Effect.sync(() => self.send(Toy, "b", put("1"))),
-          Effect.die("oops")
-        )
-    }, { allow: ["dead letters"], atEnd: is("b", "") }))
+  pair(
+    "that crashes keeps its calls, and loses its sends",
+    "CRASHES",
+    (hasBug) =>
+      check(
+        {
+          Go: (self) =>
+            Effect.zipRight(
+              hasBug ? tell("b", put("1")) : Effect.sync(() => self.send(Toy, "b", put("1"))),
+              Effect.die("oops")
+            )
+        },
+        { allow: ["dead letters"], atEnd: is("b", "") }
+      )
+  )
   ends(
     "that waits keeps other messages out",
     ["12", "21"],
-    check({ Go: (_, state) => Effect.as(get("b"), `${state}1`) }, {
-      clients: { ann: tell("a", go), bob: tell("a", put("2")) },
-      maxFaults: 0
-    })
+    check(
+      { Go: (_, state) => Effect.as(get("b"), `${state}1`) },
+      { clients: { ann: tell("a", go), bob: tell("a", put("2")) }, maxFaults: 0 }
+    )
   )
 })
 
@@ -339,10 +393,10 @@ describe("onWake", () => {
     "runs again after a sleep",
     "sleeps",
     (hasBug) =>
-      check({ onWake, Next: (_, state) => hasBug ? `${state}w` : "w" }, {
-        clients: { ann: Effect.all([get("a"), get("a")]) },
-        always: is("a", "", "w")
-      })
+      check(
+        { onWake, Next: (_, state) => hasBug ? `${state}w` : "w" },
+        { clients: { ann: Effect.all([get("a"), get("a")]) }, always: is("a", "", "w") }
+      )
   )
   pair(
     "runs without a caller only in a singleton",
@@ -375,9 +429,10 @@ describe("a failure that needs no claim", () => {
     "is a dead letter, unless that is allowed",
     /no dead letters.*Toy.Next.*oops/,
     (hasBug) =>
-      check({ Go: (self) => self.send(Toy, "b", next), Next: crash }, {
-        allow: hasBug ? ["crashes", "deadlocks"] : ["dead letters"]
-      })
+      check(
+        { Go: (self) => self.send(Toy, "b", next), Next: crash },
+        { allow: hasBug ? ["crashes", "deadlocks"] : ["dead letters"] }
+      )
   )
   pair(
     "is a crash, unless that is allowed",
@@ -423,11 +478,18 @@ describe("events, collections and delete", () => {
     maxFaults: 0
   })
 
-  pair("a claim reads the events", "publishes", (hasBug) =>
-    check({ Go }, {
-      clients: { ann: Effect.retry(tell("a", go, hasBug ? undefined : "key"), twice) },
-      atEnd: { "published once": ({ eventsOf }) => eventsOf(Toy, "a").join() === "1,2" }
-    }))
+  pair(
+    "a claim reads the events",
+    "publishes",
+    (hasBug) =>
+      check(
+        { Go },
+        {
+          clients: { ann: Effect.retry(tell("a", go, hasBug ? undefined : "key"), twice) },
+          atEnd: { "published once": ({ eventsOf }) => eventsOf(Toy, "a").join() === "1,2" }
+        }
+      )
+  )
   pair(
     "a subscriber without a number misses earlier events",
     "violated: claim",

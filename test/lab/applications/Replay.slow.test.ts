@@ -31,11 +31,14 @@ it("the jobs of one actor respect their concurrency, which a replay does not enf
   const running = ActorCheck.table<number>("running")
   const add = (change: number) => Effect.asVoid(running.update("", (count = 0) => count + change))
   const limitedTo = (concurrency: number) =>
-    check({
-      job: { concurrency },
-      Go: (self) => [work(), work()].forEach((job) => self.run(job)),
-      Work: () => Effect.zipRight(add(1), add(-1))
-    }, { maxFaults: 0, always: { alone: ({ entriesOf }) => entriesOf(running).every(([, count]) => count < 2) } })
+    check(
+      {
+        job: { concurrency },
+        Go: (self) => [work(), work()].forEach((job) => self.run(job)),
+        Work: () => Effect.zipRight(add(1), add(-1))
+      },
+      { maxFaults: 0, always: { alone: ({ entriesOf }) => entriesOf(running).every(([, count]) => count < 2) } }
+    )
   await gives(limitedTo(1), "holds")
   await gives(limitedTo(2), "violated")
 })
@@ -55,10 +58,10 @@ describe("a wrong rule gives unknown, and not violated", () => {
   const plant = <K extends keyof typeof real>(kind: K, rule: typeof real[K]) =>
     vi.spyOn(rules as typeof real, kind as "call").mockImplementation(rule as never)
   afterEach(() => void vi.restoreAllMocks())
-  const sending = check({ Go: (self) => ["1", "2"].forEach((text) => self.send(Toy, "b", put(text))) }, {
-    always: is("b", "", "1", "12"),
-    atEnd: { end: is("b", "12").claim }
-  })
+  const sending = check(
+    { Go: (self) => ["1", "2"].forEach((text) => self.send(Toy, "b", put(text))) },
+    { always: is("b", "", "1", "12"), atEnd: { end: is("b", "12").claim } }
+  )
 
   it("a send overtakes another", () => {
     plant("sends", (move, name, cell) => real.sends(move, name, { ...cell, queue: cell.queue.toReversed() }))

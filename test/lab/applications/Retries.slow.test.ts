@@ -26,10 +26,13 @@ describe("a reminder that has crashed", () => {
   ends(
     "keeps the keys of its calls",
     ["p"],
-    check({
-      Go: (self) => self.remind("r", { after: 5 }, next),
-      Next: () => Effect.zipRight(tell("a", put("p")), ActorCheck.mayFail(Effect.void))
-    }, { ...calm, clients: { ann: tell("b", go) } })
+    check(
+      {
+        Go: (self) => self.remind("r", { after: 5 }, next),
+        Next: () => Effect.zipRight(tell("a", put("p")), ActorCheck.mayFail(Effect.void))
+      },
+      { ...calm, clients: { ann: tell("b", go) } }
+    )
   )
 
   it("leaves the verdict open if it repeats, and each attempt has an effect", () => {
@@ -43,11 +46,10 @@ describe("a reminder that has crashed", () => {
 ends(
   "a result that has crashed runs after a later message",
   ["p", "pn"],
-  check({
-    Go: (self) => self.run(work()),
-    Work: () => Effect.succeed(next),
-    Next
-  }, { ...calm, clients: { ann: Effect.all([tell("a", go), tell("a", put("p"))]) } })
+  check(
+    { Go: (self) => self.run(work()), Work: () => Effect.succeed(next), Next },
+    { ...calm, clients: { ann: Effect.all([tell("a", go), tell("a", put("p"))]) } }
+  )
 )
 
 describe("a result whose job is cancelled after its crash", () => {

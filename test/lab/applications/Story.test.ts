@@ -32,10 +32,10 @@ it("marks a call that is late or repeated", () =>
 
 it("takes no new call and no new job for a repetition", async () => {
   const { text } = await gives(
-    check({
-      Go: (self) => self.run(work(), { name: "mail" }),
-      Work: () => Effect.succeed(put("x"))
-    }, { clients: { ann: Effect.all([tell("a", go), tell("a", go)]) }, always: is("a", "", "x") }),
+    check(
+      { Go: (self) => self.run(work(), { name: "mail" }), Work: () => Effect.succeed(put("x")) },
+      { clients: { ann: Effect.all([tell("a", go), tell("a", go)]) }, always: is("a", "", "x") }
+    ),
     "violated"
   )
   expect(text).not.toMatch("AGAIN")
@@ -43,14 +43,17 @@ it("takes no new call and no new job for a repetition", async () => {
 
 it("tells the attempts of a job on two hosts apart", () =>
   gives(
-    check({
-      Go: (self) => self.run(work()),
-      Work: () =>
-        Effect.flatMap(
-          mails.get("ann"),
-          (sent) => sent ? Effect.void : Effect.as(mails.update("ann", (n = 0) => n + 1), next)
-        )
-    }, { always: { once: ({ entriesOf }) => entriesOf(mails).every(([, n]) => n < 2) } }),
+    check(
+      {
+        Go: (self) => self.run(work()),
+        Work: () =>
+          Effect.flatMap(
+            mails.get("ann"),
+            (sent) => sent ? Effect.void : Effect.as(mails.update("ann", (n = 0) => n + 1), next)
+          )
+      },
+      { always: { once: ({ entriesOf }) => entriesOf(mails).every(([, n]) => n < 2) } }
+    ),
     "violated",
     "attempt 2",
     "former host",
@@ -79,17 +82,20 @@ it("has the values of the claim on its page", async () => {
 
 it("tells two errors of a job with one text apart", () =>
   gives(
-    check({
-      Go: (self) => self.run(work()),
-      Work: () =>
-        Effect.flatMap(ActorCheck.choose(503, 400, 502, 200), (status) =>
-          status === 200 ? Effect.void : Effect.fail(Object.assign(new Error("failed"), { status }))),
-      job: {
-        retry: Schedule.recurWhile((error: unknown) =>
-          Object(error).status >= 500
-        )
-      }
-    }, { maxFaults: 0 }),
+    check(
+      {
+        Go: (self) => self.run(work()),
+        Work: () =>
+          Effect.flatMap(
+            ActorCheck.choose(503, 400, 502, 200),
+            (status) => status === 200 ? Effect.void : Effect.fail(Object.assign(new Error("failed"), { status }))
+          ),
+        job: {
+          retry: Schedule.recurWhile((error: unknown) => Object(error).status >= 500)
+        }
+      },
+      { maxFaults: 0 }
+    ),
     "violated",
     "chooses 400"
   ))

@@ -61,9 +61,10 @@ describe("the transactions of clients", () => {
     "need a key for a retry",
     /OutcomeUnknown[^]*LATE/,
     (hasBug) =>
-      bank({ ann: Effect.retry(move("a", "b", 1, hasBug ? undefined : "k"), { times: 1 }) }, {
-        always: { once: ({ stateOf }) => stateOf(Wallet, "a") >= 9 }
-      })
+      bank(
+        { ann: Effect.retry(move("a", "b", 1, hasBug ? undefined : "k"), { times: 1 }) },
+        { always: { once: ({ stateOf }) => stateOf(Wallet, "a") >= 9 } }
+      )
   )
 
   pair("must repeat what they have read", /Balance from bob[^]*the transaction commits/, (hasBug) => {
@@ -75,10 +76,10 @@ describe("the transactions of clients", () => {
           add("fees", 10),
           ...hasBug ? [] : [part(Wallet, other, new Expect({ is }))]
         ]))
-    return bank({ ann: spend("a", "b"), bob: spend("b", "a") }, {
-      ...calm,
-      always: { reserve: ({ stateOf }) => stateOf(Wallet, "a") + stateOf(Wallet, "b") > 0 }
-    })
+    return bank(
+      { ann: spend("a", "b"), bob: spend("b", "a") },
+      { ...calm, always: { reserve: ({ stateOf }) => stateOf(Wallet, "a") + stateOf(Wallet, "b") > 0 } }
+    )
   })
 
   it("tell an abort, and leave nothing of it", async () => {
@@ -168,10 +169,10 @@ describe("a part", () => {
 
   // "b" asks "a", which is locked until "b" has handled its part
   it("in a cycle with an ask times out without a fault", async () => {
-    const cycle = check({ Go: () => Effect.asVoid(get("a")) }, {
-      ...calm,
-      clients: { ann: transaction(puts("a", "b")), bob: tell("b", go) }
-    })
+    const cycle = check(
+      { Go: () => Effect.asVoid(get("a")) },
+      { ...calm, clients: { ann: transaction(puts("a", "b")), bob: tell("b", go) } }
+    )
     await gives({ ...cycle, atEnd: is("a", "", "t") }, "holds")
     await gives({ ...cycle, atEnd: is("a", "t") }, "violated", "because it waits for a lock", repeated)
   })
@@ -221,10 +222,13 @@ describe("the transaction of a job", () => {
   ends(
     "follows the sends of its actor",
     ["st"],
-    check({
-      Go: (self) => (self.send(Toy, "a", put("s")), self.run(work())),
-      Work: () => Effect.asVoid(transaction(puts("a", "b")))
-    }, { ...calm, clients: { ann: tell("c", go) } })
+    check(
+      {
+        Go: (self) => (self.send(Toy, "a", put("s")), self.run(work())),
+        Work: () => Effect.asVoid(transaction(puts("a", "b")))
+      },
+      { ...calm, clients: { ann: tell("c", go) } }
+    )
   )
 })
 

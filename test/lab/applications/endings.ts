@@ -157,8 +157,10 @@ const simulate = (application: ActorCheck.Options, trouble: Trouble, seed: numbe
       )
       yield* detach(Effect.delay(caller.run(Effect.ignore(retry)), pick(1_500, 3_000, 7_000)))
     }
-    const running = Effect.map(DurableActors.DurableActors, ({ env: { waits } }) =>
-      waits.count("step") + waits.count("job"))
+    const running = Effect.map(
+      DurableActors.DurableActors,
+      ({ env: { waits } }) => waits.count("step") + waits.count("job")
+    )
     /** A view also has the events that the store has removed a minute after the deletion of their actor. */
     const published = new Map()
     const restingEnding = Effect.gen(function*() {
@@ -174,9 +176,7 @@ const simulate = (application: ActorCheck.Options, trouble: Trouble, seed: numbe
         }
       }
       if (
-        (yield* rowsOf(store, "counters")).some(([key]) =>
-          key.startsWith("!")
-        )
+        (yield* rowsOf(store, "counters")).some(([key]) => key.startsWith("!"))
       ) {
         // a transaction is open. One that always crashes is given up after twelve minutes
         return yield* Effect.as(Effect.sleep(5_000), undefined)

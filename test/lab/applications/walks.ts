@@ -113,11 +113,14 @@ export const applications: Readonly<Record<string, ActorCheck.Options>> = {
     Go: () => Effect.zipRight(tell("b", put("g")), twice),
     Next: () => Effect.never
   }),
-  "keys": check({ Go: () => count("x"), Next: () => Effect.die("no") }, {
-    clients: Object.fromEntries(
-      [go, go, next, next, new Refuse()].map((message, i) => [i, Effect.retry(tell("a", message, "k"), { times: 1 })])
-    )
-  }),
+  "keys": check(
+    { Go: () => count("x"), Next: () => Effect.die("no") },
+    {
+      clients: Object.fromEntries(
+        [go, go, next, next, new Refuse()].map((message, i) => [i, Effect.retry(tell("a", message, "k"), { times: 1 })])
+      )
+    }
+  ),
   "crashes": two({
     Go: (self) => (self.send(Toy, "b", next), self.remind("again", { after: 5 }, next)),
     Next: () => Effect.zipRight(tell("c", put("n")), Effect.die("no"))
@@ -188,15 +191,18 @@ export const applications: Readonly<Record<string, ActorCheck.Options>> = {
   }),
   "reminders": two(reminding, { clock: "stored" }),
   "reminders on a clock": two(reminding, { clock: ["45 seconds", "3650 days"] }),
-  "time and chance": two({
-    Go: (self) => (self.run(work(crypto.randomUUID())), self.remind("r", { after: 10 }, next), `${Math.random()}`),
-    Next: () =>
-      Effect.map(
-        Effect.all([Clock.currentTimeMillis, Effect.delay(Random.nextBoolean, 70), Clock.currentTimeMillis]),
-        String
-      ),
-    Work: ({ text }) => Effect.map(count(text), () => put(`${Date.now()}`))
-  }, { clock: ["5 minutes"], random: [0, 0.5] }),
+  "time and chance": two(
+    {
+      Go: (self) => (self.run(work(crypto.randomUUID())), self.remind("r", { after: 10 }, next), `${Math.random()}`),
+      Next: () =>
+        Effect.map(
+          Effect.all([Clock.currentTimeMillis, Effect.delay(Random.nextBoolean, 70), Clock.currentTimeMillis]),
+          String
+        ),
+      Work: ({ text }) => Effect.map(count(text), () => put(`${Date.now()}`))
+    },
+    { clock: ["5 minutes"], random: [0, 0.5] }
+  ),
   "an initial state with an id, an index and a finalizer": {
     actors: [Stamped],
     clients: { ann: stamp(go), bob: stamp(next) },

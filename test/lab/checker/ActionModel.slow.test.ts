@@ -86,10 +86,10 @@ describe("the tables of the checker", () => {
     const state = FastCheck.record({
       fingerprint: FastCheck.tuple(FastCheck.integer(), FastCheck.integer()),
       // rarely, more than fits into a chunk
-      vector: FastCheck.oneof({ weight: 20, arbitrary: FastCheck.array(component, { maxLength: 9 }) }, {
-        weight: 1,
-        arbitrary: FastCheck.array(component, { minLength: 4_090, maxLength: 4_100 })
-      }),
+      vector: FastCheck.oneof(
+        { weight: 20, arbitrary: FastCheck.array(component, { maxLength: 9 }) },
+        { weight: 1, arbitrary: FastCheck.array(component, { minLength: 4_090, maxLength: 4_100 }) }
+      ),
       leaves: FastCheck.boolean()
     })
     FastCheck.assert(

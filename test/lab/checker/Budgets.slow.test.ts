@@ -28,42 +28,35 @@ const isAnything = () => true
 
 /** For each kind, a property that holds and one that is violated. Neither can be decided before the end of the line. */
 const table: ReadonlyArray<readonly [holds: Property<Place>, violated: Property<Place>]> = [
-  [{ name: "always", kind: "always", holds: (v) => !isNever(v) }, {
-    name: "always not",
-    kind: "always",
-    holds: (v) => !isEnd(v)
-  }],
+  [
+    { name: "always", kind: "always", holds: (v) => !isNever(v) },
+    { name: "always not", kind: "always", holds: (v) => !isEnd(v) }
+  ],
   [
     { name: "step", kind: "alwaysStep", holds: ({ after, before }) => after.at !== before.at },
     { name: "step not", kind: "alwaysStep", holds: ({ after, before }) => after.at > before.at }
   ],
-  [{ name: "sometimes", kind: "sometimes", holds: isEnd }, {
-    name: "sometimes not",
-    kind: "sometimes",
-    holds: isNever
-  }],
+  [
+    { name: "sometimes", kind: "sometimes", holds: isEnd },
+    { name: "sometimes not", kind: "sometimes", holds: isNever }
+  ],
   [{ name: "ev", kind: "eventually", holds: isEnd }, { name: "ev not", kind: "eventually", holds: isNever }],
-  [{ name: "often", kind: "infinitelyOften", holds: isEnd }, {
-    name: "often not",
-    kind: "infinitelyOften",
-    holds: ({ at }) => at < last - 1
-  }],
-  [{ name: "forever", kind: "eventuallyAlways", holds: ({ at }) => at > last - 2 }, {
-    name: "forever not",
-    kind: "eventuallyAlways",
-    holds: isEnd
-  }],
-  [{ name: "leads", kind: "leadsTo", from: isAnything, to: isEnd }, {
-    name: "leads not",
-    kind: "leadsTo",
-    from: isAnything,
-    to: isNever
-  }],
-  [{ name: "ltl", kind: "ltl", formula: F.eventually(F.always(F.state(({ at }) => at > last - 2))) }, {
-    name: "ltl not",
-    kind: "ltl",
-    formula: F.eventually(F.always(F.state(isEnd)))
-  }],
+  [
+    { name: "often", kind: "infinitelyOften", holds: isEnd },
+    { name: "often not", kind: "infinitelyOften", holds: ({ at }) => at < last - 1 }
+  ],
+  [
+    { name: "forever", kind: "eventuallyAlways", holds: ({ at }) => at > last - 2 },
+    { name: "forever not", kind: "eventuallyAlways", holds: isEnd }
+  ],
+  [
+    { name: "leads", kind: "leadsTo", from: isAnything, to: isEnd },
+    { name: "leads not", kind: "leadsTo", from: isAnything, to: isNever }
+  ],
+  [
+    { name: "ltl", kind: "ltl", formula: F.eventually(F.always(F.state(({ at }) => at > last - 2))) },
+    { name: "ltl not", kind: "ltl", formula: F.eventually(F.always(F.state(isEnd))) }
+  ],
   [{ name: "no deadlock", kind: "noDeadlock", done: isNever }, { name: "none", kind: "noDeadlock", done: isNever }]
 ]
 

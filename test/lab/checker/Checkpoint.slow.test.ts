@@ -45,10 +45,14 @@ describe("a search that continues from a checkpoint", () => {
   })
 
   it("keeps the logs of Raft, on ordered channels", () => {
-    const begin = build(raftEntry, { parameters: { elections: 1, proposals: 1 } }, {
-      actions: (): () => Exploration<unknown> => () => expect.unreachable(),
-      system: (model) => () => startSystem(model)
-    })
+    const begin = build(
+      raftEntry,
+      { parameters: { elections: 1, proposals: 1 } },
+      {
+        actions: (): () => Exploration<unknown> => () => expect.unreachable(),
+        system: (model) => () => startSystem(model)
+      }
+    )
     const first = begin()
     first.run({ maxStates: 2_000 })
     const second = begin()

@@ -187,12 +187,15 @@ describe("an empty result", () => {
       return n
     }
     expect(
-      verdictOf({ onRequest }, {
-        clients: [Workload.script(["s"], ["ask"])],
-        faults: { crashes: 1 },
-        history: { initial: "held", onSend: same, onDeliver: same, [hook]: () => null },
-        properties: always(({ history }) => history !== null)
-      }).verdict
+      verdictOf(
+        { onRequest },
+        {
+          clients: [Workload.script(["s"], ["ask"])],
+          faults: { crashes: 1 },
+          history: { initial: "held", onSend: same, onDeliver: same, [hook]: () => null },
+          properties: always(({ history }) => history !== null)
+        }
+      ).verdict
     ).toBe("violated")
   })
 

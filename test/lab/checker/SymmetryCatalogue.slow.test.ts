@@ -30,20 +30,24 @@ type Run = (symmetry: boolean, limits: Limits) => Report<unknown>
  * symmetry does not support them.
  */
 const runOf = (entry: Catalog.Entry, mutant: string | undefined): Run | undefined =>
-  Catalog.build<Run | undefined>(entry, { mutant }, {
-    actions: (model) => {
-      const safe = { ...model, properties: model.properties.filter((one) => !isLiveness(one)) }
-      return (model.symmetry ?? []).length === 0
-        ? undefined
-        : (symmetry, limits) => check(safe, { symmetry, ...limits })
-    },
-    system: (model) => {
-      const safe = { ...model, properties: model.properties.filter((one) => !isLiveness(one)) }
-      return (model.symmetry?.classes ?? []).length === 0
-        ? undefined
-        : (symmetry, limits) => checkSystem(safe, { symmetry, ...limits })
+  Catalog.build<Run | undefined>(
+    entry,
+    { mutant },
+    {
+      actions: (model) => {
+        const safe = { ...model, properties: model.properties.filter((one) => !isLiveness(one)) }
+        return (model.symmetry ?? []).length === 0
+          ? undefined
+          : (symmetry, limits) => check(safe, { symmetry, ...limits })
+      },
+      system: (model) => {
+        const safe = { ...model, properties: model.properties.filter((one) => !isLiveness(one)) }
+        return (model.symmetry?.classes ?? []).length === 0
+          ? undefined
+          : (symmetry, limits) => checkSystem(safe, { symmetry, ...limits })
+      }
     }
-  })
+  )
 
 const said = ({ properties }: Report<unknown>) =>
   properties.map(({ name, trace, verdict }) => ({ name, verdict, steps: trace?.length }))

@@ -206,18 +206,22 @@ describe("symmetry of systems", () => {
   it("law: bugs of Raft with three nodes are found with traces of equal length that can be replayed", () => {
     const entry = Catalog.find("raft")!
     for (const mutant of ["R3-hasty-candidate", ...inSoak("R24-commits-uncovered")]) {
-      Catalog.build(entry, { mutant }, {
-        actions: () => expect.unreachable("Raft is a system"),
-        system: (model) => {
-          const plain = checkSystem(model, { maxStates: sized(2_000, 10_000) })
-          const reduced = checkSystem(model, { symmetry: true, maxStates: sized(2_000, 10_000) })
-          const violated = ({ properties }: typeof plain) =>
-            properties.filter(({ verdict }) => verdict === "violated").map(({ name, trace }) => [name, trace!.length])
-          expect(violated(reduced)).toEqual(expect.arrayContaining(violated(plain)))
-          expect(violated(reduced).length).toBeGreaterThan(0)
-          replays(model, reduced)
+      Catalog.build(
+        entry,
+        { mutant },
+        {
+          actions: () => expect.unreachable("Raft is a system"),
+          system: (model) => {
+            const plain = checkSystem(model, { maxStates: sized(2_000, 10_000) })
+            const reduced = checkSystem(model, { symmetry: true, maxStates: sized(2_000, 10_000) })
+            const violated = ({ properties }: typeof plain) =>
+              properties.filter(({ verdict }) => verdict === "violated").map(({ name, trace }) => [name, trace!.length])
+            expect(violated(reduced)).toEqual(expect.arrayContaining(violated(plain)))
+            expect(violated(reduced).length).toBeGreaterThan(0)
+            replays(model, reduced)
+          }
         }
-      })
+      )
     }
   })
 

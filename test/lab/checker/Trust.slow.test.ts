@@ -140,14 +140,17 @@ describe("a verdict of the checker", () => {
   it("keeps the order only if a handler depends on it", () => {
     for (const { add, empty, keys } of collections) {
       const check = (first) =>
-        Checker.checkSystem(system({
-          start: asking({ all: empty }),
-          onMessage: ({ all }, from, _, out) => {
-            if (keys(all).length === 1) out.setTimer("grant", 5)
-            return { all: add(all, from) }
+        Checker.checkSystem(system(
+          {
+            start: asking({ all: empty }),
+            onMessage: ({ all }, from, _, out) => {
+              if (keys(all).length === 1) out.setTimer("grant", 5)
+              return { all: add(all, from) }
+            },
+            onTimer: ({ all }) => ({ won: first(keys(all)) })
           },
-          onTimer: ({ all }) => ({ won: first(keys(all)) })
-        }, { properties: [{ name: "not b", kind: "always", holds: ({ nodes }) => nodes[0].state.won !== "b" }] }))
+          { properties: [{ name: "not b", kind: "always", holds: ({ nodes }) => nodes[0].state.won !== "b" }] }
+        ))
       expect(check((all) => all[0]))
         .toMatchObject({ orderSeenBy: "onTimer of protocol at s", properties: [{ verdict: "violated" }] })
       const sorted = check((all) => all.toSorted()[0])
@@ -172,9 +175,9 @@ describe("a verdict of the checker", () => {
       expect.stringMatching(/boundary/),
       expect.stringMatching(/fairness/)
     ])
-    expect(assumed({ symmetry: [["p", "q"]], properties: [{ ...begun, kind: "always" }] }, {
-      symmetry: true
-    })).toEqual([expect.stringMatching(/symmetry/)])
+    expect(assumed({ symmetry: [["p", "q"]], properties: [{ ...begun, kind: "always" }] }, { symmetry: true })).toEqual(
+      [expect.stringMatching(/symmetry/)]
+    )
   })
 
   it("sees into the data types of Effect and typed arrays, also after a checkpoint", () => {

@@ -97,9 +97,11 @@ it.runIf(edition === 3)("a strict check fails for an assumption, and for what ne
   const { openOf } = await import("synod/cli/internal/check/report")
   const reports = [counter((x) => 1 - x, small), counter((x) => x + 1, small), counter((x) => x, small)]
   expect(reports.flatMap((report) => openOf(report, false))).toEqual([])
-  expect(reports.map((report) => openOf(report, true))).toEqual([[], ["small: has assumptions"], [
-    "never happened: a change by count"
-  ]])
+  expect(reports.map((report) => openOf(report, true))).toEqual([
+    [],
+    ["small: has assumptions"],
+    ["never happened: a change by count"]
+  ])
 })
 
 it("a verdict names NaN, and a field of the string event", () => {

@@ -13,10 +13,11 @@ import * as Model from "synod/lab/model/ActionModel"
 import type { Property } from "synod/lab/model/Property"
 
 const of = (name: string, mutant?: string | undefined): Exploration<unknown> =>
-  Catalog.build<Exploration<unknown>>(Catalog.find(name)!, { mutant }, {
-    actions: (model) => start(model),
-    system: (model) => startSystem(model)
-  })
+  Catalog.build<Exploration<unknown>>(
+    Catalog.find(name)!,
+    { mutant },
+    { actions: (model) => start(model), system: (model) => startSystem(model) }
+  )
 
 const strategies = ["uniform", "pct", "swarm"] as const
 

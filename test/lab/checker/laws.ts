@@ -66,11 +66,10 @@ export const pairsOf = (of: Generated): { readonly [name: string]: readonly [few
     "a restart": [{ ...any, faults: { crashes: 1 } }, { ...any, faults: { crashes: 1, restarts: 1 } }],
     "losses in a crash": [{ ...any, faults, inFlightAtCrash: "kept" }, { ...any, faults }],
     "a drop": [{ ...unclocked, faults }, { ...unclocked, faults: { ...faults, drops: 1 } }],
-    "a lossy network": [{ ...unclocked, faults }, {
-      ...unclocked,
-      faults,
-      network: { ...unclocked.network!, lossy: true }
-    }],
+    "a lossy network": [
+      { ...unclocked, faults },
+      { ...unclocked, faults, network: { ...unclocked.network!, lossy: true } }
+    ],
     "a duplicate": [clocked, { ...clocked, faults: { duplicates: 1 } }],
     "a partition": [unclocked, { ...unclocked, partitions, faults: cut }],
     "a heal": [{ network, partitions, faults: { partitions: 1 } }, { network, partitions, faults: cut }],

@@ -123,11 +123,10 @@ describe("files as Jepsen writes them and as people edit them", () => {
   })
 
   it("JSON may be an array, and an object may span several lines", () => {
-    const events = [{ type: "invoke", process: 1, f: "write", value: "a } \" {" }, {
-      type: "ok",
-      process: 1,
-      value: null
-    }]
+    const events = [
+      { type: "invoke", process: 1, f: "write", value: "a } \" {" },
+      { type: "ok", process: 1, value: null }
+    ]
     for (
       const text of [
         JSON.stringify(events),

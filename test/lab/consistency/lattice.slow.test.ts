@@ -9,8 +9,8 @@ import { fromHistory, type Transactions, Unsupported } from "synod/lab/consisten
 import type { Verdict } from "synod/lab/consistency/Verdict"
 import { scaled, sized } from "../../scale.js"
 import { canExplain } from "./bruteForce.js"
-import * as Orders from "./orders.js"
 import type { Op } from "./orders.js"
+import * as Orders from "./orders.js"
 
 const oracle: { readonly [level in Consistency.UntimedLevel]: (ops: ReadonlyArray<Op>) => boolean } = {
   sequential: Orders.isSequential,

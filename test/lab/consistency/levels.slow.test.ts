@@ -218,10 +218,12 @@ describe("session guarantees", () => {
   > = [
     ["read-your-writes", "misses its own write", [[1, "wx1"], [1, "rx0"]]],
     ["monotonic-reads", "goes back to an older value", [[1, "wx1"], [2, "wx2"], [3, "rx1"], [3, "rx2"], [3, "rx1"]]],
-    ["monotonic-writes", "reads the second write and misses the first", [[1, "wx1"], [1, "wy1"], [2, "ry1"], [
-      2,
-      "rx0"
-    ]]],
+    ["monotonic-writes", "reads the second write and misses the first", [
+      [1, "wx1"],
+      [1, "wy1"],
+      [2, "ry1"],
+      [2, "rx0"]
+    ]],
     ["writes-follow-reads", "reads the answer and misses the question", [
       [1, "wx1"],
       [2, "rx1"],

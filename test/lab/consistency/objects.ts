@@ -2,8 +2,8 @@
 import * as FastCheck from "effect/FastCheck"
 import * as Collections from "synod/lab/consistency/Collections"
 import * as Locks from "synod/lab/consistency/Locks"
-import * as Specifications from "synod/lab/consistency/Specification"
 import type { KeyValueInput, RegisterInput, Specification, Value } from "synod/lab/consistency/Specification"
+import * as Specifications from "synod/lab/consistency/Specification"
 
 export interface TestedObject<S, I> {
   readonly specification: Specification<S, I, Value>

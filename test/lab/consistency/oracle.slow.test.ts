@@ -51,7 +51,7 @@ describe("agrees with a brute force over all orders: verdict, witness and longes
         historyOf(registerInput, registerOutputs),
         (history) =>
           (checkWith("pure-in-this-state", casRegister(), history, {}).verdict === "consistent")
-            === canExplain(casRegister(), history.operations)
+          === canExplain(casRegister(), history.operations)
       ),
       { numRuns: scaled(20_000), seed: 7 }
     )

@@ -20,10 +20,12 @@ const edn = (entries: ReadonlyArray<object>) =>
 describe("a workload of Jepsen", () => {
   it.each<readonly [Model, ReadonlyArray<Call>, Call, Call]>([
     ["cas-register", [["write", 1], ["cas", [1, 2]]], ["read", null, 2], ["read", null, 1]],
-    ["kv", [["put", ["k", "a"]], ["append", ["k", "b"]]], ["get", ["k", null], ["k", "ab"]], ["get", ["k", null], [
-      "k",
-      "a"
-    ]]],
+    [
+      "kv",
+      [["put", ["k", "a"]], ["append", ["k", "b"]]],
+      ["get", ["k", null], ["k", "ab"]],
+      ["get", ["k", null], ["k", "a"]]
+    ],
     ["counter", [["add", 2], ["add", 3]], ["read", null, 5], ["read", null, 3]],
     ["set", [["add", 2], ["add", 3]], ["read", null, [3, 2]], ["read", null, [3]]],
     ["set", [["add", [7, 2]], ["remove", [7, 2]]], ["read", [7, null], [7, []]], ["read", [7, null], [7, [2]]]],

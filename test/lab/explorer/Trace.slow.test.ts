@@ -173,13 +173,17 @@ describe("messages of traces match the states", () => {
 
   it("for every system in the catalogue", () => {
     const systems = Catalog.entries.flatMap((entry) =>
-      Catalog.build<ReadonlyArray<string>>(entry, {}, {
-        actions: () => [],
-        system: (model) => {
-          for (const seed of seedsTo(1, 2)) accountsForMessages(model, seed)
-          return [model.name]
+      Catalog.build<ReadonlyArray<string>>(
+        entry,
+        {},
+        {
+          actions: () => [],
+          system: (model) => {
+            for (const seed of seedsTo(1, 2)) accountsForMessages(model, seed)
+            return [model.name]
+          }
         }
-      })
+      )
     )
     expect(systems).toContain("paxos")
   })

@@ -62,9 +62,10 @@ describe("planted bugs of Multi-Paxos", () => {
       actions: () => expect.fail("a system of nodes"),
       system: (model) => {
         const claims = model.properties.flatMap((one) => one.kind === "always" ? [one] : [])
-        const { failure, properties } = checkSystem({ ...model, properties: [asOne(claims)] }, {
-          maxStates: scaled(500, 20_000)
-        })
+        const { failure, properties } = checkSystem(
+          { ...model, properties: [asOne(claims)] },
+          { maxStates: scaled(500, 20_000) }
+        )
         expect(failure).toBeUndefined()
         expect(properties[0]?.verdict).not.toBe("violated")
       }

@@ -21,19 +21,22 @@ describe("Raft, the production code, to exhaustion", () => {
    */
   const statesOf = (options: Options, isReduced = false): number => {
     const model = raft(options)
-    const { complete, coveredStates, distinctStates, properties } = checkSystem({
-      ...model,
-      properties: [...model.properties, {
-        name: "every election may be won",
-        kind: "sometimes",
-        reads: "nodes",
-        holds: ({ nodes }) =>
-          nodes.some(({ state }) =>
-            state?.role._tag === "Leader" && state.durable.term === options.elections &&
-            state.commit >= state.role.noOp
-          )
-      }]
-    }, { symmetry: isReduced })
+    const { complete, coveredStates, distinctStates, properties } = checkSystem(
+      {
+        ...model,
+        properties: [...model.properties, {
+          name: "every election may be won",
+          kind: "sometimes",
+          reads: "nodes",
+          holds: ({ nodes }) =>
+            nodes.some(({ state }) =>
+              state?.role._tag === "Leader" && state.durable.term === options.elections &&
+              state.commit >= state.role.noOp
+            )
+        }]
+      },
+      { symmetry: isReduced }
+    )
     expect(complete).toBe(true)
     expect(properties.filter(({ verdict }) => verdict !== "holds").map(({ name }) => name)).toEqual([])
     return coveredStates ?? distinctStates
@@ -92,9 +95,10 @@ describe("planted bugs of Raft", () => {
   for (const { control, name } of bugs) {
     it(`the bounds of ${name} show no violation without the bug`, () => {
       const sound = raftOf(Catalog.valuesOf(raftEntry, {}, name), control)
-      const { failure, properties } = checkSystem({ ...sound, properties: [asOne(claims(sound))] }, {
-        maxStates: scaled(500, 20_000)
-      })
+      const { failure, properties } = checkSystem(
+        { ...sound, properties: [asOne(claims(sound))] },
+        { maxStates: scaled(500, 20_000) }
+      )
       expect(failure).toBeUndefined()
       expect(properties[0]?.verdict).not.toBe("violated")
     })

@@ -9,14 +9,18 @@ const answers = "a request is answered"
 
 /** Visits every state, and returns the claims that do not hold. */
 const checked = (parameters: NonNullable<Catalog.Request["parameters"]>, fairness = true) =>
-  Catalog.build(raftLivenessEntry, { parameters }, {
-    actions: () => expect.unreachable("it is a system"),
-    system: (model) => {
-      const { complete, properties } = checkSystem(fairness ? model : { ...model, fairness: none })
-      expect(complete).toBe(true)
-      return properties.filter(({ verdict }) => verdict !== "holds").map(({ name }) => name)
+  Catalog.build(
+    raftLivenessEntry,
+    { parameters },
+    {
+      actions: () => expect.unreachable("it is a system"),
+      system: (model) => {
+        const { complete, properties } = checkSystem(fairness ? model : { ...model, fairness: none })
+        expect(complete).toBe(true)
+        return properties.filter(({ verdict }) => verdict !== "holds").map(({ name }) => name)
+      }
     }
-  })
+  )
 
 const none = {
   deliveries: "none",
@@ -46,10 +50,14 @@ describe("Raft, the production code, makes progress", () => {
     expect(checked({ stable: "first" }, false)).toEqual([settles, answers]))
 
   it("both searches agree", () =>
-    Catalog.build(raftLivenessEntry, { parameters: { stable: "first", proposals: 0 } }, {
-      actions: () => expect.unreachable("it is a system"),
-      system: (model) => {
-        expect(agree(model).distinct).toBeGreaterThan(100)
+    Catalog.build(
+      raftLivenessEntry,
+      { parameters: { stable: "first", proposals: 0 } },
+      {
+        actions: () => expect.unreachable("it is a system"),
+        system: (model) => {
+          expect(agree(model).distinct).toBeGreaterThan(100)
+        }
       }
-    }))
+    ))
 })

@@ -50,17 +50,20 @@ describe("Raft, the production code, while its members change, to exhaustion", (
 
   it("a leader transfers its leadership, two elections", () =>
     expect(
-      statesOf({ ask: "transfer", elections: 2 }, ([first, second]) =>
-        first?.state?.durable.term === 2 && second?.state?.role._tag === "Leader")
+      statesOf(
+        { ask: "transfer", elections: 2 },
+        ([first, second]) => first?.state?.durable.term === 2 && second?.state?.role._tag === "Leader"
+      )
     ).toBeGreaterThan(100))
 
   for (const name of Object.keys(raftMembersEntry.mutants)) {
     it(`the bounds of ${name} show no violation without the bug`, () => {
       const sound = model({}, name)
       const claims = sound.properties.flatMap((one) => one.kind === "always" ? [one] : [])
-      const { failure, properties } = checkSystem({ ...sound, properties: [asOne(claims)] }, {
-        maxStates: sized(200, 10_000)
-      })
+      const { failure, properties } = checkSystem(
+        { ...sound, properties: [asOne(claims)] },
+        { maxStates: sized(200, 10_000) }
+      )
       expect(failure).toBeUndefined()
       expect(properties[0]?.verdict).not.toBe("violated")
     })

@@ -79,10 +79,13 @@ describe("a Byzantine node", () => {
   })
 
   it("that replays repeats an old message, and one that forges sends a new one, both in addition to the honest ones", () => {
-    expect(rounds(["replaying"], 2, (i) => i === 1).sent).toEqual([[second, 1], [third, 1], [second, 2], [third, 2], [
-      second,
-      1
-    ]])
+    expect(rounds(["replaying"], 2, (i) => i === 1).sent).toEqual([
+      [second, 1],
+      [third, 1],
+      [second, 2],
+      [third, 2],
+      [second, 1]
+    ])
     expect(rounds(["forging"], 1, always).sent).toEqual([[second, 1], [third, 1], [second, 2]])
   })
 

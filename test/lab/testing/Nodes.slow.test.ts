@@ -48,8 +48,11 @@ class Port extends Context.Tag("Port")<Port, Endpoint<number>>() {}
 const port = (name: string, receive: (n: number) => void) =>
   Layer.scoped(
     Port,
-    Effect.flatMap(Network, ({ join }) =>
-      join({ node: NodeId.make(name), codec: Codec.fromSchema(Schema.Int), receive: (_, n) => receive(n) }))
+    Effect.flatMap(
+      Network,
+      ({ join }) =>
+        join({ node: NodeId.make(name), codec: Codec.fromSchema(Schema.Int), receive: (_, n) => receive(n) })
+    )
   )
 const send = (to: string, n: number) => Effect.map(Port, (endpoint) => endpoint.send(NodeId.make(to), n))
 

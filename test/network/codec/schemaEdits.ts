@@ -79,8 +79,12 @@ const leaves: ReadonlyArray<(kind: Kind) => Edit> = [
   ({ lossy }) =>
     lossy === 0
       ? kept(Schema.Int.pipe(Schema.brand("Cents")), integer, Schema.Int)
-      : only(Schema.Int, Schema.Int.pipe(Schema.between(0, 50)), integer, (value) =>
-        Number(value) >= 0 && Number(value) <= 50),
+      : only(
+        Schema.Int,
+        Schema.Int.pipe(Schema.between(0, 50)),
+        integer,
+        (value) => Number(value) >= 0 && Number(value) <= 50
+      ),
   ({ lossy }) =>
     lossy === 0
       ? kept(Schema.NonEmptyString, (choice) => `${text(choice)}a`, Schema.String)

@@ -4,13 +4,17 @@ import * as Catalog from "../../models/Catalog.js"
 
 /** Checks the session to exhaustion. Returns the number of states, and the claims that do not hold. */
 const checkSession = (parameters: { readonly [name: string]: number }) =>
-  Catalog.build(Catalog.find("actor-session")!, { parameters }, {
-    system: () => undefined,
-    actions: (model) => {
-      const { distinctStates, end, properties } = check(model)
-      return { distinctStates, end, wrong: properties.filter(({ verdict }) => verdict !== "holds") }
+  Catalog.build(
+    Catalog.find("actor-session")!,
+    { parameters },
+    {
+      system: () => undefined,
+      actions: (model) => {
+        const { distinctStates, end, properties } = check(model)
+        return { distinctStates, end, wrong: properties.filter(({ verdict }) => verdict !== "holds") }
+      }
     }
-  })!
+  )!
 
 describe("the session between actor systems, checked to exhaustion", () => {
   it.each([

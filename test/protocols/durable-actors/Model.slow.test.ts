@@ -5,13 +5,17 @@ import { inSoak } from "../../scale.js"
 
 /** Checks the protocol to exhaustion. Returns the number of states, and the claims that do not hold. */
 const checkActors = (parameters: { readonly [name: string]: number | string }) =>
-  Catalog.build(Catalog.find("durable-actors")!, { parameters: { expulsions: 0, ...parameters } }, {
-    system: () => undefined,
-    actions: (model) => {
-      const { distinctStates, end, properties } = check(model, { maxStates: 20_000 })
-      return { distinctStates, end, wrong: properties.filter(({ verdict }) => verdict !== "holds") }
+  Catalog.build(
+    Catalog.find("durable-actors")!,
+    { parameters: { expulsions: 0, ...parameters } },
+    {
+      system: () => undefined,
+      actions: (model) => {
+        const { distinctStates, end, properties } = check(model, { maxStates: 20_000 })
+        return { distinctStates, end, wrong: properties.filter(({ verdict }) => verdict !== "holds") }
+      }
     }
-  })!
+  )!
 
 describe("durable actors, checked to exhaustion", () => {
   it.each<readonly [string, Readonly<Record<string, string | number>>, number]>([

@@ -32,10 +32,11 @@ const fire = (system: System.System, ...timers: ReadonlyArray<"sweep" | "tick">)
   timers.reduce((next, timer) => run(System.fire(code, next, "b", timer)), system)
 
 it("an owner with too many tombstones begins a new epoch without them", () => {
-  let system = Catalog.build<System.System>(Catalog.find("durable-actors")!, {}, {
-    system: () => expect.unreachable(),
-    actions: ({ initial }) => initial[0]
-  })
+  let system = Catalog.build<System.System>(
+    Catalog.find("durable-actors")!,
+    {},
+    { system: () => expect.unreachable(), actions: ({ initial }) => initial[0] }
+  )
   const { epoch } = system.store.partitions[0]!
   const owned = () => {
     const { epoch, phase, tombstones } = system.b!.state.owned[0]!

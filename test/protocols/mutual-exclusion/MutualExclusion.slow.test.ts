@@ -40,14 +40,18 @@ const exactly = (cost: (nodes: number) => number): Cost => ({
 const suite = <S extends Seat, M>(protocol: Protocol<Words<S, M>>, cost: Cost): void => {
   describe(protocol.name, () => {
     it("3 nodes: every claim holds in every reachable state and every fair run", () => {
-      const report = Catalog.build(Catalog.find(protocol.name)!, {}, {
-        actions: () => undefined,
-        system: (model) => {
-          const { distinctStates, end, properties } = checkSystem(model)
-          expect(distinctStates).toBeGreaterThan(100)
-          return { end, wrong: properties.filter(({ verdict }) => verdict !== "holds") }
+      const report = Catalog.build(
+        Catalog.find(protocol.name)!,
+        {},
+        {
+          actions: () => undefined,
+          system: (model) => {
+            const { distinctStates, end, properties } = checkSystem(model)
+            expect(distinctStates).toBeGreaterThan(100)
+            return { end, wrong: properties.filter(({ verdict }) => verdict !== "holds") }
+          }
         }
-      })
+      )
       expect(report).toEqual({ end: "exhausted", wrong: [] })
     })
 

@@ -11,13 +11,17 @@ import type { Reliable } from "synod/protocols/reliable-link/ReliableLink"
 import { reliable } from "synod/protocols/reliable-link/ReliableLink"
 
 const check = (parameters: { readonly [name: string]: number }) =>
-  Catalog.build(Catalog.find("reliable-link")!, { parameters }, {
-    actions: () => undefined,
-    system: (model) => {
-      const { distinctStates, end, properties } = checkSystem(model)
-      return { distinctStates, end, wrong: properties.filter(({ verdict }) => verdict !== "holds") }
+  Catalog.build(
+    Catalog.find("reliable-link")!,
+    { parameters },
+    {
+      actions: () => undefined,
+      system: (model) => {
+        const { distinctStates, end, properties } = checkSystem(model)
+        return { distinctStates, end, wrong: properties.filter(({ verdict }) => verdict !== "holds") }
+      }
     }
-  })
+  )
 
 describe("reliable link, checked to exhaustion", () => {
   it.each([

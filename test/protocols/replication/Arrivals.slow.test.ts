@@ -132,11 +132,10 @@ it("a candidate of Multi-Paxos that cannot restore the image that it has adopted
     election: { ...election, own: promised, isServed: true }
   })
   cluster.ask("c", { _tag: "SnapshotLost", index: arrived!.snapshot.index })
-  assert.deepStrictEqual([state().role._tag, state().election.isServed, state().arrived], [
-    "Follower",
-    false,
-    undefined
-  ])
+  assert.deepStrictEqual(
+    [state().role._tag, state().election.isServed, state().arrived],
+    ["Follower", false, undefined]
+  )
 })
 
 it("every claim about Raft holds in every state in which a snapshot arrives, is restored and is written, with a crash before any of them", () => {

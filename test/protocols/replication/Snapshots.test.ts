@@ -124,11 +124,10 @@ describe("when a snapshot is due", () => {
   })
 
   it("the first one is delayed according to the position of the node", () => {
-    assert.deepStrictEqual([due(10, 100), due(14, 100, undefined, 0.5), due(15, 100, undefined, 0.5)], [
-      true,
-      false,
-      true
-    ])
+    assert.deepStrictEqual(
+      [due(10, 100), due(14, 100, undefined, 0.5), due(15, 100, undefined, 0.5)],
+      [true, false, true]
+    )
     const ids = ["a", "b", "c"].map(NodeId.make)
     assert.deepStrictEqual(ids.map((id) => placeAmong(id, ids)), [0, 1 / 3, 2 / 3])
     assert.deepStrictEqual(ids.map((id) => placeAmong(id, ids.filter((other) => other !== id))), [0, 1 / 3, 2 / 3])

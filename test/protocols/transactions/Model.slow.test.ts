@@ -9,10 +9,11 @@ type Parameters = Readonly<Record<string, string | number>>
 type Case = readonly [string, Parameters, number, string]
 
 const checkTransactions = (parameters: Parameters) =>
-  Catalog.build(Catalog.find("transactions")!, { parameters: { takeovers: 0, timeouts: 0, ...parameters } }, {
-    system: () => undefined,
-    actions: (model) => check(model, { maxStates: 60_000 })
-  })!
+  Catalog.build(
+    Catalog.find("transactions")!,
+    { parameters: { takeovers: 0, timeouts: 0, ...parameters } },
+    { system: () => undefined, actions: (model) => check(model, { maxStates: 60_000 }) }
+  )!
 
 const waits = "a part waits for a lock"
 const aborts = "an attempt aborts while it has a lock"

@@ -8,9 +8,10 @@ it.each([
   { participants: 2, crashes: 0, disks: 1, late: 0 },
   ...inSoak({ crashes: 1, disks: 1 }, { participants: 2, stores: "shared", failing: "last", late: 0 })
 ])("law: late calls and lost disks split no commit: %j", (parameters) => {
-  const verdicts = Catalog.build(Catalog.find("commit-stores")!, { parameters }, {
-    actions: (model) => Checker.check(model).properties.map(({ verdict }) => verdict),
-    system: () => []
-  })
+  const verdicts = Catalog.build(
+    Catalog.find("commit-stores")!,
+    { parameters },
+    { actions: (model) => Checker.check(model).properties.map(({ verdict }) => verdict), system: () => [] }
+  )
   expect(verdicts).toEqual(["holds", "holds", "holds"])
 })

@@ -280,14 +280,14 @@ describe("a client with several members", () => {
       ]
       const { asked, client } = yield* connect((_, count) => new Response(streams[count - 1]))
       const seen: Array<number> = []
-      const watch = Stream.runForEach(client.watch({ prefix: "k" }), ({ revision }) =>
-        Effect.sync(() => seen.push(revision)))
+      const watch = Stream.runForEach(
+        client.watch({ prefix: "k" }),
+        ({ revision }) => Effect.sync(() => seen.push(revision))
+      )
       assert.deepInclude(yield* passing(Effect.flip(watch)), { _tag: "Compacted", floor: 9 })
       assert.deepEqual(seen, [3, 4, 5])
       assert.deepEqual(
-        asked.map(({ member, target }) =>
-          `${member} ${target}`
-        ),
+        asked.map(({ member, target }) => `${member} ${target}`),
         [
           "a /watch?prefix=k",
           "b /watch?prefix=k&from=5",

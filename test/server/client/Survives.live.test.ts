@@ -111,14 +111,16 @@ it.scopedLive(
         }))
       const seen = new Map<string, string>()
       const revisions: Array<number> = []
-      const watching = yield* Effect.fork(Stream.runForEach(client.watch({ from: 1 }), ({ events, revision }) =>
-        Effect.sync(() => {
-          revisions.push(revision)
-          for (const event of events) {
-            if (event._tag === "Put") seen.set(event.key, event.value)
-            else seen.delete(event.key)
-          }
-        })))
+      const watching = yield* Effect.fork(
+        Stream.runForEach(client.watch({ from: 1 }), ({ events, revision }) =>
+          Effect.sync(() => {
+            revisions.push(revision)
+            for (const event of events) {
+              if (event._tag === "Put") seen.set(event.key, event.value)
+              else seen.delete(event.key)
+            }
+          }))
+      )
       const writing = yield* Effect.fork(workload.run)
       const locking = yield* Effect.fork(Effect.all(["one", "two"].map(lockAgainAndAgain), { concurrency: 2 }))
 

@@ -23,11 +23,12 @@ const killed = (cluster: Cluster, node: Name, moment: string): Effect.Effect<voi
       [program, JSON.stringify(cluster), node, moment],
       { stdio: ["ignore", "ignore", "inherit"] }
     )
-    child.on("exit", (_, signal) =>
-      resume(signal === "SIGKILL" ? Effect.void : Effect.dieMessage(`node ${node} ended, and not by SIGKILL`)))
-    return Effect.sync(() =>
-      child.kill("SIGKILL")
+    child.on(
+      "exit",
+      (_, signal) =>
+        resume(signal === "SIGKILL" ? Effect.void : Effect.dieMessage(`node ${node} ended, and not by SIGKILL`))
     )
+    return Effect.sync(() => child.kill("SIGKILL"))
   })
 
 let program = ""

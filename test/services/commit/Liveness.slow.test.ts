@@ -27,8 +27,13 @@ const start = (kind: keyof typeof kinds, maxTransactions?: number) =>
       Effect.forEach(nodes, (node) =>
         cluster.start(
           node,
-          Layer.unwrapScoped(Effect.map(TransactionalStore.make({ node, name: "store" }), (store) =>
-            kinds[kind]({ node, nodes, maxTransactions, participants: [TwoPhaseCommit.shared(store, payload)] })))
+          Layer.unwrapScoped(
+            Effect.map(
+              TransactionalStore.make({ node, name: "store" }),
+              (store) =>
+                kinds[kind]({ node, nodes, maxTransactions, participants: [TwoPhaseCommit.shared(store, payload)] })
+            )
+          )
         ))
   )
 

@@ -211,9 +211,12 @@ describe.skipIf(binaries() === undefined)("the promise of a participant in Postg
       const { state } = yield* fresh
       const sql = yield* clientOf("own", server.port, { username: "an app" })
       const old = ["BEGIN", "SET LOCAL ROLE tenant", add, "PREPARE TRANSACTION 'synod:a:p:a:1:1'"]
-      yield* Effect.scoped(Effect.flatMap(sql.reserve, (connection) =>
-        Effect.forEach(old, (text) =>
-          connection.executeUnprepared(text, [], undefined))))
+      yield* Effect.scoped(
+        Effect.flatMap(
+          sql.reserve,
+          (connection) => Effect.forEach(old, (text) => connection.executeUnprepared(text, [], undefined))
+        )
+      )
       yield* (yield* participantOf(sql)).commit(txOf(1))
       expect(yield* state).toMatchObject({ total: 1, prepared: 0 })
     }))

@@ -5,8 +5,8 @@ import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import type { Operation } from "synod/services/TransactionalStore"
 import * as TransactionalStore from "synod/services/TransactionalStore"
-import { enlist } from "synod/services/TwoPhaseCommit"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
+import { enlist } from "synod/services/TwoPhaseCommit"
 import { going, ground } from "./support.js"
 
 type Delay = "none" | ((length: number) => number)

@@ -134,10 +134,7 @@ describe("LeaderElection", () => {
       yield* follows(c, "a")
       const control = Context.get(network, FaultInjection.FaultInjection)
       yield* control.partition(
-        new Map([[id("a"), new Set([id("b"), id("c")])], [id("b"), new Set([id("a")])], [
-          id("c"),
-          new Set([id("a")])
-        ]])
+        new Map([[id("a"), new Set([id("b"), id("c")])], [id("b"), new Set([id("a")])], [id("c"), new Set([id("a")])]])
       )
       yield* follows(c, "b")
       expect(yield* a.leader).toEqual({ leader: "a", isSelf: true, term: undefined })

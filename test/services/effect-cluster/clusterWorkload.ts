@@ -100,8 +100,10 @@ const applicationOf = (plan: Plan, record: (effect: string) => void, onWait: (id
         case "activity":
           return yield* Activity.make({ name, success: Schema.String, execute: work(name, step.size) })
         case "retry": {
-          const execute = Effect.flatMap(Activity.CurrentAttempt, (attempt) =>
-            Effect.filterOrFail(work(`${name} ${attempt}`, step.size), () => attempt > 1, () => "again"))
+          const execute = Effect.flatMap(
+            Activity.CurrentAttempt,
+            (attempt) => Effect.filterOrFail(work(`${name} ${attempt}`, step.size), () => attempt > 1, () => "again")
+          )
           const activity = Activity.make({ name, success: Schema.String, error: Schema.String, execute })
           return yield* Activity.retry(activity, { times: 1 })
         }

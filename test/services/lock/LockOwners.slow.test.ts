@@ -19,9 +19,12 @@ const grounds: ReadonlyArray<readonly [string, Effect.Effect<DistributedLockServ
   ["memory", Effect.map(Layer.build(DistributedLock.layerMemory), (context) => Context.get(context, DistributedLock))],
   ["Raft", Effect.map(lockCluster(), ({ nodes }) => nodes.a.locks)]
 ]
-const kinds: ReadonlyArray<readonly [string, LockOptions]> = [["", {}], [", handed over in a cohort", {
-  fairness: { cohort: 100 }
-}]]
+const kinds: ReadonlyArray<readonly [string, LockOptions]> = [
+  ["", {}],
+  [", handed over in a cohort", {
+    fairness: { cohort: 100 }
+  }]
+]
 
 /** Counts the simultaneous holders, and records the tokens. */
 const counter = () => {

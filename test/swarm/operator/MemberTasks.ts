@@ -110,10 +110,10 @@ export class MemberTasks {
       const isTried = run.allows("foreign history") && !this.context.hasRestored &&
         run.draws.chance(0.5)
       if (!isTried) return yield* deployment.add(start, { restoredAt })
-      const host = yield* deployment.add({ ...start, nodes: [start.node], joins: false }, {
-        isMisfit: true,
-        wasForeign: true
-      })
+      const host = yield* deployment.add(
+        { ...start, nodes: [start.node], joins: false },
+        { isMisfit: true, wasForeign: true }
+      )
       yield* this.addForeign(host, joins === "by itself")
       Object.assign(host, {
         start: { ...host.start, ...start, release: deployment.release },

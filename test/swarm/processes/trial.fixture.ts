@@ -44,9 +44,11 @@ const disturb = ({ count, draws, tell }: Run, { engine, members }: System, until
       ])
       count(fault)
       tell(`${fault} (${name})`)
-      yield* Effect.acquireUseRelease(Effect.interruptible(begin), () =>
-        Effect.sleep(draws.size(1, 8) * tempo), () =>
-        end)
+      yield* Effect.acquireUseRelease(
+        Effect.interruptible(begin),
+        () => Effect.sleep(draws.size(1, 8) * tempo),
+        () => end
+      )
     }
   })
 

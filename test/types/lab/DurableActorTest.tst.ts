@@ -23,9 +23,10 @@ const Counter = DurableActor.make("Counter", {
   events: Schema.String,
   collections: { seen: DurableActor.map(Schema.String, Schema.Boolean) }
 })
-const Live = Counter.on({ Add: (n) => Actor.reply(n, n), Hidden: () => Effect.map(Rates, (rate) => rate) }, {
-  Mail: () => Effect.asVoid(Mailer)
-})
+const Live = Counter.on(
+  { Add: (n) => Actor.reply(n, n), Hidden: () => Effect.map(Rates, (rate) => rate) },
+  { Mail: () => Effect.asVoid(Mailer) }
+)
 declare const counter: Handle<typeof Live>
 const nothing = () => Effect.void
 

@@ -41,8 +41,10 @@ const withBlock = (api: Api, given: Parameters<typeof resolve>[1]) =>
   Effect.flatMap(
     resolve(api, given),
     (name) =>
-      Effect.map(api.call("execution", { ...name, limit: 1 }), ({ cause, status }) =>
-        [name, status === "blocked" ? cause : null] as const)
+      Effect.map(
+        api.call("execution", { ...name, limit: 1 }),
+        ({ cause, status }) => [name, status === "blocked" ? cause : null] as const
+      )
   )
 
 const saidOf = (name: ExecutionName, json: boolean, cause: string | null, changed: string, unchanged: string) =>
@@ -99,14 +101,17 @@ export const resume = remote(
   (api, { target, ...given }) =>
     "filters" in target
       ? repairExecutions(api, given, { ...target.filters, action: "resume" })
-      : Effect.flatMap(withBlock(api, target.name), ([name, cause]) =>
-        api.call("resumeExecution", { ...name, force: given.force }).pipe(saidOf(
-          name,
-          given.json,
-          cause,
-          cause === null ? "runs again." : ifBlocked.resume,
-          "is neither suspended nor blocked."
-        )))
+      : Effect.flatMap(
+        withBlock(api, target.name),
+        ([name, cause]) =>
+          api.call("resumeExecution", { ...name, force: given.force }).pipe(saidOf(
+            name,
+            given.json,
+            cause,
+            cause === null ? "runs again." : ifBlocked.resume,
+            "is neither suspended nor blocked."
+          ))
+      )
 )
 
 export const signal = remote(
@@ -156,12 +161,15 @@ export const retry = remote(
   (api, { target, ...given }) =>
     "filters" in target
       ? repairExecutions(api, given, { ...target.filters, action: "retry" })
-      : Effect.flatMap(resolve(api, target.name), (one) =>
-        api.call("retryExecution", { ...one, force: given.force, revision: given.revision }).pipe(saying(
-          given.json,
-          `${nameOf(one)} runs its failed compensations again.`,
-          `${nameOf(one)} has no failed compensation, or it was retried or dismissed before.`
-        )))
+      : Effect.flatMap(
+        resolve(api, target.name),
+        (one) =>
+          api.call("retryExecution", { ...one, force: given.force, revision: given.revision }).pipe(saying(
+            given.json,
+            `${nameOf(one)} runs its failed compensations again.`,
+            `${nameOf(one)} has no failed compensation, or it was retried or dismissed before.`
+          ))
+      )
 )
 
 export const dismiss = remote(

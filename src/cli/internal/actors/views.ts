@@ -200,15 +200,18 @@ export const descriptionLines = (actor: Description): Lines => {
   if (mailbox !== undefined && mailbox.length > waiting.length) waiting.push("…")
   const message = ({ json, tag }: { readonly tag: string; readonly json: string | null }) => `${tag} ${json ?? ""}`
   return [
-    ...table([], [
-      ["Actor", nameOf(actor)],
-      ["Owner", `${actor.owner ?? "none"}, partition ${actor.partition}`],
-      ["Status", actor.isPaused ? `paused, ${status}` : status],
-      ...step ? [["Step", `${step.description}, for ${duration(step.seconds)} (--step ${step.id})`]] : [],
-      ["Mailbox", waiting.length === 0 ? mailbox?.length : `${mailbox?.length}: ${waiting.join(", ")}`],
-      ["Revision", actor.isStored === null ? "unknown" : word(actor.revision)],
-      ["State", actor.isStored === null ? "unknown" : `${actor.state ?? "-"}${actor.isStored ? "" : " (not stored)"}`]
-    ]),
+    ...table(
+      [],
+      [
+        ["Actor", nameOf(actor)],
+        ["Owner", `${actor.owner ?? "none"}, partition ${actor.partition}`],
+        ["Status", actor.isPaused ? `paused, ${status}` : status],
+        ...step ? [["Step", `${step.description}, for ${duration(step.seconds)} (--step ${step.id})`]] : [],
+        ["Mailbox", waiting.length === 0 ? mailbox?.length : `${mailbox?.length}: ${waiting.join(", ")}`],
+        ["Revision", actor.isStored === null ? "unknown" : word(actor.revision)],
+        ["State", actor.isStored === null ? "unknown" : `${actor.state ?? "-"}${actor.isStored ? "" : " (not stored)"}`]
+      ]
+    ),
     ...section("Problems", actorProblemsOf(actor), [], ({ advice, text }) => [advice ? `${text}. ${advice}` : text]),
     ...section("Waiting sends", actor.waitingSends, sendHeadings, sendRow),
     ...section("Transactions", actor.activity?.transactions ?? [], transactionHeadings, transactionRow),

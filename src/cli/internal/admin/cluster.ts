@@ -80,9 +80,15 @@ export const add = (
   { force, json, learner }: Changing & { readonly learner: boolean }
 ) =>
   Effect.map(
-    Effect.flatMap(pathOf(node), (path) =>
-      changeAtAny(endpoints, ({ api }) =>
-        api.members.add({ path, urlParams: { role: learner ? "learner" : "voter", ...force && { force } } }))),
+    Effect.flatMap(
+      pathOf(node),
+      (path) =>
+        changeAtAny(
+          endpoints,
+          ({ api }) =>
+            api.members.add({ path, urlParams: { role: learner ? "learner" : "voter", ...force && { force } } })
+        )
+    ),
     (added) => {
       if (json) {
         return printJson(added)
@@ -100,8 +106,10 @@ export const add = (
 /** Removes a member. */
 export const remove = (endpoints: ReadonlyArray<Endpoint>, node: string, { force, json }: Changing) =>
   Effect.map(
-    Effect.flatMap(pathOf(node), (path) =>
-      changeAtAny(endpoints, ({ api }) => api.members.remove({ path, urlParams: force ? { force } : {} }))),
+    Effect.flatMap(
+      pathOf(node),
+      (path) => changeAtAny(endpoints, ({ api }) => api.members.remove({ path, urlParams: force ? { force } : {} }))
+    ),
     (removed) => {
       if (json) {
         return printJson(removed)

@@ -12,8 +12,12 @@ const { model, mutant, own, parameters, settings } = workerData as Work
 const port = parentPort
 if (port !== null) {
   const entry = await Effect.runPromise(Effect.flatMap(modelsAgain(model, own), (models) => entryOf(models, model)))
-  build(entry, { parameters, mutant }, {
-    actions: (model) => serve(start(model, settings), port),
-    system: (model) => serve(startSystem(model, settings), port)
-  })
+  build(
+    entry,
+    { parameters, mutant },
+    {
+      actions: (model) => serve(start(model, settings), port),
+      system: (model) => serve(startSystem(model, settings), port)
+    }
+  )
 }

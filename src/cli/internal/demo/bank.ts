@@ -152,11 +152,11 @@ export const play = ({ accounts, seed, setups, tell }: Story, start = startProce
       yield* bank.progress
       bank.isClosing = true
     })
-    const work = Array.from({ length: clients }, (_, index) =>
-      bank.client(seed, index, audited[Math.floor(index / clientsOfGroup)] ?? rest))
-    const audits = audited.map((group) =>
-      bank.auditor(group, tell)
+    const work = Array.from(
+      { length: clients },
+      (_, index) => bank.client(seed, index, audited[Math.floor(index / clientsOfGroup)] ?? rest)
     )
+    const audits = audited.map((group) => bank.auditor(group, tell))
     yield* Effect.all([faults, ...audits, ...work], { concurrency: "unbounded" })
     tell(`checking each account after ${bank.counts}`)
     // each transfer has its answer, so no money is on its way

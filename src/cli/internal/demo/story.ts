@@ -14,8 +14,8 @@ import type { FaultControl } from "../../../network/FaultInjection.js"
 import type { OutcomeUnknown, Status, Unavailable } from "../../../services/consensus/ReplicatedStateMachine.js"
 import type { KeyValueService } from "../../../services/key-value/KeyValue.js"
 import { CheckFailed } from "../../Errors.js"
-import * as Workload from "./workload.js"
 import type { Execute, Outcome } from "./workload.js"
+import * as Workload from "./workload.js"
 
 // A store as the clients of the workload use it. Every failure is an outcome.
 

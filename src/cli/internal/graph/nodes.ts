@@ -13,8 +13,8 @@ import * as NodeId from "../../../core/NodeId.js"
 import type { Address, NetworkService } from "../../../network/Network.js"
 import * as Network from "../../../network/Network.js"
 import type { Graph } from "../../../protocols/graph/Graph.js"
-import * as DistributedGraph from "../../../services/algorithms/DistributedGraph.js"
 import type { DistributedGraphService } from "../../../services/algorithms/DistributedGraph.js"
+import * as DistributedGraph from "../../../services/algorithms/DistributedGraph.js"
 import * as Storage from "../../../storage/Storage.js"
 import { CheckFailed } from "../../Errors.js"
 import { nodeThread } from "../process/nodeThread.js"
@@ -45,16 +45,17 @@ export const startNodes = (
     const nodes = Array.from({ length: count }, (_, i) => NodeId.make(`n${i + 1}`))
     const between = yield* services[network](nodes, graph)
     const storage = yield* Layer.build(Storage.layerMemory)
-    const [first] = yield* Effect.forEach(nodes.slice(0, between.length), (node, i) =>
-      DistributedGraph.make({ node, nodes, graph }).pipe(
-        Effect.provideService(Network.Network, between[i]!),
-        Effect.provide(storage)
-      ))
+    const [first] = yield* Effect.forEach(
+      nodes.slice(0, between.length),
+      (node, i) =>
+        DistributedGraph.make({ node, nodes, graph }).pipe(
+          Effect.provideService(Network.Network, between[i]!),
+          Effect.provide(storage)
+        )
+    )
     const sent = Effect.map(
-      Effect.forEach(new Set(between), ({ stats }) =>
-        stats),
-      (stats) =>
-        stats.reduce((sum, { bytesSent }) => sum + bytesSent, 0)
+      Effect.forEach(new Set(between), ({ stats }) => stats),
+      (stats) => stats.reduce((sum, { bytesSent }) => sum + bytesSent, 0)
     )
     return { first: first!, bytesSent: sent }
   }).pipe(Effect.mapError((error) => new CheckFailed({ message: error.message })))

@@ -25,13 +25,13 @@ it(${JSON.stringify(name)}, () => {
 }
 
 const body: { readonly [E in Expectation]: (property: string) => string } = {
-  fails: (property) =>
-    `// throws TapeMismatch when the program asks for other choices than the tape holds
+  fails: (property) => `// throws TapeMismatch when the program asks for other choices than the tape holds
   const { traceHash, violations } = scenario.use((one) => Simulation.replay(one, recording))
   expect(violations.map((violation) => violation.property)).toContain(${property})
   expect(traceHash).toBe(recording.outcome.traceHash)`,
-  holds: (property) =>
-    `// the program has been fixed, so its choices may differ; a choice that no longer fits the tape is benign
+  holds: (
+    property
+  ) => `// the program has been fixed, so its choices may differ; a choice that no longer fits the tape is benign
   const { report } = scenario.use((one) => Simulation.bend(one, recording))
   expect(report.violations.map((violation) => violation.property)).not.toContain(${property})`
 }

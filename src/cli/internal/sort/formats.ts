@@ -112,9 +112,11 @@ const asFile = (input: string, copy: string): Effect.Effect<string, BadInput | C
     const isRegular = !isStandardInput(input) &&
       (yield* Effect.promise(() => stat(input).then((found) => found.isFile(), () => false)))
     if (isRegular) return input
-    yield* withFile(copy, "w", (write) =>
-      Stream.runForEach(readBytes(input), (bytes) =>
-        write((file) => file.writeFile(bytes))))
+    yield* withFile(
+      copy,
+      "w",
+      (write) => Stream.runForEach(readBytes(input), (bytes) => write((file) => file.writeFile(bytes)))
+    )
     return copy
   })
 

@@ -57,27 +57,29 @@ export const toRecords = (
     let line = 0
     let emptyLines = 0
     let isLastEmpty = false
-    yield* withFile(records, "w", (write) =>
-      Stream.runForEach(linesOf(file, text), (lines): Effect.Effect<void, BadInput | CheckFailed> => {
-        const bytes = Buffer.alloc(lines.length * width)
-        let filled = 0
-        for (const number of lines) {
-          line++
-          isLastEmpty = number === ""
-          if (isLastEmpty) {
-            emptyLines++
-            continue
+    yield* withFile(
+      records,
+      "w",
+      (write) =>
+        Stream.runForEach(linesOf(file, text), (lines): Effect.Effect<void, BadInput | CheckFailed> => {
+          const bytes = Buffer.alloc(lines.length * width)
+          let filled = 0
+          for (const number of lines) {
+            line++
+            isLastEmpty = number === ""
+            if (isLastEmpty) {
+              emptyLines++
+              continue
+            }
+            if (number.length > longest || !writeKey(number, type, bytes, filled)) {
+              return new BadInput({ message: `${name}: line ${line}: ${refusal(number, type)}` })
+            }
+            bytes.write(number, filled + keyBytes, "latin1")
+            filled += width
           }
-          if (number.length > longest || !writeKey(number, type, bytes, filled)) {
-            return new BadInput({ message: `${name}: line ${line}: ${refusal(number, type)}` })
-          }
-          bytes.write(number, filled + keyBytes, "latin1")
-          filled += width
-        }
-        return write((target) =>
-          target.writeFile(bytes.subarray(0, filled))
-        )
-      }))
+          return write((target) => target.writeFile(bytes.subarray(0, filled)))
+        })
+    )
     if (isLastEmpty) {
       emptyLines-- // no line follows the last line end
     }

@@ -57,8 +57,11 @@ export const Sends = (actor: Description) => (
       ["Actor", ({ id, type }) => <ActorLink type={type} id={id} />],
       message,
       ["Waits because", ({ key }) => visible(actor.waitingSends.find((one) => one.key === key)?.reason ?? "")],
-      ["Actions", (send) =>
-        !isTransaction(send) && <ChangeButton {...changes.discard("send", send.receiver, send)} />, "actions"]
+      [
+        "Actions",
+        (send) => !isTransaction(send) && <ChangeButton {...changes.discard("send", send.receiver, send)} />,
+        "actions"
+      ]
     ]}
   />
 )

@@ -28,8 +28,9 @@ const Results = ({ params: { cursor, equals, from, index, prefix, to }, type }: 
   const empty = (
     <Empty title="No actors found">
       The list has only actors that have stored something.{" "}
-      {index === undefined && prefix && <a href={linkTo("actor", { type, id: prefix })}>Open {idText(prefix)} anyway
-      </a>}
+      {index === undefined && prefix && (
+        <a href={linkTo("actor", { type, id: prefix })}>Open {idText(prefix)} anyway</a>
+      )}
     </Empty>
   )
   return (

@@ -42,8 +42,10 @@ export const Causes = (overview: Overview) => {
               <p class="quiet">{visible(titleOf(one))}</p>
             </>
           )],
-          ["Example", ({ example, task }) =>
-            (task === undefined || example !== "") && <bdi class="id">{idText(example)}</bdi>],
+          [
+            "Example",
+            ({ example, task }) => (task === undefined || example !== "") && <bdi class="id">{idText(example)}</bdi>
+          ],
           ["Release", ({ releases }) => <code>{releases.map(visible).join(", ")}</code>],
           ["First", ({ first }) => <Time millis={first} />, "tight"],
           ["Last", ({ last }) => <Time millis={last} />, "tight"]

@@ -72,22 +72,22 @@ const WithActors = ({ members, overview, problems, samples }: Cluster) => {
           samples={samples}
           format={duration}
           isLogarithmic
-          lines={[["callMedian", "call p50", "--c0"], ["callTail", "call p99", "--c2"], [
-            "stepTail",
-            "step p99",
-            "--c1"
-          ]]}
+          lines={[
+            ["callMedian", "call p50", "--c0"],
+            ["callTail", "call p99", "--c2"],
+            ["stepTail", "step p99", "--c1"]
+          ]}
         />
         <Chart
           title="Errors"
           unit="per second"
           samples={samples}
           format={number}
-          lines={[["crashes", "crashes", "--bad"], ["failedCalls", "failed calls", "--c2"], [
-            "jobFailures",
-            "failed jobs",
-            "--c3"
-          ]]}
+          lines={[
+            ["crashes", "crashes", "--bad"],
+            ["failedCalls", "failed calls", "--c2"],
+            ["jobFailures", "failed jobs", "--c3"]
+          ]}
         />
       </div>
       <Backlogs reports={reports} gap={gap} />

@@ -119,10 +119,8 @@ const List = ({ query }: { query: Input<"tasks"> }) => (
         keyOf={({ key }) => key}
         columns={[
           ["Serial key", SerialKey],
-          ["Key", ({ task: { key } }) =>
-            key && <bdi class="id">{idText(key)}</bdi>],
-          ["Number", (task) =>
-            task.number, "number"],
+          ["Key", ({ task: { key } }) => key && <bdi class="id">{idText(key)}</bdi>],
+          ["Number", (task) => task.number, "number"],
           ["State", State, "tight"],
           ["Next attempt", ({ nextAt }) => nextAt !== null && <Time millis={nextAt} />, "tight"],
           ["Failures", ({ failures }) => failures || null, "number"],

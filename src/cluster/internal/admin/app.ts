@@ -48,10 +48,10 @@ const byPath = new Map<string, Route>(Object.values(routes).map((route) => [rout
 const fail = (_tag: Failure["_tag"], message: string) => Effect.fail<Failure>({ _tag, message })
 
 const responseOf = ({ _tag, message }: Failure, headers: Record<string, string> = {}) =>
-  Response.unsafeJson({ _tag, message }, {
-    status: statuses[_tag],
-    headers: _tag === "Unauthorized" ? { "www-authenticate": "Bearer" } : headers
-  })
+  Response.unsafeJson(
+    { _tag, message },
+    { status: statuses[_tag], headers: _tag === "Unauthorized" ? { "www-authenticate": "Bearer" } : headers }
+  )
 
 export const appOf = (handlers: Handlers, tokens: Tokens): Effect.Effect<App, never, Scope> =>
   Effect.gen(function*() {
@@ -86,9 +86,10 @@ export const appOf = (handlers: Handlers, tokens: Tokens): Effect.Effect<App, ne
         return yield* fail("NotFound", "there is no such route; openapi.json lists all")
       }
       if (method !== route.method) {
-        return responseOf({ _tag: "MethodNotAllowed", message: `${path} takes ${route.method}` }, {
-          allow: route.method
-        })
+        return responseOf(
+          { _tag: "MethodNotAllowed", message: `${path} takes ${route.method}` },
+          { allow: route.method }
+        )
       }
       const check = Effect.suspend(() => authorize(route, tokens.find(request.headers["authorization"])))
       const token = yield* check

@@ -75,11 +75,11 @@ export const serve = (
       onCertificates: (certificates) => server instanceof Https.Server && server.setSecureContext(certificates)
     })
     // here the address is an option of a layer, and no flag
-    const bound = yield* Effect.mapError(listen(server, address), ({ message }) =>
-      new BadInput({ message: message.replace(/^--/, "") }))
-    yield* Effect.addFinalizer(() =>
-      drain
+    const bound = yield* Effect.mapError(
+      listen(server, address),
+      ({ message }) => new BadInput({ message: message.replace(/^--/, "") })
     )
+    yield* Effect.addFinalizer(() => drain)
     const url = `${tls === undefined ? "http" : "https"}://${formatAddress(bound)}`
     const subject = subjectOf(operated.services)
     const access = token === undefined ? "" : yield* publish(token, bound, url)

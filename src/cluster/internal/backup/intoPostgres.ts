@@ -59,13 +59,17 @@ export const restoreIntoPostgres = (
     )
     for (const table of [entry, lease, piece, snapshot]) yield* run(`DELETE FROM ${table}`)
     yield* run(`DELETE FROM ${log} WHERE id <> $1`, restoreMark)
-    yield* forEachService(manifest, file, (header, state) =>
-      Effect.flatMap(restoreLogs(service, "synod", header, state), (name) =>
-        run(
-          `INSERT INTO ${lease} (log, term, candidate, until) VALUES ($1, $2, '', '-infinity')`,
-          idOf(name),
-          header.term
-        )))
+    yield* forEachService(
+      manifest,
+      file,
+      (header, state) =>
+        Effect.flatMap(restoreLogs(service, "synod", header, state), (name) =>
+          run(
+            `INSERT INTO ${lease} (log, term, candidate, until) VALUES ($1, $2, '', '-infinity')`,
+            idOf(name),
+            header.term
+          ))
+    )
     yield* run(`DELETE FROM ${log} WHERE id = $1`, restoreMark)
   }).pipe(
     Effect.scoped,

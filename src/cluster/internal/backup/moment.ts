@@ -76,16 +76,17 @@ export const tryMoment = (sources: Sources): Effect.Effect<Moment | string, Back
 const forAll = <A, B, E, R>(items: ReadonlyArray<A>, f: (item: A) => Effect.Effect<B, E, R>) =>
   Effect.gen(function*() {
     const scope = yield* Scope.make()
-    const results = Effect.forEach(items, (item) =>
-      Effect.tap(Deferred.make<Exit.Exit<B, E>>(), (result) =>
-        Effect.forkIn(
-          Effect.flatMap(Effect.exit(f(item)), (exit) =>
-            Deferred.succeed(result, exit)),
-          scope
-        )))
+    const results = Effect.forEach(
+      items,
+      (item) =>
+        Effect.tap(Deferred.make<Exit.Exit<B, E>>(), (result) =>
+          Effect.forkIn(
+            Effect.flatMap(Effect.exit(f(item)), (exit) => Deferred.succeed(result, exit)),
+            scope
+          ))
+    )
     return yield* Effect.ensuring(
-      Effect.flatMap(results, (all) =>
-        Effect.forEach(all, (result) => Effect.flatten(Deferred.await(result)))),
+      Effect.flatMap(results, (all) => Effect.forEach(all, (result) => Effect.flatten(Deferred.await(result)))),
       Scope.close(scope, Exit.void)
     )
   })

@@ -24,8 +24,8 @@ export const timeOfCopy = (schema: string): Effect.Effect<number | undefined, Lo
         `SELECT greatest(
           (SELECT max(split_part(key, '/', 2)::bigint) FROM ${identifier(schema)}.members WHERE starts_with(key, $1)),
           (SELECT extract(epoch FROM now()) * 1000000 FROM ${
-          identifier(schema)
-        }.partitions WHERE owner = $2 LIMIT 1)::bigint
+            identifier(schema)
+          }.partitions WHERE owner = $2 LIMIT 1)::bigint
         )::text AS micros`,
         [copiedPrefix, printable(rolledBack)]
       ),

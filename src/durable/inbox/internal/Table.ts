@@ -136,8 +136,9 @@ const maxWholeGroups = 4
 
 /** Visits the receivers of the group `g` in a range of their hashes, with one probe of the index for each. */
 const walk = (isAfterStart: string, isBeforeEnd: string): string => {
-  const next = (condition: string) =>
-    `SELECT ${receiver} AS hash, ${prefixIn("body")} AS prefix, seq FROM synod_inbox.messages
+  const next = (
+    condition: string
+  ) => `SELECT ${receiver} AS hash, ${prefixIn("body")} AS prefix, seq FROM synod_inbox.messages
     WHERE ${group} = g.hash AND ${receiver} ${condition} AND ${receiver} ${isBeforeEnd} ORDER BY 1, seq LIMIT 1`
   return `WITH RECURSIVE walk AS (
     (${next(isAfterStart)}) UNION ALL SELECT m.* FROM walk, LATERAL (${next("> walk.hash")}) AS m
@@ -169,8 +170,8 @@ const receivers = `WITH RECURSIVE groups AS (
     LIMIT (SELECT ceil($1::text::numeric * ${maxWholeGroups} / greatest(${maxWholeGroups}, count(*))) FROM open)
   ) AS w
   WHERE CASE WHEN ${actorIn("prefix")} = prefix THEN true ELSE coalesce(${
-  seqOf(actorIn("prefix"), "ASC")
-} > w.seq, true) END`
+    seqOf(actorIn("prefix"), "ASC")
+  } > w.seq, true) END`
 
 const millisOf = (time: string): string => `ceil(extract(epoch FROM ${time}) * 1000)::text`
 
@@ -214,8 +215,10 @@ const claim = `INSERT INTO synod_inbox.owner (token) SELECT $1::text FROM ${dura
 
 const reclaim = "UPDATE synod_inbox.owner SET token = $1::text WHERE token = $2::text"
 
-const identity = (system: string, started: string) =>
-  `SELECT concat_ws('/', ${system}, d.oid, c.oid), obj_description(c.oid, 'pg_class'), ${started}::text
+const identity = (
+  system: string,
+  started: string
+) => `SELECT concat_ws('/', ${system}, d.oid, c.oid), obj_description(c.oid, 'pg_class'), ${started}::text
   FROM pg_catalog.pg_database AS d, pg_catalog.pg_class AS c
   WHERE datname = current_database() AND c.oid = $1::text::regclass`
 

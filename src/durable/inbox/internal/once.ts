@@ -45,44 +45,45 @@ const refuse = Effect.fnUntraced(function*({ attempt }: Running, name: string, k
 })
 
 /** Returns `once` for a table of receipts. */
-export const onceOn = <T>(receipts: Effect.Effect<ReceiptTable, never, T>) =>
-<A, E, R>(
-  name: string,
-  change: Effect.Effect<A, E, R>,
-  options?: { readonly isolation?: Isolation | undefined }
-): Effect.Effect<void, E, R | T> =>
-  withFiber((fiber): Effect.Effect<void, E, R | T> => {
-    assertName("the name of a change", name)
-    const isolation = options?.isolation
-    if (isolation !== undefined && !isolationLevels.includes(isolation)) {
-      throw new RangeError(
-        `isolation must be one of ${JSON.stringify(isolationLevels)}, not ${JSON.stringify(isolation)}`
-      )
-    }
-    const running = runningIn(fiber)
-    if (running === undefined) {
-      throw new Error("SqlInbox.once works only in a job, an activity, a compensation or the worker of a queue")
-    }
-    if (inboxOf(running.env) === undefined) {
-      throw new Error("SqlInbox.once needs SqlInbox.actor() in the list of the node, which deletes its receipts")
-    }
+export const onceOn =
+  <T>(receipts: Effect.Effect<ReceiptTable, never, T>) =>
+  <A, E, R>(
+    name: string,
+    change: Effect.Effect<A, E, R>,
+    options?: { readonly isolation?: Isolation | undefined }
+  ): Effect.Effect<void, E, R | T> =>
+    withFiber((fiber): Effect.Effect<void, E, R | T> => {
+      assertName("the name of a change", name)
+      const isolation = options?.isolation
+      if (isolation !== undefined && !isolationLevels.includes(isolation)) {
+        throw new RangeError(
+          `isolation must be one of ${JSON.stringify(isolationLevels)}, not ${JSON.stringify(isolation)}`
+        )
+      }
+      const running = runningIn(fiber)
+      if (running === undefined) {
+        throw new Error("SqlInbox.once works only in a job, an activity, a compensation or the worker of a queue")
+      }
+      if (inboxOf(running.env) === undefined) {
+        throw new Error("SqlInbox.once needs SqlInbox.actor() in the list of the node, which deletes its receipts")
+      }
 
-    const counts = cached(uses, running.attempt, () => new Map())
-    const count = (step: number) => counts.set(name, (counts.get(name) ?? 0) + step)
-    count(1)
-    const use = Effect.gen(function*() {
-      const table = yield* receipts
-      const { isSkipped, key, result } = yield* Effect.tapError(
-        exactlyOnceOn(table, running, name, Effect.as(change, ""), isolation),
-        () => Effect.sync(() => count(-1))
-      )
-      if (result === usedTwice) return yield* refuse(running, name, key)
-      // only the receipt tells whether an earlier use has committed, because a transaction around it may have rolled back
-      if (!isSkipped || counts.get(name) === 1 || running.mayRepeatNames === true) return
-      yield* markReceipt(running, table, key)
-      return yield* refuse(running, name, key)
+      const counts = cached(uses, running.attempt, () => new Map())
+      const count = (step: number) => counts.set(name, (counts.get(name) ?? 0) + step)
+      count(1)
+      const use = Effect.gen(function*() {
+        const table = yield* receipts
+        const { isSkipped, key, result } = yield* Effect.tapError(
+          exactlyOnceOn(table, running, name, Effect.as(change, ""), isolation),
+          () => Effect.sync(() => count(-1))
+        )
+        if (result === usedTwice) return yield* refuse(running, name, key)
+        // only the receipt tells whether an earlier use has committed, because a transaction around it may have rolled back
+        if (!isSkipped || counts.get(name) === 1 || running.mayRepeatNames === true) return
+        yield* markReceipt(running, table, key)
+        return yield* refuse(running, name, key)
+      })
+      return inSchemaOf(running.env, use)
     })
-    return inSchemaOf(running.env, use)
-  })
 
 export const once = onceOn(Effect.map(SqlClient, receiptTableOf))

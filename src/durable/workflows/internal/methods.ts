@@ -209,8 +209,10 @@ const deferredDone = (engine: Engine, options: Parameters<Methods["deferredDone"
       const direct = Effect.flatMap(message, (signal) => {
         if (own !== undefined) return operations.complete(own, name, signal.exit)
         const sent = ask(engine, actorId, signal)
-        return Effect.flatMap(isOfItem ? withoutKey(sent) : sent, (refusal) =>
-          refusal === null ? Effect.void : refusedSignal(actorId, name, refusal))
+        return Effect.flatMap(
+          isOfItem ? withoutKey(sent) : sent,
+          (refusal) => refusal === null ? Effect.void : refusedSignal(actorId, name, refusal)
+        )
       })
       const isOwnBody = own !== undefined && own.within === undefined
       return isOwnBody ? direct : inTransactionOr(env, "signal", { actorId, message }, direct)

@@ -70,21 +70,21 @@ const unexploredOf = (
     ),
     given.dates.length === 0 && uses.clock.size > 0 && dated.size > 0 &&
     `${
-        listed(dated)
-      } uses the calendar or a fixed date. Give \`clock\` a date for each case, such as a Sunday or the end ` +
+      listed(dated)
+    } uses the calendar or a fixed date. Give \`clock\` a date for each case, such as a Sunday or the end ` +
       "of a month: `clock: [new Date(\"2030-01-31T12:00Z\")]`",
     given.isClockGuessed && computing.length > 0 &&
     `${
-        listed(computing)
-      } keeps a value that it computes from the time, such as an age or a price. The check cannot tell which ` +
+      listed(computing)
+    } keeps a value that it computes from the time, such as an age or a price. The check cannot tell which ` +
       "of its values matter. List a duration for each, such as `clock: [\"5 days\"]`, or set `clock: \"stored\"` if none does",
     given.random === undefined && uses.random.size > 0 &&
     `${listed(uses.random)} draws a random number. Add \`random: "ids"\` if it only becomes an identifier. Otherwise ` +
       "list a fraction for each branch, such as `random: [0, 0.5]`",
     search.limit !== undefined &&
     `the search has reached its ${search.limit} among the runs with ${
-        counted(faults, "fault")
-      }. Raise that, use fewer ` +
+      counted(faults, "fault")
+    }. Raise that, use fewer ` +
       "clients, or declare a symmetry. If reminders keep changing a state, set maxReminders",
     ...search.limit === undefined ? [] : growthOf(worlds),
     walks !== undefined && counterexample === undefined && coverageOf(given, faults, walks),

@@ -1,6 +1,6 @@
 /** The echo algorithm, from the file that runs in production, on small graphs. The first node starts. */
-import * as NodeIds from "../../../core/NodeId.js"
 import type { NodeId } from "../../../core/NodeId.js"
+import * as NodeIds from "../../../core/NodeId.js"
 import type { Protocol } from "../../../core/Protocol.js"
 import type { Words } from "../../../protocols/echo/Echo.js"
 import * as Echo from "../../../protocols/echo/Echo.js"

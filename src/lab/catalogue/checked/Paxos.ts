@@ -193,18 +193,24 @@ const bugs: {
       }
     }
   }],
-  "P6-tally-across-ballots": ["votes for a value are added up over ballots", {
-    rules: { isAnswer: (phase, answered) => answered <= phase, atFirst: () => [] }
-  }, { proposers: 1, retries: 1 }],
-  "P6-tally-by-answers": ["an acceptor that answers twice counts twice", {
-    rules: { count: (heard, from) => [...heard, from], isChosen: (_, accepted) => accepted.length >= 2 }
-  }, { proposers: 1 }],
+  "P6-tally-across-ballots": [
+    "votes for a value are added up over ballots",
+    { rules: { isAnswer: (phase, answered) => answered <= phase, atFirst: () => [] } },
+    { proposers: 1, retries: 1 }
+  ],
+  "P6-tally-by-answers": [
+    "an acceptor that answers twice counts twice",
+    { rules: { count: (heard, from) => [...heard, from], isChosen: (_, accepted) => accepted.length >= 2 } },
+    { proposers: 1 }
+  ],
   "P8-shared-ballots": ["two proposers use one ballot", {
     rules: { next: (begun, seen) => published.next(begun, seen, 0) }
   }],
-  "P9-reused-round": ["a proposer always begins with the first round, also after a restart", {
-    rules: { next: (_begun, _seen, place) => published.next(0, 0, place) }
-  }, { proposers: 1, values: 2, crashes: 1, restarts: 1 }],
+  "P9-reused-round": [
+    "a proposer always begins with the first round, also after a restart",
+    { rules: { next: (_begun, _seen, place) => published.next(0, 0, place) } },
+    { proposers: 1, values: 2, crashes: 1, restarts: 1 }
+  ],
   "P10-hasty-promise": ["a promise leaves before it is on the disk", hasty("Promise"), {
     proposers: 1,
     durability: "delayed"

@@ -114,9 +114,10 @@ export const paxosCommit = (options: Options): SystemModel<Words, Commits.Seen> 
 }
 
 const suspecting = (f: number) =>
-  Workload.script<Words>([Commits.nodes[2 * f]!], [
-    { _tag: "Suspect", transaction, coordinator: Commits.nodes[0]!, participant: Commits.nodes[1]! }
-  ])
+  Workload.script<Words>(
+    [Commits.nodes[2 * f]!],
+    [{ _tag: "Suspect", transaction, coordinator: Commits.nodes[0]!, participant: Commits.nodes[1]! }]
+  )
 
 /** Starts the transaction, and asks for its outcome after a crash. */
 const settling = (participants: typeof Commits.nodes) =>

@@ -2,8 +2,8 @@
  * Termination detectors, from the files that run in production, with a computation that spreads: a node that receives a
  * number above 0 sends one less to all others.
  */
-import * as NodeIds from "../../../core/NodeId.js"
 import type { NodeId } from "../../../core/NodeId.js"
+import * as NodeIds from "../../../core/NodeId.js"
 import type { NodeContext, Outbox, Protocol, Vocabulary } from "../../../core/Protocol.js"
 import * as DijkstraScholten from "../../../protocols/termination/DijkstraScholten.js"
 import * as Safra from "../../../protocols/termination/Safra.js"

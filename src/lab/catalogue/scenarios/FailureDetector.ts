@@ -7,8 +7,8 @@
  *
  * @since 0.1.0
  */
-import * as NodeIds from "../../../core/NodeId.js"
 import type { NodeId } from "../../../core/NodeId.js"
+import * as NodeIds from "../../../core/NodeId.js"
 import type { NodeContext } from "../../../core/Protocol.js"
 import type { Detector, DetectorWords, Event } from "../../../protocols/failure-detector/Detector.js"
 import * as Heartbeat from "../../../protocols/failure-detector/Heartbeat.js"

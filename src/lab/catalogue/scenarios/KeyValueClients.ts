@@ -12,8 +12,8 @@ import type { Answered, Applied, Asked, Request } from "../../../protocols/repli
 import type * as History from "../../consistency/History.js"
 import { makeRecorder } from "../../consistency/History.js"
 import * as Linearizability from "../../consistency/Linearizability.js"
-import * as Specification from "../../consistency/Specification.js"
 import type { KeyValueInput, Value } from "../../consistency/Specification.js"
+import * as Specification from "../../consistency/Specification.js"
 import type { Client, ClientApi, Member, Parameters, Session } from "../../simulation/Scenario.js"
 
 /**

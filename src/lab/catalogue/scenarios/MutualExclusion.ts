@@ -9,8 +9,8 @@
  *
  * @since 0.1.0
  */
-import * as NodeIds from "../../../core/NodeId.js"
 import type { NodeId } from "../../../core/NodeId.js"
+import * as NodeIds from "../../../core/NodeId.js"
 import type { Protocol, Vocabulary } from "../../../core/Protocol.js"
 import type { Answer, Request, Seat } from "../../../protocols/mutual-exclusion/Door.js"
 import { recoverable, resume } from "../../../protocols/reliable-link/Recoverable.js"

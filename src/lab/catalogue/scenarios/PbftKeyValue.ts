@@ -5,8 +5,8 @@
  *
  * @since 0.1.0
  */
-import * as NodeIds from "../../../core/NodeId.js"
 import type { NodeId } from "../../../core/NodeId.js"
+import * as NodeIds from "../../../core/NodeId.js"
 import type * as KeyValue from "../../../protocols/key-value/KeyValue.js"
 import { machine } from "../../../protocols/key-value/KeyValue.js"
 import { symbolic } from "../../../protocols/pbft/Authenticator.js"

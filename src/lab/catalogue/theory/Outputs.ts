@@ -57,21 +57,24 @@ export const fourThings = (isChanged: boolean): Outcome => {
 /** Returns the decision of each node. */
 const simulated = (seed: number): { readonly output: string; readonly report: Report } => {
   const decisions: { [node: string]: number } = {}
-  const report = run<Words>({
-    name: "exchange",
-    nodes: base.nodes,
-    protocol: (id) => protocol(options, proposals[base.nodes.indexOf(id)]!),
-    digest: (message) => message,
-    session: () => ({
-      clients: [],
-      always: () => undefined,
-      atEnd: () => [],
-      operations: () => 0,
-      onEvent: (node, event) => {
-        decisions[node] = event
-      }
-    })
-  }, { seed, faults: "none", duration: 100, calm: 10 })
+  const report = run<Words>(
+    {
+      name: "exchange",
+      nodes: base.nodes,
+      protocol: (id) => protocol(options, proposals[base.nodes.indexOf(id)]!),
+      digest: (message) => message,
+      session: () => ({
+        clients: [],
+        always: () => undefined,
+        atEnd: () => [],
+        operations: () => 0,
+        onEvent: (node, event) => {
+          decisions[node] = event
+        }
+      })
+    },
+    { seed, faults: "none", duration: 100, calm: 10 }
+  )
   return { output: encode(decisions), report }
 }
 

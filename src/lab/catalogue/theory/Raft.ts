@@ -17,12 +17,16 @@ const raft = (isPlanted: boolean): Outcome => {
   const entry = Catalog.find("raft")
   const parameters = entry?.bounds?.[figure8]
   if (entry === undefined || parameters === undefined) throw new RangeError(`the catalogue has no raft with ${figure8}`)
-  return Catalog.build(entry, { parameters, mutant: isPlanted ? figure8 : undefined }, {
-    actions: ({ name }): Outcome => {
-      throw new RangeError(`${name} is not a system of nodes`)
-    },
-    system: (model) => system(model, model.properties.map(({ name }) => name), { exhaustive: !isPlanted })
-  })
+  return Catalog.build(
+    entry,
+    { parameters, mutant: isPlanted ? figure8 : undefined },
+    {
+      actions: ({ name }): Outcome => {
+        throw new RangeError(`${name} is not a system of nodes`)
+      },
+      system: (model) => system(model, model.properties.map(({ name }) => name), { exhaustive: !isPlanted })
+    }
+  )
 }
 
 const bounds = "3 nodes, one election from the disks of figure 8 (terms 2, none, 3), delayed writes, unordered messages"

@@ -3,12 +3,12 @@
  *
  * @since 0.1.0
  */
-import { none } from "../../simulation/Faults.js"
 import type { FaultPlan } from "../../simulation/Faults.js"
+import { none } from "../../simulation/Faults.js"
 import type { Obligation, Scenario } from "../../simulation/Scenario.js"
 import { run } from "../../simulation/Simulation.js"
-import { make } from "../scenarios/RaftKeyValue.js"
 import type { Vocabulary } from "../scenarios/RaftKeyValue.js"
+import { make } from "../scenarios/RaftKeyValue.js"
 import type { Measurement } from "./Witness.js"
 
 const seeds = 20

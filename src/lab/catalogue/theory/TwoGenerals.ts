@@ -8,8 +8,8 @@
  *
  * @since 0.1.0
  */
-import * as NodeIds from "../../../core/NodeId.js"
 import type { NodeId } from "../../../core/NodeId.js"
+import * as NodeIds from "../../../core/NodeId.js"
 import type { Protocol, Types } from "../../../core/Protocol.js"
 import * as NetworkModel from "../../model/NetworkModel.js"
 import type { Local, SystemModel } from "../../model/SystemModel.js"

@@ -122,9 +122,8 @@ const observation = (nodes: ReadonlyArray<NodeId>): Election.Observation<System<
   led: ({ history }, node) => Observer.by(history, node),
   hasQuorum: (system, node, term) =>
     2 *
-        system.nodes.filter(({ durable }) =>
-          durable.term > term || (durable.term === term && durable.votedFor === node)
-        ).length > nodes.length,
+      system.nodes.filter(({ durable }) => durable.term > term || (durable.term === term && durable.votedFor === node))
+        .length > nodes.length,
   leader: (system) => {
     const up = system.nodes.flatMap(({ state, up }) => up ? [state] : [])
     const [first] = up

@@ -2,8 +2,8 @@
 import * as Collections from "../Collections.js"
 import type { Input } from "../importers/Source.js"
 import * as Locks from "../Locks.js"
-import * as Specifications from "../Specification.js"
 import type { Specification, Value } from "../Specification.js"
+import * as Specifications from "../Specification.js"
 import { wholeSet, type WholeSetInput } from "./wholeSet.js"
 
 export interface Shipped<S, I extends Input> {

@@ -78,26 +78,29 @@ export const asObject = (
     ...operation,
     input: transactions[operation.id]!.accesses
   }))
-  return [{
-    name: "database",
-    initial: new Map(),
-    step: (state, accesses) => {
-      let next: Map<string, Value> | undefined
-      for (const { key, kind, value } of accesses) {
-        const present = next ?? state
-        if (same(present.has(key) ? present.get(key)! : initial, value)) continue
-        if (kind === "read") return undefined
-        next ??= new Map(state)
-        if (same(value, initial)) next.delete(key)
-        else next.set(key, value)
-      }
-      return next ?? state
+  return [
+    {
+      name: "database",
+      initial: new Map(),
+      step: (state, accesses) => {
+        let next: Map<string, Value> | undefined
+        for (const { key, kind, value } of accesses) {
+          const present = next ?? state
+          if (same(present.has(key) ? present.get(key)! : initial, value)) continue
+          if (kind === "read") return undefined
+          next ??= new Map(state)
+          if (same(value, initial)) next.delete(key)
+          else next.set(key, value)
+        }
+        return next ?? state
+      },
+      stateKey: (state) => [...state].map(([key, value]) => valueKey(key) + valueKey(value)).sort().join(),
+      operationKey: (accesses) => accesses.map(({ key, kind, value }) => kind + valueKey(key) + valueKey(value)).join(),
+      isPure: (accesses) => accesses.every(({ kind }) => kind === "read"),
+      partition: ([first]) => first === undefined ? "" : partitionOf(first.key)
     },
-    stateKey: (state) => [...state].map(([key, value]) => valueKey(key) + valueKey(value)).sort().join(),
-    operationKey: (accesses) => accesses.map(({ key, kind, value }) => kind + valueKey(key) + valueKey(value)).join(),
-    isPure: (accesses) => accesses.every(({ kind }) => kind === "read"),
-    partition: ([first]) => first === undefined ? "" : partitionOf(first.key)
-  }, { events: [], operations }]
+    { events: [], operations }
+  ]
 }
 
 /** Groups keys: all keys of one list are in the same group. Returns a function from a key to the name of its group. */

@@ -33,10 +33,14 @@ const maxRepeated = 24
  * The behaviours of a colluding liar, of which it draws one row. Most rows are empty, because one lie masks another: such a
  * liar only splits its receivers between the truth and the story.
  */
-const tactics: ReadonlyArray<ReadonlyArray<Behaviour>> = [[], [], [], [], ["equivocating", "forging"], [
-  "silent",
-  "replaying"
-]]
+const tactics: ReadonlyArray<ReadonlyArray<Behaviour>> = [
+  [],
+  [],
+  [],
+  [],
+  ["equivocating", "forging"],
+  ["silent", "replaying"]
+]
 
 /**
  * Draws at most `requested` Byzantine nodes. The simplest choice draws none. Throws a `RangeError` if the scenario does

@@ -56,9 +56,11 @@ export const keepDialled = (host: Host, peer: NodeId): Effect.Effect<void> =>
       const pause = extra === 0 ? driver.next(undefined) : Effect.zipRight(sleep(extra), driver.next(undefined))
       yield* wasRefused ? pause : Effect.raceFirst(pause, Effect.zipRight(heardOf(host, peer), driver.reset))
     }
-  }).pipe(Effect.catchAll(() =>
-    Effect.logWarning(`network: stopped connecting to ${peer}, because the schedule \`reconnect\` has ended`)
-  ))
+  }).pipe(
+    Effect.catchAll(() =>
+      Effect.logWarning(`network: stopped connecting to ${peer}, because the schedule \`reconnect\` has ended`)
+    )
+  )
 
 /**
  * The pause in addition to the schedule. A peer that is not configured may have left for good, so its pause grows with

@@ -90,20 +90,20 @@ const listen = (
     const server = createServer(host, onSocket)
     server.maxConnections = host.limits.maxConnections
     server.on("drop", () => host.ledger.refuse("unknown", "too-many-connections"))
-    server.once("error", (error: NodeJS.ErrnoException) =>
-      resume(Effect.fail(new NetworkListenError({ host: name, port, code: error.code ?? error.message }))))
+    server.once(
+      "error",
+      (error: NodeJS.ErrnoException) =>
+        resume(Effect.fail(new NetworkListenError({ host: name, port, code: error.code ?? error.message })))
+    )
     server.listen({ host: name, port }, () => {
       // a later error no longer concerns the start; the listener continues
-      server.on("error", (error) =>
-        host.ledger.refuse("unknown", "unreachable", error.message))
+      server.on("error", (error) => host.ledger.refuse("unknown", "unreachable", error.message))
       const bound = server.address()
       if (bound !== null && typeof bound === "object") {
         host.port = bound.port
         onListen?.({ host: name, port: bound.port })
       }
-      resume(Effect.succeed((done) =>
-        void server.close(done)
-      ))
+      resume(Effect.succeed((done) => void server.close(done)))
     })
   })
 

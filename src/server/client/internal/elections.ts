@@ -92,14 +92,15 @@ export const make = (members: Members, locks: Locks): Elections => ({
   leader: (key) => Effect.map(locks.look(key), ({ holder }) => Option.fromNullable(holder)),
   observe: (key) =>
     Stream.unwrap(
-      Effect.map(nameOf(key), (name) =>
-        serverEvents(members, () => ({ path: `/elections/${encodeURIComponent(name)}/watch` })).pipe(
-          Stream.filter((event) =>
-            event.name === "leader"
-          ),
-          Stream.mapEffect(({ data }) => Effect.orDie(readLeading(data))), // the contract has these data
-          Stream.map(({ leader }) => Option.fromNullable(leader)),
-          Stream.changesWith((one, other) => Option.getOrNull(one)?.token === Option.getOrNull(other)?.token)
-        ))
+      Effect.map(
+        nameOf(key),
+        (name) =>
+          serverEvents(members, () => ({ path: `/elections/${encodeURIComponent(name)}/watch` })).pipe(
+            Stream.filter((event) => event.name === "leader"),
+            Stream.mapEffect(({ data }) => Effect.orDie(readLeading(data))), // the contract has these data
+            Stream.map(({ leader }) => Option.fromNullable(leader)),
+            Stream.changesWith((one, other) => Option.getOrNull(one)?.token === Option.getOrNull(other)?.token)
+          )
+      )
     )
 })

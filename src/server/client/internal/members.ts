@@ -182,19 +182,22 @@ export const make = (
   Effect.gen(function*() {
     const given = yield* HttpClient.HttpClient
     const http = token === undefined ? given : withToken(given, Redacted.value(token).trim())
-    const members = yield* Effect.forEach(endpoints.length === 0 ? [""] : endpoints, (endpoint) =>
-      Effect.gen(function*() {
-        const parsed = URL.canParse(endpoint) ? new URL(endpoint) : undefined
-        if (parsed === undefined || !/^https?:$/.test(parsed.protocol)) {
-          return yield* new InvalidEndpoint({ endpoint })
-        }
-        if (token !== undefined && isExposed(parsed) && insecurePlainHttp !== true) {
-          return yield* new InvalidEndpoint({ endpoint, exposesToken: true })
-        }
-        const url = endpoint.replace(/\/+$/, "")
-        const checked = parsed.protocol === "https:" ? afterGreeting(http, url) : http
-        const own = HttpClient.mapRequest(checked, HttpClientRequest.prependUrl(url))
-        return { url, api: apiOf(own), http: own }
-      }))
+    const members = yield* Effect.forEach(
+      endpoints.length === 0 ? [""] : endpoints,
+      (endpoint) =>
+        Effect.gen(function*() {
+          const parsed = URL.canParse(endpoint) ? new URL(endpoint) : undefined
+          if (parsed === undefined || !/^https?:$/.test(parsed.protocol)) {
+            return yield* new InvalidEndpoint({ endpoint })
+          }
+          if (token !== undefined && isExposed(parsed) && insecurePlainHttp !== true) {
+            return yield* new InvalidEndpoint({ endpoint, exposesToken: true })
+          }
+          const url = endpoint.replace(/\/+$/, "")
+          const checked = parsed.protocol === "https:" ? afterGreeting(http, url) : http
+          const own = HttpClient.mapRequest(checked, HttpClientRequest.prependUrl(url))
+          return { url, api: apiOf(own), http: own }
+        })
+    )
     return new Members(members, timeoutMillis)
   })

@@ -136,8 +136,10 @@ export const make = (members: Members, pipeline: Pipeline): Store => {
   const transact: Store["transact"] = (transaction) =>
     members.ask(
       ({ api }) =>
-        Effect.flatMap(Effect.mapError(readTransaction(transaction), invalid), (payload) =>
-          api.keys.transact({ payload, urlParams: {} })),
+        Effect.flatMap(
+          Effect.mapError(readTransaction(transaction), invalid),
+          (payload) => api.keys.transact({ payload, urlParams: {} })
+        ),
       { isRepeatable: false }
     )
   const page = (prefix: string, { after, level, limit, revision }: ListOptions): ReturnType<Store["list"]> => {

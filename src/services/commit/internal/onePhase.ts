@@ -150,11 +150,12 @@ export const join = (
       open++
       if (answers.size >= maxAnswers) answers.delete(answers.keys().next().value!)
       answers.set(tx, undefined)
-      const completed = Effect.flatMap(meet(to, voteTimeout), (isMet) =>
-        isMet ? complete() : Effect.fail(new InDoubt({ tx })))
+      const completed = Effect.flatMap(
+        meet(to, voteTimeout),
+        (isMet) => isMet ? complete() : Effect.fail(new InDoubt({ tx }))
+      )
       const told = Effect.match(completed, {
-        onFailure: () =>
-          undefined,
+        onFailure: () => undefined,
         onSuccess: resultOf
       })
       fork(Effect.map(told, (result) => {
@@ -224,8 +225,10 @@ const answered = (
   restore: <A>(effect: Effect.Effect<A>) => Effect.Effect<A>
 ): Completion =>
   Effect.flatMap(
-    Effect.onInterrupt(restore(Callers.returning(Deferred.await(said))), () =>
-      Standstill.finalizer(Deferred.await(said))),
+    Effect.onInterrupt(
+      restore(Callers.returning(Deferred.await(said))),
+      () => Standstill.finalizer(Deferred.await(said))
+    ),
     (result): Completion => {
       if (result === undefined) {
         return Effect.fail(new InDoubt({ tx }))

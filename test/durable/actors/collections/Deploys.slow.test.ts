@@ -199,10 +199,10 @@ describe("the fields of a later release", () => {
           book(4)
         ])
       // after a blind write the fields of the elements of a list are only in the copy, which each such row gets once
-      expect((yield* kept(stage, Later)).map(({ json }) => JSON.parse(json)[0]).sort()).toEqual([[1, book(1)], [
-        2,
-        book(2)
-      ]])
+      expect((yield* kept(stage, Later)).map(({ json }) => JSON.parse(json)[0]).sort()).toEqual([
+        [1, book(1)],
+        [2, book(2)]
+      ])
     })
 
     story(`follow a value that a ${name} moves to another key`, function*(stage) {
@@ -296,10 +296,11 @@ describe("reminders beyond the first 16", () => {
     under(
       stage,
       Euros,
-      change(Euros, "ann", (_, self) =>
-        range(150).forEach((i) =>
-          self.remind(`${i}`, { after: 30_000 }, new Pay({ n: 1 }))
-        ))
+      change(
+        Euros,
+        "ann",
+        (_, self) => range(150).forEach((i) => self.remind(`${i}`, { after: 30_000 }, new Pay({ n: 1 })))
+      )
     )
   const sumUnder = (stage, type) => under(stage, type, Effect.delay(change(type, "ann"), 35_000))
 

@@ -14,13 +14,17 @@ class Mail extends Actor.Message("Mail") {}
 const handlers = { Credit: ({ n }) => ({ n: n + 1 }), Bonus: ({ n }, { amount }) => ({ n: n + amount }) }
 const first = cart({ n: Int }, { n: 0 }, { messages: [Credit], handlers })
 const release = (isStuck, name?) =>
-  cart({ n: Int }, { n: 0 }, {
-    name,
-    messages: [Credit, Bonus],
-    jobs: [Mail],
-    handlers: isStuck ? { ...handlers, Bonus: () => Effect.never } : handlers,
-    jobHandlers: { Mail: () => isStuck ? Effect.never : Effect.succeed(new Bonus({ amount: 1_000 })) }
-  })
+  cart(
+    { n: Int },
+    { n: 0 },
+    {
+      name,
+      messages: [Credit, Bonus],
+      jobs: [Mail],
+      handlers: isStuck ? { ...handlers, Bonus: () => Effect.never } : handlers,
+      jobHandlers: { Mail: () => isStuck ? Effect.never : Effect.succeed(new Bonus({ amount: 1_000 })) }
+    }
+  )
 const [second, wallet] = [release(false), release(false, "Wallet")]
 const waiting = all(DurableActors.waitingMessages)
 
@@ -154,12 +158,11 @@ story(
   "a host of a higher version calls earlier hosts with each message that its migration leaves as it is",
   function*({ host }) {
     const message = (one) => one._tag === "Bonus" ? new Bonus({ amount: 100 * one.amount }) : one
-    const later = cart({ n: Int }, { n: 0 }, {
-      messages: [Credit, Bonus],
-      handlers,
-      version: 2,
-      migration: { from: second, state: (s) => s, message }
-    })
+    const later = cart(
+      { n: Int },
+      { n: 0 },
+      { messages: [Credit, Bonus], handlers, version: 2, migration: { from: second, state: (s) => s, message } }
+    )
     yield* host("a", [second])
     const canary = yield* host("b", [later])
     yield* Effect.sleep(2_000)
@@ -184,11 +187,11 @@ story("a message does not lose an optional field that has only one value", funct
 const paying = (fields, options?) => {
   class Pay extends Actor.Message("Pay", fields) {}
   return [
-    cart({ n: Int }, { n: 0 }, {
-      messages: [Pay],
-      handlers: { Pay: (state, { fee = state.n }) => ({ n: fee }) },
-      ...options
-    }),
+    cart(
+      { n: Int },
+      { n: 0 },
+      { messages: [Pay], handlers: { Pay: (state, { fee = state.n }) => ({ n: fee }) }, ...options }
+    ),
     Pay
   ]
 }

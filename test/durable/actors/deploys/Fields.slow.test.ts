@@ -205,10 +205,11 @@ story("a field outside of the Schema crashes the step, in a state, in place and 
   expect([yield* visit(stage, type), yield* stage.keys("actors")]).toEqual([{ lines: [a], total: 0 }, ["Cart/ann"]])
 }, { crashes: true })
 
-const inCents = cart({ cents: Int }, { cents: 0 }, {
-  version: 2,
-  migration: { from: plain, state: ({ items }) => ({ cents: 100 * items }) }
-})
+const inCents = cart(
+  { cents: Int },
+  { cents: 0 },
+  { version: 2, migration: { from: plain, state: ({ items }) => ({ cents: 100 * items }) } }
+)
 
 for (const end of ["stop", "kill"]) {
   story(`a canary that only reads can go back, also after a ${end} of it`, function*({ host }) {
@@ -357,11 +358,10 @@ story(
 
 story("only an object that carries a value has a symbol, and a spread of another object leaves it", function*(stage) {
   let symbols
-  const [full, empty] = [{ n: 1, x: 1, draft: { n: 2, x: 2 }, other: { n: 3 } }, {
-    n: 0,
-    draft: { n: 0 },
-    other: { n: 0 }
-  }]
+  const [full, empty] = [
+    { n: 1, x: 1, draft: { n: 2, x: 2 }, other: { n: 3 } },
+    { n: 0, draft: { n: 0 }, other: { n: 0 } }
+  ]
   const of = (more) =>
     cart({ n: Int, draft: Struct({ n: Int, ...more }), other: Struct({ n: Int, ...more }), ...more }, empty)
   yield* served(stage, of({}))
@@ -393,9 +393,15 @@ story("the values of a HashMap with objects as keys keep their own fields", func
 story("a reused name stays safe when a third release has carried it", function*(stage) {
   const without = cart({ items: Int }, { items: 0 }, { removed: ["credit"] })
   for (
-    const [type, step] of [[plain, {}], [without, {}], [credited, { credit: 500 }], [plain, { items: 1 }], [without, {
-      items: 2
-    }]]
+    const [type, step] of [
+      [plain, {}],
+      [without, {}],
+      [credited, { credit: 500 }],
+      [plain, { items: 1 }],
+      [without, {
+        items: 2
+      }]
+    ]
   ) {
     yield* visit(stage, type, step)
   }

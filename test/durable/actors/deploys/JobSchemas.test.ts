@@ -9,13 +9,17 @@ class Mail extends Actor.Message("Mail") {}
 
 /** The job has one short attempt. It adds 1 if it succeeds, and 100 if it is given up. */
 const release = (fields, work, timeout?) =>
-  cart({ n: Int, ...fields }, { n: 0 }, {
-    messages: [Add],
-    jobs: [Mail],
-    jobOptions: { Mail: { timeout, retry: Schedule.recurs(0), onGiveUp: () => new Add({ amount: 100 }) } },
-    handlers: { Add: ({ n }, { amount }) => ({ n: n + amount }) },
-    jobHandlers: { Mail: () => work }
-  })
+  cart(
+    { n: Int, ...fields },
+    { n: 0 },
+    {
+      messages: [Add],
+      jobs: [Mail],
+      jobOptions: { Mail: { timeout, retry: Schedule.recurs(0), onGiveUp: () => new Add({ amount: 100 }) } },
+      handlers: { Add: ({ n }, { amount }) => ({ n: n + amount }) },
+      jobHandlers: { Mail: () => work }
+    }
+  )
 
 const run = (_, self) => void self.run(new Mail())
 const later = release({ note: optional(Int) }, Effect.succeed(new Add({ amount: 1 })), 500)

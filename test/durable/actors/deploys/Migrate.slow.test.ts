@@ -12,13 +12,17 @@ class Mail extends Actor.Message("Mail", { amount: Int }) {}
 
 /** Version 1 counts euros, and version 2 cents. Until the end a payment of 13 euros crashes, and jobs hang. */
 const release = (options, isLast = false) =>
-  cart({ n: Int }, { n: 0 }, {
-    messages: [Pay],
-    jobs: [Mail],
-    handlers: { Pay: ({ n }, { amount }) => amount === 13 ? Effect.die("planted") : ({ n: n + amount }) },
-    jobHandlers: { Mail: ({ amount }) => isLast ? Effect.succeed(new Pay({ amount })) : Effect.never },
-    ...options
-  })
+  cart(
+    { n: Int },
+    { n: 0 },
+    {
+      messages: [Pay],
+      jobs: [Mail],
+      handlers: { Pay: ({ n }, { amount }) => amount === 13 ? Effect.die("planted") : ({ n: n + amount }) },
+      jobHandlers: { Mail: ({ amount }) => isLast ? Effect.succeed(new Pay({ amount })) : Effect.never },
+      ...options
+    }
+  )
 const euros = release({})
 const migrating = (state = ({ n }) => ({ n: 100 * n })) =>
   release({

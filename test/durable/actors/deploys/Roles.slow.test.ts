@@ -12,12 +12,16 @@ const add = ({ n }) => ({ n: n + 10 })
 const asMessage = (fields = {}) =>
   cart({ n: Int, ...fields }, { n: 0 }, { messages: [Credit, Done], handlers: { Credit: add, Done: add } })
 const asJob = (fields = {}) =>
-  cart({ n: Int, ...fields }, { n: 0 }, {
-    messages: [Done],
-    jobs: [Credit],
-    handlers: { Done: add },
-    jobHandlers: { Credit: () => Effect.delay(Effect.succeed(new Done()), 30_000) }
-  })
+  cart(
+    { n: Int, ...fields },
+    { n: 0 },
+    {
+      messages: [Done],
+      jobs: [Credit],
+      handlers: { Done: add },
+      jobHandlers: { Credit: () => Effect.delay(Effect.succeed(new Done()), 30_000) }
+    }
+  )
 const more = { note: optional(Int) }
 
 /** Leaves the rows as Synod 0.4.0 writes them. */

@@ -68,11 +68,10 @@ const [wide, narrow] = [bank({ memo: Text }, { memo: "eur" }), bank({ memo: Sche
 
 for (const end of ["stop", "kill"]) {
   for (
-    const [edit, before, after] of [["narrows a field", wide, narrow], [
-      "drops a class",
-      old,
-      bank({}, {}, { tag: "In" })
-    ]]
+    const [edit, before, after] of [
+      ["narrows a field", wide, narrow],
+      ["drops a class", old, bank({}, {}, { tag: "In" })]
+    ]
   ) {
     story(`an earlier host that was down after a ${end} cannot join a release that ${edit}`, function*(stage) {
       const a = yield* stage.host("a", [before.type])

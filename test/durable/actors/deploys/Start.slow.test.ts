@@ -133,9 +133,11 @@ story("a forgotten rename is refused beside a running host, and not after its en
 story("a forgotten rename is found in a list and in the rows of a collection", function*(stage) {
   const lineOf = (name) => Schema.Struct({ [name]: optional(Int) })
   const release = (inList, inRow) =>
-    cart({ lines: Schema.Array(lineOf(inList)) }, { lines: [] }, {
-      collections: { rows: DurableActor.map(Text, lineOf(inRow)) }
-    })
+    cart(
+      { lines: Schema.Array(lineOf(inList)) },
+      { lines: [] },
+      { collections: { rows: DurableActor.map(Text, lineOf(inRow)) } }
+    )
   yield* visit(stage, release("qty", "qty"), (_, self) => {
     self.collections.rows.set("a", { qty: 1 })
     return { lines: [{}, { qty: 1 }] }
@@ -283,12 +285,11 @@ for (const path of ["events.credit", "Pay.credit", "Pay.success.credit"]) {
       }) {}
       const handlers = { Pay: (state) => Actor.reply({ credit: 500 }, state) }
       return [
-        cart({ n: Int }, { n: 0 }, {
-          messages: [Pay],
-          events: Schema.Struct(fieldsOf("events.credit")),
-          handlers,
-          renamed
-        }),
+        cart(
+          { n: Int },
+          { n: 0 },
+          { messages: [Pay], events: Schema.Struct(fieldsOf("events.credit")), handlers, renamed }
+        ),
         Pay
       ]
     }
@@ -427,10 +428,11 @@ story("a type that was rolled back cannot return under another name", function*(
 })
 
 const show = (names, fields = {}, removed?) =>
-  cart({ n: Int, ...fields }, { n: 0 }, {
-    collections: Object.fromEntries(names.map((name) => [name, DurableActor.map(Text, Text)])),
-    removed
-  })
+  cart(
+    { n: Int, ...fields },
+    { n: 0 },
+    { collections: Object.fromEntries(names.map((name) => [name, DurableActor.map(Text, Text)])), removed }
+  )
 
 story("a collection with rows cannot go, unless that is declared as removed", function*(stage) {
   yield* visit(stage, show(["seats", "unused"]), (_, self) => void self.collections.seats.set("1", "ann"))

@@ -87,11 +87,15 @@ describe("an operator", () => {
   })
 
   story("finds the reminders and results that wait for a retry among the due ones", function*({ host }) {
-    const Timer = puppet("Timer", {
-      set: (self) => (self.remind("r", { after: 1 }, message("fail")), self.run(work("job"))),
-      job: () => message("fail"),
-      fail: () => Effect.die("down")
-    }, { order: "relaxed" })
+    const Timer = puppet(
+      "Timer",
+      {
+        set: (self) => (self.remind("r", { after: 1 }, message("fail")), self.run(work("job"))),
+        job: () => message("fail"),
+        fail: () => Effect.die("down")
+      },
+      { order: "relaxed" }
+    )
     const a = yield* host("a", [Timer])
     yield* Effect.zipRight(a.run(call(Timer, "x", "set")), Effect.sleep(5_000))
     const { cursor } = yield* operatorAt(a).due({})

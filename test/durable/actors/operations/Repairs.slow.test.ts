@@ -129,17 +129,21 @@ describe("setState", () => {
 })
 
 describe("a purge", () => {
-  const Shop = puppet("Shop", {
-    fill: (self) => {
-      for (const i of range(250)) self.publish(`event ${i}`)
-      for (const i of range(30)) self.collections.seats.set(i, `seat ${i}`)
-      for (const i of range(30)) self.remind(`r${i}`, { after: "1 day" }, message("note late"))
-      self.run(work("hang"))
-      return "secret"
+  const Shop = puppet(
+    "Shop",
+    {
+      fill: (self) => {
+        for (const i of range(250)) self.publish(`event ${i}`)
+        for (const i of range(30)) self.collections.seats.set(i, `seat ${i}`)
+        for (const i of range(30)) self.remind(`r${i}`, { after: "1 day" }, message("note late"))
+        self.run(work("hang"))
+        return "secret"
+      },
+      fail: () => Effect.fail("no"),
+      pay: (self) => self.send(Shop, "y", message("note paid"))
     },
-    fail: () => Effect.fail("no"),
-    pay: (self) => self.send(Shop, "y", message("note paid"))
-  }, { collections: { seats: DurableActor.map(Schema.Int, Schema.String) }, indexes: { first: (all) => all[0] } })
+    { collections: { seats: DurableActor.map(Schema.Int, Schema.String) }, indexes: { first: (all) => all[0] } }
+  )
   const purge = Effect.flatMap(DurableActor.ref(Shop, "x"), DurableActors.purge)
 
   story("leaves no row of its actor, and all of the others", function*({ host, keys }) {
@@ -329,13 +333,17 @@ story("the key of a reminder still discards it after it has fired", function*({ 
 })
 
 story("an actor of a removed type can be seen, paused and purged", function*({ host, keys }) {
-  const Shop = puppet("Shop", {
-    begin: (self) => {
-      for (const i of range(18)) self.remind(`${i}`, { every: 5_000 }, message("note tick"))
-      self.run(work("hang"))
+  const Shop = puppet(
+    "Shop",
+    {
+      begin: (self) => {
+        for (const i of range(18)) self.remind(`${i}`, { every: 5_000 }, message("note tick"))
+        self.run(work("hang"))
+      },
+      hang: () => Effect.never
     },
-    hang: () => Effect.never
-  }, { indexes: { first: (all) => all[0] } })
+    { indexes: { first: (all) => all[0] } }
+  )
   const Other = puppet("Other", {})
   const a = yield* host("a", [Shop, Other])
   for (const words of ["note kept", "begin"]) yield* a.run(call(Shop, "x", words))

@@ -24,9 +24,10 @@ describe("a stuck actor", () => {
     "is found from another node, shows what waits, and is freed without a loss",
     function*({ caller, host, logged }) {
       let isBroken = true
-      const Shop = shop({ stall: (self) => (self.publish("lost"), isBroken ? Effect.never : "repaired") }, {
-        order: "relaxed"
-      })
+      const Shop = shop(
+        { stall: (self) => (self.publish("lost"), isBroken ? Effect.never : "repaired") },
+        { order: "relaxed" }
+      )
       const a = yield* host("a", [Shop])
       const operator = operatorAt(yield* caller("web", [Shop]))
       for (const words of ["note first", "publish hello", "run hang", "remind later"]) {
@@ -132,9 +133,10 @@ story("looking wakes nobody, and shows the store while the owner is gone", funct
 
 story("a job that fails shows its error, and can be tried before its time", function*({ host }) {
   let attempts = 0
-  const Shop = shop({ flaky: () => ++attempts === 1 ? Effect.never : "paid" }, {
-    jobOptions: { Work: { retry: Schedule.spaced("1 hour") } }
-  })
+  const Shop = shop(
+    { flaky: () => ++attempts === 1 ? Effect.never : "paid" },
+    { jobOptions: { Work: { retry: Schedule.spaced("1 hour") } } }
+  )
   const a = yield* host("a", [Shop], { jobTimeout: 300 })
   yield* a.run(call(Shop, "x", "run flaky"))
   const { jobs } = (yield* Effect.delay(operatorAt(a).describe(x), 1_000)).activity
@@ -146,10 +148,10 @@ story("a job that fails shows its error, and can be tried before its time", func
 describe("a pause", () => {
   story("outlasts its host, delays nobody else, and loses nothing", function*({ host }) {
     let [attempts, wakes] = [0, 0]
-    const Shop = shop({
-      slow: () => ++attempts === 1 ? Effect.never : "job",
-      wake: (self) => void (self.id === "x" && wakes++)
-    }, { onWake: () => message("wake") })
+    const Shop = shop(
+      { slow: () => ++attempts === 1 ? Effect.never : "job", wake: (self) => void (self.id === "x" && wakes++) },
+      { onWake: () => message("wake") }
+    )
     const a = yield* host("a", [Shop])
     for (const words of ["run slow", "remind reminder"]) yield* a.run(call(Shop, "x", words))
     expect(yield* a.run(Effect.flatMap(DurableActor.ref(Shop, "x"), DurableActors.pause))).toBe(true)

@@ -11,12 +11,15 @@ const api = HttpApi.make("shop").add(
 
 export const mounted = (server, options) =>
   HttpApiBuilder.serve().pipe(
-    Layer.provide(HttpApiBuilder.Router.use((router) =>
-      Effect.flatMap(ActorAdmin.make(options), (app) =>
-        router.concat(HttpRouter.mountApp(HttpRouter.empty, "/admin", app)))
-    )),
+    Layer.provide(
+      HttpApiBuilder.Router.use((router) =>
+        Effect.flatMap(
+          ActorAdmin.make(options),
+          (app) => router.concat(HttpRouter.mountApp(HttpRouter.empty, "/admin", app))
+        )
+      )
+    ),
     Layer.provide(HttpApiBuilder.api(api)),
-    Layer.provide(HttpApiBuilder.group(api, "shop", (handlers) =>
-      handlers.handle("own", () => Effect.succeed("own")))),
+    Layer.provide(HttpApiBuilder.group(api, "shop", (handlers) => handlers.handle("own", () => Effect.succeed("own")))),
     Layer.provide(NodeHttpServer.layer(() => server, { host: "127.0.0.1", port: 0 }))
   )

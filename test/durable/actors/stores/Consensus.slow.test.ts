@@ -74,11 +74,12 @@ describe("a full store on Raft", () => {
     simulated(Effect.gen(function*() {
       const cluster = yield* Nodes.make({ links: { delay: { _tag: "Uniform", min: 5, max: 10 } } })
       const options = { ...small, maxStateBytes: 40_000, maxInflight: 1, maxPending: 2, timeout: 200 }
-      const [a] = yield* Effect.forEach(nodes, (node) =>
-        cluster.start(node, Layer.provide(ActorStore.layerConsensus, Raft.layer({ ...options, node }))))
+      const [a] = yield* Effect.forEach(
+        nodes,
+        (node) => cluster.start(node, Layer.provide(ActorStore.layerConsensus, Raft.layer({ ...options, node })))
+      )
       const store = yield* at(a!)
-      const all = Array.from({ length: 40 }, (_, partition) =>
-        partition)
+      const all = Array.from({ length: 40 }, (_, partition) => partition)
       yield* Effect.eventually(store.coordinate([], all.map((partition) => claim(partition, 0))))
       const adding = (partition: number, sequence = 1) =>
         batch(partition, 1, sequence, put("actors", `id ${sequence}`, "x".repeat(1_000)))

@@ -65,11 +65,13 @@ describe.skipIf(binaries() === undefined)("an export and an import", () => {
       // no host starts with the rows of an import that was cut
       const cut = ActorArchive.importStream(Stream.make(fs.readFileSync(file).subarray(0, -1)))
       expect(yield* Effect.flip(Effect.provide(cut, postgres))).toMatchObject({ reason: "Damaged" })
-      const refusal = yield* Effect.flatMap(DurableActor.ref(Account, "ann"), (ann) =>
-        Effect.repeat(Effect.flip(DurableActor.ask(ann, new Deposit({ amount: 5 }), { timeout: 300 })), {
-          while: ({ message }) =>
-            message.includes("no owner")
-        })).pipe(Effect.provide(Layer.provide(bank(true), postgres)))
+      const refusal = yield* Effect.flatMap(
+        DurableActor.ref(Account, "ann"),
+        (ann) =>
+          Effect.repeat(Effect.flip(DurableActor.ask(ann, new Deposit({ amount: 5 }), { timeout: 300 })), {
+            while: ({ message }) => message.includes("no owner")
+          })
+      ).pipe(Effect.provide(Layer.provide(bank(true), postgres)))
       expect(refusal).toMatchObject({ _tag: "Refused", detail: expect.stringContaining("import") })
       yield* Effect.provide(ActorArchive.importFile(file), postgres)
       yield* Effect.provide(ActorArchive.importStream(Stream.provideLayer(ActorArchive.exportStream, postgres)), last)
@@ -80,8 +82,7 @@ describe.skipIf(binaries() === undefined)("an export and an import", () => {
           expect(yield* DurableActors.resume("store")).toBe(true)
           const schedule = Schedule.spaced(10)
           yield* Effect.repeat(balances, {
-            until: ([ann, bob]) =>
-              ann !== 70 && bob !== 0,
+            until: ([ann, bob]) => ann !== 70 && bob !== 0,
             schedule
           })
           expect(yield* balances).toEqual([71, 30])

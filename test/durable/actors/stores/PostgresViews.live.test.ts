@@ -168,10 +168,13 @@ describe.skipIf(binaries() === undefined)("the option sql", { concurrent: false 
       expect(yield* query("TABLE feed.actor_types")).toEqual([["Show", false]])
       expect(yield* query("SELECT type, id FROM feed.actor_errors")).toEqual([["Show", "a"]])
       yield* Effect.forEach(["DROP PUBLICATION shows", "CALL feed.retry_json()"], query)
-      expect(yield* Effect.forEach(["TABLE feed.json_states", "TABLE feed.actor_types"], query)).toEqual([[], [[
-        "Show",
-        true
-      ]]])
+      expect(yield* Effect.forEach(["TABLE feed.json_states", "TABLE feed.actor_types"], query)).toEqual([
+        [],
+        [[
+          "Show",
+          true
+        ]]
+      ])
     }).pipe(on("feed", true), quiet))
 
   const under = (schema: string, type: ReturnType<typeof shelf>) =>
@@ -184,11 +187,10 @@ describe.skipIf(binaries() === undefined)("the option sql", { concurrent: false 
       yield* step(Shelf, "a", ({ books }) => books.set(1, "\n".repeat(8_000)))
       yield* settle(Shelf, "a", "x".repeat(15_000))
       const errors = query("SELECT id, key FROM large.actor_errors WHERE error LIKE '%too large%' ORDER BY 2")
-      expect([yield* errors, yield* seen("large", "_exact")]).toEqual([[["a", 1], ["a", null]], [["a", null], [
-        "a",
-        1,
-        null
-      ]]])
+      expect([yield* errors, yield* seen("large", "_exact")]).toEqual([
+        [["a", 1], ["a", null]],
+        [["a", null], ["a", 1, null]]
+      ])
       yield* settle(Shelf, "a", "lyon")
       expect(yield* errors).toEqual([["a", 1]])
     }).pipe(under("large", Shelf), quiet)

@@ -79,10 +79,10 @@ const store = postgres === undefined
     Layer.provide(Raft.layer({ node, nodes: Object.keys(peers) })),
     Layer.provide(Storage.layerFile({ directory }))
   )
-  : PostgresActorStore.layerConnect({ host: "127.0.0.1", port: postgres, username: "synod", database: "postgres" }, {
-    node,
-    partitions: 8
-  })
+  : PostgresActorStore.layerConnect(
+    { host: "127.0.0.1", port: postgres, username: "synod", database: "postgres" },
+    { node, partitions: 8 }
+  )
 
 const layer = DurableActors.layer([account], { lostAfter: "1 second", timeout: "2 minutes" }).pipe(
   Layer.provide(store as Layer.Layer<ActorStore.ActorStore, unknown, Network.Network>),

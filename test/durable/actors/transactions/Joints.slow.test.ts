@@ -153,11 +153,14 @@ describe("a prepared step", () => {
   })
 
   story("passes the dead letter of a reminder that it cancels only if it is applied", function*(stage) {
-    const Shop = makeShop({ supervision: Supervision.resume }, {
-      arm: (self) => self.remind("old", { after: 1 }, message("crash")),
-      crash: () => Effect.die("down"),
-      cancel: (self) => self.cancel("old")
-    })
+    const Shop = makeShop(
+      { supervision: Supervision.resume },
+      {
+        arm: (self) => self.remind("old", { after: 1 }, message("crash")),
+        crash: () => Effect.die("down"),
+        cancel: (self) => self.cancel("old")
+      }
+    )
     const a = yield* stage.host("a", [Shop, Wallet])
     yield* Effect.zipRight(a.run(call(Shop, "s", "arm")), Effect.sleep(1_000))
     for (const [amount, needsForce] of [[999, false], [1, true]]) {

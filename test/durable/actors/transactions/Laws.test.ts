@@ -49,9 +49,11 @@ describe("a transaction", () => {
   })
 
   story("is aborted by a part that crashes, hangs, calls an actor, or is paused", function*(stage) {
-    const Rogue = puppet("Rogue", { crash: () => Effect.die("boom"), call: () => balanceOf("bob") }, {
-      hot: () => true
-    })
+    const Rogue = puppet(
+      "Rogue",
+      { crash: () => Effect.die("boom"), call: () => balanceOf("bob") },
+      { hot: () => true }
+    )
     const a = yield* stage.host("a", [Wallet, Rogue])
     const errorOf = (words, id = "r") => Effect.flip(a.run(transaction([debit("ann", 1), line(Rogue, id, words)])))
     yield* a.run(Effect.flatMap(operator, (one) => one.pause({ type: "Rogue", id: "paused" })))

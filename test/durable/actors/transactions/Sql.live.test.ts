@@ -195,10 +195,10 @@ describe.skipIf(binaries() === undefined)("the exact views", { concurrent: false
           Effect.repeat(owners, { until: (all) => all.length === 2, schedule: Schedule.spaced(50) })
         )
         await Effect.runPromise(complete("synod_actors"))
-        const all = [tablesOf("synod_actors"), viewsOf("synod_actors")].map(({ rows, states }) =>
-          `(SELECT sum(state::int) FROM ${states} WHERE type = 'Wallet') || ' ' ||
-          (SELECT coalesce(sum((value #>> '{}')::int), 0) FROM ${rows})`
-        )
+        const all = [tablesOf("synod_actors"), viewsOf("synod_actors")].map((
+          { rows, states }
+        ) => `(SELECT sum(state::int) FROM ${states} WHERE type = 'Wallet') || ' ' ||
+          (SELECT coalesce(sum((value #>> '{}')::int), 0) FROM ${rows})`)
         const audit = Effect.map(query(`SELECT ${all}`), ([[plain, exact]]) => {
           found.add(`exact ${exact}`)
           if (plain !== "6000 0") found.add("half")

@@ -163,11 +163,20 @@ describe("self.transaction", () => {
 
   story("waits for the migration that makes one of its parts too large", function*(stage) {
     const Old = puppet("Room")
-    const New = puppet("Room", {}, {
-      version: 2,
-      collections: { posts: DurableActor.map(Schema.Int, Schema.String) },
-      migration: { from: Old, state: () => [], message: (one) => one, collections: { posts: (all) => all.entries() } }
-    })
+    const New = puppet(
+      "Room",
+      {},
+      {
+        version: 2,
+        collections: { posts: DurableActor.map(Schema.Int, Schema.String) },
+        migration: {
+          from: Old,
+          state: () => [],
+          message: (one) => one,
+          collections: { posts: (all) => all.entries() }
+        }
+      }
+    )
     const Buyer = puppet("Buyer", {
       buy: (self) => self.transaction([line(New, "r", "note hi"), credit("bob", 1)], outcomes)
     })

@@ -37,9 +37,11 @@ export const line = (type, id, words) => part(type, id, request(words))
 /** A type whose parts go last, and wait until the test decides. The earlier parts are prepared and locked meanwhile. */
 export const makeJudge = () => {
   const decision = Effect.runSync(Deferred.make())
-  const Judge = puppet("Judge", { wait: () => Deferred.await(decision), no: () => Effect.fail("no") }, {
-    hot: () => true
-  })
+  const Judge = puppet(
+    "Judge",
+    { wait: () => Deferred.await(decision), no: () => Effect.fail("no") },
+    { hot: () => true }
+  )
   return {
     Judge,
     waiting: line(Judge, "j", "wait"),

@@ -135,10 +135,14 @@ describe("models after published ones", () => {
 
   for (const entry of published) {
     it(`the properties of ${entry.name} hold, or it is the model of a bug`, () => {
-      const report = Catalog.build(entry, { parameters: modest[entry.name] }, {
-        actions: (model) => check(model, { symmetry: isReducible(model) }).properties.map(verdictOf),
-        system: (model) => checkSystem(model).properties.map(verdictOf)
-      })
+      const report = Catalog.build(
+        entry,
+        { parameters: modest[entry.name] },
+        {
+          actions: (model) => check(model, { symmetry: isReducible(model) }).properties.map(verdictOf),
+          system: (model) => checkSystem(model).properties.map(verdictOf)
+        }
+      )
       const violated = report.filter(({ verdict }) => verdict !== "holds").map(({ name }) => name)
       expect(violated).toEqual(entry.name === "increment" ? ["no lost update"] : [])
     })
@@ -147,34 +151,44 @@ describe("models after published ones", () => {
       // these searches are long, and test/lab/catalogue/mutants follows their traces
       if (!isSoak && nameOf(entry, mutant) in traces) continue
       it(`${entry.name} finds its mutant ${mutant}, with a trace`, () => {
-        const found = Catalog.build(entry, { mutant }, {
-          actions: (model) => {
-            const options = { symmetry: isReducible(model), exhaustive: false, maxStates }
-            const { properties } = check({ ...model, properties: [asOne(always(model.properties))] }, options)
-            for (const { kind, trace } of properties) if (kind === "always" && trace !== undefined) follow(model, trace)
-            return properties.map(verdictOf)
-          },
-          system: (model) =>
-            checkSystem({ ...model, properties: [asOne(always(model.properties))] }, { exhaustive: false, maxStates })
-              .properties.map(verdictOf)
-        }).filter(({ kind, verdict }) => kind === "always" && verdict === "violated")
+        const found = Catalog.build(
+          entry,
+          { mutant },
+          {
+            actions: (model) => {
+              const options = { symmetry: isReducible(model), exhaustive: false, maxStates }
+              const { properties } = check({ ...model, properties: [asOne(always(model.properties))] }, options)
+              for (const { kind, trace } of properties) {
+                if (kind === "always" && trace !== undefined) follow(model, trace)
+              }
+              return properties.map(verdictOf)
+            },
+            system: (model) =>
+              checkSystem({ ...model, properties: [asOne(always(model.properties))] }, { exhaustive: false, maxStates })
+                .properties.map(verdictOf)
+          }
+        ).filter(({ kind, verdict }) => kind === "always" && verdict === "violated")
         expect(found.length).toBeGreaterThan(0)
         for (const { steps } of found) expect(steps).toBeGreaterThan(0)
       }, longest)
     }
 
     it(`${entry.name} needs its fairness for every claim about runs`, () => {
-      const claims = Catalog.build(entry, { parameters: modest[entry.name] }, {
-        actions: (model) => {
-          const properties = model.properties.filter((property) => isLiveness(property))
-          if (properties.length === 0) return []
-          return check({ ...model, properties, fairness: [] }).properties.map(({ loop, verdict }) => ({
-            loop,
-            verdict
-          }))
-        },
-        system: () => []
-      })
+      const claims = Catalog.build(
+        entry,
+        { parameters: modest[entry.name] },
+        {
+          actions: (model) => {
+            const properties = model.properties.filter((property) => isLiveness(property))
+            if (properties.length === 0) return []
+            return check({ ...model, properties, fairness: [] }).properties.map(({ loop, verdict }) => ({
+              loop,
+              verdict
+            }))
+          },
+          system: () => []
+        }
+      )
       for (const { loop, verdict } of claims) {
         expect(verdict).toBe("violated")
         expect(loop).toBeTypeOf("number") // a run that goes on forever
@@ -183,46 +197,54 @@ describe("models after published ones", () => {
     })
 
     it(`${entry.name} treats the names of its symmetry alike`, () => {
-      Catalog.build(entry, {}, {
-        actions: (model) => {
-          const permutations = group(model.symmetry ?? []).slice(1, 4)
-          for (const permutation of permutations) {
-            let state = model.initial[0]!
-            for (let depth = 0; depth < 12; depth++) {
-              const here = successors(model, state).map(({ next }) => next)
-              const there = successors(model, permuteState(state, permutation)).map(({ next }) => next)
-              expect(there.map(encode).toSorted()).toEqual(
-                here.map((next) => encode(permuteState(next, permutation))).toSorted()
-              )
-              for (const holds of model.properties.flatMap((property) => predicates(property))) {
-                expect(holds(permuteState(state, permutation))).toBe(holds(state))
+      Catalog.build(
+        entry,
+        {},
+        {
+          actions: (model) => {
+            const permutations = group(model.symmetry ?? []).slice(1, 4)
+            for (const permutation of permutations) {
+              let state = model.initial[0]!
+              for (let depth = 0; depth < 12; depth++) {
+                const here = successors(model, state).map(({ next }) => next)
+                const there = successors(model, permuteState(state, permutation)).map(({ next }) => next)
+                expect(there.map(encode).toSorted()).toEqual(
+                  here.map((next) => encode(permuteState(next, permutation))).toSorted()
+                )
+                for (const holds of model.properties.flatMap((property) => predicates(property))) {
+                  expect(holds(permuteState(state, permutation))).toBe(holds(state))
+                }
+                const next = here[(depth * 7) % Math.max(1, here.length)]
+                if (next === undefined) break
+                state = next
               }
-              const next = here[(depth * 7) % Math.max(1, here.length)]
-              if (next === undefined) break
-              state = next
             }
-          }
-          expect(permutations.length === 0).toBe(group(model.symmetry ?? []).length === 1)
-        },
-        system: ({ nodes }) => expect(nodes.length).toBeGreaterThan(0) // its names are used by their order
-      })
+            expect(permutations.length === 0).toBe(group(model.symmetry ?? []).length === 1)
+          },
+          system: ({ nodes }) => expect(nodes.length).toBeGreaterThan(0) // its names are used by their order
+        }
+      )
     })
 
     it(`${entry.name} says what its properties read`, () => {
-      Catalog.build(entry, {}, {
-        actions: (model) => {
-          const names = Object.keys(model.initial[0]!)
-          for (const property of model.properties) {
-            const { reads } = property
-            for (const state of model.initial) {
-              const part = Object.fromEntries((reads ?? names).map((name) => [name, state[name]])) as typeof state
-              for (const holds of predicates(property)) expect(holds(part)).toBe(holds(state)) // nothing else is looked at
+      Catalog.build(
+        entry,
+        {},
+        {
+          actions: (model) => {
+            const names = Object.keys(model.initial[0]!)
+            for (const property of model.properties) {
+              const { reads } = property
+              for (const state of model.initial) {
+                const part = Object.fromEntries((reads ?? names).map((name) => [name, state[name]])) as typeof state
+                for (const holds of predicates(property)) expect(holds(part)).toBe(holds(state)) // nothing else is looked at
+              }
+              for (const name of reads ?? []) expect(names).toContain(name)
             }
-            for (const name of reads ?? []) expect(names).toContain(name)
-          }
-        },
-        system: ({ properties }) => expect(properties.length).toBeGreaterThan(0)
-      })
+          },
+          system: ({ properties }) => expect(properties.length).toBeGreaterThan(0)
+        }
+      )
     })
   }
 })
@@ -252,21 +274,29 @@ describe("atomic commitment", () => {
   })
 
   it("blocks if the decision is sent by a simple broadcast: only AC5 is violated", () => {
-    const violated = Catalog.build(entryOf("atomic-commitment"), { parameters: { broadcast: "simple" } }, {
-      actions: (model) =>
-        check(model).properties.filter(({ verdict }) => verdict === "violated").map(({ name }) => name),
-      system: () => []
-    })
+    const violated = Catalog.build(
+      entryOf("atomic-commitment"),
+      { parameters: { broadcast: "simple" } },
+      {
+        actions: (model) =>
+          check(model).properties.filter(({ verdict }) => verdict === "violated").map(({ name }) => name),
+        system: () => []
+      }
+    )
     expect(violated).toEqual(["AC5"])
   })
 })
 
 describe("the equation of Stateright's tests", () => {
   it("the shortest witness of 2 x + 10 y = 14 is x, x, y", () => {
-    const trace = Catalog.build(entryOf("linear-equation"), {}, {
-      actions: (model) => check(model, { exhaustive: false }).properties[0]?.trace?.map(({ event }) => event),
-      system: () => undefined
-    })
+    const trace = Catalog.build(
+      entryOf("linear-equation"),
+      {},
+      {
+        actions: (model) => check(model, { exhaustive: false }).properties[0]?.trace?.map(({ event }) => event),
+        system: () => undefined
+      }
+    )
     expect(trace).toEqual([undefined, "increase x", "increase x", "increase y"])
   })
 })

@@ -145,10 +145,14 @@ export const rows = (): ReadonlyArray<Row> =>
 
 /** What a full search counts, whatever the properties say. */
 export const countsOf = (entry: Catalog.Entry, parameters: Row["parameters"], symmetry = false) =>
-  Catalog.build(entry, { parameters }, {
-    actions: (model) => brief(check({ ...model, properties: [] }, { symmetry })),
-    system: (model) => brief(checkSystem({ ...model, properties: [] }))
-  })
+  Catalog.build(
+    entry,
+    { parameters },
+    {
+      actions: (model) => brief(check({ ...model, properties: [] }, { symmetry })),
+      system: (model) => brief(checkSystem({ ...model, properties: [] }))
+    }
+  )
 
 const brief = (report: {
   readonly distinctStates: number

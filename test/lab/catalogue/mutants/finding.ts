@@ -67,24 +67,28 @@ const findingOf = <S>(
  * is a run of every definition of it.
  */
 export const find = (entry: Catalog.Entry, mutant: string): Finding =>
-  Catalog.build(entry, { mutant }, {
-    actions: (model) => {
-      const claims = always(model.properties)
-      const found = findingOf(claims, check(claimingOne(model, asOne(claims)), { exhaustive: false }))
-      const properties = model.properties.filter((one) => isLiveness(one))
-      return found.violates.length > 0 || properties.length === 0 ? found : lassoIn(check({ ...model, properties }))
-    },
-    system: (model) => {
-      const claims = always(model.properties)
-      if (claims.length === 0) return lassoOf(model)
-      const searched = { ...model, properties: [asOne(claims)] }
-      const report = checkSystem(searched, { exhaustive: false })
-      const trace = report.properties[0]?.trace
-      if (trace !== undefined) expect(replay(searched, trace).length).toBe(trace.length - 1)
-      const isSafe = trace === undefined && report.failure === undefined
-      return isSafe && model.properties.some((one) => isLiveness(one)) ? lassoOf(model) : findingOf(claims, report)
+  Catalog.build(
+    entry,
+    { mutant },
+    {
+      actions: (model) => {
+        const claims = always(model.properties)
+        const found = findingOf(claims, check(claimingOne(model, asOne(claims)), { exhaustive: false }))
+        const properties = model.properties.filter((one) => isLiveness(one))
+        return found.violates.length > 0 || properties.length === 0 ? found : lassoIn(check({ ...model, properties }))
+      },
+      system: (model) => {
+        const claims = always(model.properties)
+        if (claims.length === 0) return lassoOf(model)
+        const searched = { ...model, properties: [asOne(claims)] }
+        const report = checkSystem(searched, { exhaustive: false })
+        const trace = report.properties[0]?.trace
+        if (trace !== undefined) expect(replay(searched, trace).length).toBe(trace.length - 1)
+        const isSafe = trace === undefined && report.failure === undefined
+        return isSafe && model.properties.some((one) => isLiveness(one)) ? lassoOf(model) : findingOf(claims, report)
+      }
     }
-  })
+  )
 
 /** The infinite run, if nothing else is violated: something that must eventually happen never does. */
 const lassoOf = <P extends Vocabulary, H>(model: SystemModel<P, H>): Finding => {

@@ -39,26 +39,37 @@ export const retrace = (
   mutant: string,
   events: ReadonlyArray<string>
 ): ReadonlyArray<string> =>
-  Catalog.build(entry, { mutant }, {
-    actions: (model) =>
-      violated(
-        model.properties,
-        after(model.initial, events, (state, event) =>
-          model.actions.flatMap((action) =>
-            action.step(state).flatMap((assignment, i) =>
-              event === (i === 0 ? action.name : `${action.name} #${i + 1}`) ? [{ ...state, ...assignment }] : []
-            )
-          ), encode)
-      ),
-    system: (model) =>
-      violated(
-        model.properties,
-        after(
-          Transitions.initial(model),
-          events,
-          (state, name) =>
-            Transitions.successors(model, state).flatMap(({ after, event }) => describe(event) === name ? [after] : []),
-          (state) => keyOf(model, state)
+  Catalog.build(
+    entry,
+    { mutant },
+    {
+      actions: (model) =>
+        violated(
+          model.properties,
+          after(
+            model.initial,
+            events,
+            (state, event) =>
+              model.actions.flatMap((action) =>
+                action.step(state).flatMap((assignment, i) =>
+                  event === (i === 0 ? action.name : `${action.name} #${i + 1}`) ? [{ ...state, ...assignment }] : []
+                )
+              ),
+            encode
+          )
+        ),
+      system: (model) =>
+        violated(
+          model.properties,
+          after(
+            Transitions.initial(model),
+            events,
+            (state, name) =>
+              Transitions.successors(model, state).flatMap(({ after, event }) =>
+                describe(event) === name ? [after] : []
+              ),
+            (state) => keyOf(model, state)
+          )
         )
-      )
-  })
+    }
+  )

@@ -4,8 +4,8 @@ import { find } from "synod/lab/catalogue/theory/index"
 import * as Search from "synod/lab/catalogue/theory/seed/BreadthFirstSearch"
 import { agreement } from "synod/lab/catalogue/theory/seed/Byzantine"
 import { merge, mergeSort } from "synod/lab/catalogue/theory/seed/MergeSort"
-import { asWritten, corrected, paxos } from "synod/lab/catalogue/theory/seed/Paxos"
 import type { Rules } from "synod/lab/catalogue/theory/seed/Paxos"
+import { asWritten, corrected, paxos } from "synod/lab/catalogue/theory/seed/Paxos"
 import { system } from "synod/lab/catalogue/theory/Witness"
 
 const steps = (rules: Rules) => system(paxos({ rules }), "agreement", { exhaustive: false })

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "@effect/vitest"
 import { isDeepStrictEqual } from "node:util"
 import { subjects } from "synod/lab/catalogue/verified/index"
-import { begin } from "synod/lab/checker/Verifier"
 import type { Result, RowReport } from "synod/lab/checker/Verifier"
+import { begin } from "synod/lab/checker/Verifier"
 import { isSoak } from "../../../scale.js"
 
 const subjectOf = (name: string) => subjects.find((subject) => subject.name === name)!

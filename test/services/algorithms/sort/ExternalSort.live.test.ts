@@ -15,8 +15,10 @@ const sort = (input: Uint8Array, memory: number, job: Pick<Job, "algorithm" | "k
   Effect.gen(function*() {
     const datasets = Datasets.memory([["in", input]])
     const nodes = ["a", "b", "c"]
-    const [first] = yield* Effect.forEach(nodes, (node) =>
-      Layer.build(DistributedSort.layer({ node, nodes, datasets, memory, interval: 20, patience: 2_000 })))
+    const [first] = yield* Effect.forEach(
+      nodes,
+      (node) => Layer.build(DistributedSort.layer({ node, nodes, datasets, memory, interval: 20, patience: 2_000 }))
+    )
     yield* Context.get(first!, DistributedSort).run({ ...job, input: "in", output: "out" })
     return yield* datasets.read("out", 0, input.length)
   }).pipe(Effect.scoped, Effect.provide(Network.layerMemory()))
@@ -53,13 +55,13 @@ describe("sorting with less memory than elements", () => {
         for (const algorithm of ["sample", "merge"] as const) {
           const output = yield* sort(records, memory * 5, { kind: "record16:8", algorithm })
           const sorted = new DataView(output.slice().buffer)
-          const places = Array.from({ length: count }, (_, i) =>
-            sorted.getUint32(i * 16) * count + sorted.getUint32(i * 16 + 12))
+          const places = Array.from(
+            { length: count },
+            (_, i) => sorted.getUint32(i * 16) * count + sorted.getUint32(i * 16 + 12)
+          )
           assert.deepStrictEqual(
             places,
-            places.toSorted((a, b) =>
-              a - b
-            )
+            places.toSorted((a, b) => a - b)
           )
           assert.strictEqual(new Set(places).size, count)
         }

@@ -22,8 +22,11 @@ const start = (readMillis = 0) =>
       read: (name, at, length) => Effect.delay(datasets.read(name, at, length), length === 160 ? readMillis : 0)
     }
     const cluster = yield* Nodes.make()
-    const [a, b, c] = yield* Effect.forEach(names, (node) =>
-      cluster.start(node, DistributedSort.layer({ node, nodes: names, datasets: node === "c" ? slow : datasets })))
+    const [a, b, c] = yield* Effect.forEach(
+      names,
+      (node) =>
+        cluster.start(node, DistributedSort.layer({ node, nodes: names, datasets: node === "c" ? slow : datasets }))
+    )
     const sort = (first: number) =>
       Effect.gen(function*() {
         const job = DistributedSort.run({ kind: "float64", input: `${first}`, output: `sorted ${first}` })

@@ -317,11 +317,11 @@ describe("Client", () => {
 
   it("law: if one attempt was not certainly refused, the command fails with OutcomeUnknown", () => {
     for (
-      const reply of [undefined, { _tag: "LeadershipLost" }, {
-        _tag: "NotLeader",
-        leader: undefined,
-        forwarded: true
-      }] as const
+      const reply of [
+        undefined,
+        { _tag: "LeadershipLost" },
+        { _tag: "NotLeader", leader: undefined, forwarded: true }
+      ] as const
     ) {
       const it = opened()
       it.propose("a")

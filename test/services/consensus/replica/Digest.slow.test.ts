@@ -33,10 +33,10 @@ const schemas: { readonly [name: string]: Schema.Schema.AnyNoContext } = {
   "a list": List(Int),
   "a tuple": Tuple(Int, List(String)),
   "a record": Record({ key: String, value: List(Int) }),
-  "a struct with more": Schema.Struct({ fixed: Int, free: Schema.optional(List(Int)) }, {
-    key: String,
-    value: Schema.Unknown
-  }),
+  "a struct with more": Schema.Struct(
+    { fixed: Int, free: Schema.optional(List(Int)) },
+    { key: String, value: Schema.Unknown }
+  ),
   "a map": Schema.ReadonlyMap({ key: String, value: Struct({ count: Int, tags: Schema.ReadonlySet(String) }) }),
   "a union": NullOr(
     Union(TaggedStruct("Open", { ids: List(Int) }), TaggedStruct("Closed", { why: Literal("a", "b") }))

@@ -30,10 +30,10 @@ type AnyReplica = Pick<Replica<unknown, unknown, unknown>, "status">
 type Algorithm = (options: ReplicaOptions & { readonly joins: boolean }) => ReturnType<typeof Raft.layer>
 
 /** Algorithms whose members change. */
-const algorithms: ReadonlyArray<readonly [string, Algorithm]> = [["Raft", Raft.layer], [
-  "Multi-Paxos",
-  MultiPaxos.layer
-]]
+const algorithms: ReadonlyArray<readonly [string, Algorithm]> = [
+  ["Raft", Raft.layer],
+  ["Multi-Paxos", MultiPaxos.layer]
+]
 
 /** Nodes that are started by name on one network; those that are not among the first voters join. */
 const cluster = (algorithm: Algorithm) =>

@@ -35,17 +35,17 @@ class Accounts extends ReplicatedStateMachine.Tag<Accounts>()("Accounts", {
     switch (command._tag) {
       case "Deposit":
         if (command.amount < 0) throw new Error("a deposit is not negative")
-        return [{ ...accounts, [command.name]: balance + command.amount }, {
-          _tag: "Done",
-          balance: balance + command.amount
-        }]
+        return [
+          { ...accounts, [command.name]: balance + command.amount },
+          { _tag: "Done", balance: balance + command.amount }
+        ]
       case "Withdraw":
         return balance < command.amount
           ? [accounts, { _tag: "Refused", missing: command.amount - balance }]
-          : [{ ...accounts, [command.name]: balance - command.amount }, {
-            _tag: "Done",
-            balance: balance - command.amount
-          }]
+          : [
+            { ...accounts, [command.name]: balance - command.amount },
+            { _tag: "Done", balance: balance - command.amount }
+          ]
     }
   }
 }) {}

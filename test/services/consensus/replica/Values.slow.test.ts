@@ -307,8 +307,11 @@ describe("values", () => {
         command.items.push("by the caller")
       })
       outcome.items.push("in the result")
-      yield* Stream.runForEach(Stream.take(replica.watch({ from: 1 }), 1), ({ command, result }) =>
-        Effect.sync(() => [command.items.push("by a watcher"), result.items.push("by a watcher")]))
+      yield* Stream.runForEach(
+        Stream.take(replica.watch({ from: 1 }), 1),
+        ({ command, result }) =>
+          Effect.sync(() => [command.items.push("by a watcher"), result.items.push("by a watcher")])
+      )
       expect(yield* replica.read(whole)).toStrictEqual([{ items: ["first"] }])
       expect(yield* verdictOf(replica.propose({ items: [5 as never] })))
         .toContain("command.items[0]: expected a string, found a number; nothing was executed")

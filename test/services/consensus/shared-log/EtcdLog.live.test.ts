@@ -227,8 +227,10 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
       yield* alone.append([bytes("1")])
       const compacted = yield* open({ endpoints: proxy.url, timeout: "1 second" }, "compacted when full")
       const other = yield* open({ endpoints: shared.url }, "compacted when full")
-      proxy.meanwhile = Effect.flatMap(other.head, (position) =>
-        Effect.zipRight(other.snapshot.save({ position, pieces: Stream.empty }), other.compact(position)))
+      proxy.meanwhile = Effect.flatMap(
+        other.head,
+        (position) => Effect.zipRight(other.snapshot.save({ position, pieces: Stream.empty }), other.compact(position))
+      )
       expect(yield* Effect.flip(compacted.append([bytes("1")]))).toMatchObject({ _tag: "LogOutcomeUnknown" })
       proxy.meanwhile = Effect.void
       proxy.isLast = true

@@ -123,8 +123,10 @@ describe("MutualExclusion", () => {
     going(Effect.gen(function*() {
       const { a } = yield* three
       const order: Array<number> = []
-      const fibers = yield* Effect.forEach([0, 1, 2, 3, 4], (i) =>
-        Effect.zipLeft(Effect.fork(a.withLock(() => Effect.sync(() => order.push(i)))), Effect.yieldNow()))
+      const fibers = yield* Effect.forEach(
+        [0, 1, 2, 3, 4],
+        (i) => Effect.zipLeft(Effect.fork(a.withLock(() => Effect.sync(() => order.push(i)))), Effect.yieldNow())
+      )
       yield* Fiber.joinAll(fibers)
       expect(order).toEqual([0, 1, 2, 3, 4])
     })))

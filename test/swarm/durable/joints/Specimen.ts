@@ -3,8 +3,8 @@
  * optional fields, so it can be rolled back. The third has a migration, which multiplies some stored numbers.
  */
 import * as Schema from "effect/Schema"
-import * as Actor from "../../../../src/actor/Actor.js"
 import type { Tagged } from "../../../../src/actor/Actor.js"
+import * as Actor from "../../../../src/actor/Actor.js"
 import type { CollectionSchema } from "../../../../src/actor/declare/internal/collections.js"
 import type { Declared } from "../../../../src/actor/declare/internal/types.js"
 import * as Supervision from "../../../../src/actor/Supervision.js"

@@ -192,7 +192,7 @@ export class Fleet {
     const doubtful = accounts.filter((account) => reads(release, account) !== true)
     const isMost = ({ type }: Account) =>
       2 * doubtful.filter((one) => one.type === type).length >
-        accounts.filter((one) => one.type === type && (floors.get(one)!.release || doubtful.includes(one))).length
+      accounts.filter((one) => one.type === type && (floors.get(one)!.release || doubtful.includes(one))).length
     const losesMessage = /has version \d+, and cannot be read/.test(refusal) &&
       operations.some(({ converted, parent, writers }) =>
         parent &&

@@ -67,8 +67,10 @@ export class Operator {
         const accounts = application.accountsOf([type.name])
         for (const account of accounts) account.expose(release)
         const finish = Effect.gen(function*() {
-          yield* Stream.runForEach(DurableActors.migrate(type), (progress) =>
-            Effect.sync(() => tell(`migrate: ${JSON.stringify(progress)}`)))
+          yield* Stream.runForEach(
+            DurableActors.migrate(type),
+            (progress) => Effect.sync(() => tell(`migrate: ${JSON.stringify(progress)}`))
+          )
           const status = yield* DurableActors.migrationStatus(type)
           return status.isFinished ? undefined : `the stream has ended at ${JSON.stringify(status)}`
         })
@@ -114,9 +116,8 @@ export class Operator {
         if (stranded !== undefined) return `the ${stranded.kind} ${stranded.id} for ${account} is stranded by a deploy`
         const missing = operations.filter((one) =>
           one.account === account && one.parent && chainOf(one.parent[0].floor).includes(one.parent[1]) &&
-          one.fate !== "discarded" && !taken.includes(one) && !(one.millis === day && reminders.some(({ name }) =>
-            name === `${one.id}`
-          ))
+          one.fate !== "discarded" && !taken.includes(one) &&
+          !(one.millis === day && reminders.some(({ name }) => name === `${one.id}`))
         )
         const dead = deadLetters.filter(({ id, type }) => id === account.id && type === account.type)
         const lost = missing.find((one) => !this.mayDie(one)) ?? missing[dead.length]

@@ -120,8 +120,10 @@ class Trial implements Load {
     Effect.forEach(this.rooms, (room) =>
       this.stage.eventually(
         "a job ends with a whole attempt",
-        Effect.map(this.read(room), (log) =>
-          log !== undefined && isSettled(log) ? undefined : `${room} ends with ${JSON.stringify(log?.at(-1))}`)
+        Effect.map(
+          this.read(room),
+          (log) => log !== undefined && isSettled(log) ? undefined : `${room} ends with ${JSON.stringify(log?.at(-1))}`
+        )
       ), { discard: true })
   )
 }

@@ -400,8 +400,10 @@ class Office {
     const cost = (count: number) =>
       Effect.suspend(() => {
         const { bytes } = wiretap
-        return Effect.map(Effect.zipRight(this.register(count, 0, tempo / 4), Effect.sleep(tempo / 4)), () =>
-          wiretap.bytes - bytes)
+        return Effect.map(
+          Effect.zipRight(this.register(count, 0, tempo / 4), Effect.sleep(tempo / 4)),
+          () => wiretap.bytes - bytes
+        )
       })
     return Effect.zipWith(
       cost(10),

@@ -69,9 +69,11 @@ const transactions = (layer: typeof TwoPhaseCommit.layerReplicated) =>
           (outcome) => outcome._tag === "Committed" ? Effect.void : new TwoPhaseCommit.TxAborted({ outcome })
         ),
       read: (ids) =>
-        Effect.forEach(stores, (store) =>
-          Effect.map(store.getAll(ids.map(String)), (values) =>
-            ids.filter((_, i) => Option.isSome(values[i]!))))
+        Effect.forEach(
+          stores,
+          (store) =>
+            Effect.map(store.getAll(ids.map(String)), (values) => ids.filter((_, i) => Option.isSome(values[i]!)))
+        )
     }
     return service
   })

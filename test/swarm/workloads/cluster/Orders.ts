@@ -106,12 +106,15 @@ export class Orders {
       maxIdleTime: allows("sleeping actors") ? draws.size(1, 4 * tempo) : undefined,
       supervision: draws.pick([undefined, Supervision.stop, Supervision.resume])
     }
-    const counter = Counter.toLayer({
-      Count: ({ lastSentChunkValue: last, payload: { to } }) => {
-        if (Option.isSome(last)) count("cluster: a stream resumes")
-        return Stream.range(Option.getOrElse(last, () => 0) + 1, to, 1)
-      }
-    }, { concurrency: "unbounded" })
+    const counter = Counter.toLayer(
+      {
+        Count: ({ lastSentChunkValue: last, payload: { to } }) => {
+          if (Option.isSome(last)) count("cluster: a stream resumes")
+          return Stream.range(Option.getOrElse(last, () => 0) + 1, to, 1)
+        }
+      },
+      { concurrency: "unbounded" }
+    )
     return Layer.merge(
       Layer.provide(ActorEntity.layer(Shop, shop, options), ActorSystem.layerLocal({ node: "shop" })),
       counter

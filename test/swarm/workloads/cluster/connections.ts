@@ -57,9 +57,11 @@ export const makeConnections = (onKills?: (end: (port: number) => void) => void)
       Effect.map(inboxOf(write), (inbox) => {
         const id = clients.push({ port, inbox }) - 1
         const send = (request: FromClientEncoded) =>
-          Effect.asVoid(Effect.suspend((): Effect.Effect<boolean, RpcClientError> =>
-            servers.get(port)?.offer([id, request]) ?? Effect.fail(error)
-          ))
+          Effect.asVoid(
+            Effect.suspend((): Effect.Effect<boolean, RpcClientError> =>
+              servers.get(port)?.offer([id, request]) ?? Effect.fail(error)
+            )
+          )
         return { ...features, send }
       })
     )

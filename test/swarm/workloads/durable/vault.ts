@@ -67,8 +67,10 @@ export const vaultOf = (run: Run, { broken, keepers }: Surroundings, version: nu
         Effect.gen(function*() {
           const keeper = { node }
           if (self.id === singleton) {
-            yield* Effect.acquireRelease(Effect.sync(() => keepers.add(keeper)), () =>
-              Effect.sync(() => keepers.delete(keeper)))
+            yield* Effect.acquireRelease(
+              Effect.sync(() => keepers.add(keeper)),
+              () => Effect.sync(() => keepers.delete(keeper))
+            )
           }
           isAwake = !stumbles
           stumbles = false

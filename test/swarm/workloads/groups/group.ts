@@ -41,8 +41,10 @@ export const group = <S>(
           ? layer(node, nodes)
           : provideMerge(onNode(), nodeLayer(run.configuration, { node, nodes, joins: false, cluster: name })))
       const within = (draws: Draws, node: string, millis: number) =>
-        Effect.map(Effect.timeoutOption(operation(draws, node), millis), (ended) =>
-          Option.isSome(ended) ? undefined : "it still waits")
+        Effect.map(
+          Effect.timeoutOption(operation(draws, node), millis),
+          (ended) => Option.isSome(ended) ? undefined : "it still waits"
+        )
       return use(fleet.plan({
         clients: (at) =>
           callers(run, 2, (draws) => {
@@ -54,8 +56,7 @@ export const group = <S>(
             )
           }),
         settle: (at) => {
-          const works = fleet.require(at, `${name} works after the faults`, (node) =>
-            within(run.draws, node, 60_000))
+          const works = fleet.require(at, `${name} works after the faults`, (node) => within(run.draws, node, 60_000))
           if (onNode === undefined) return works
           const check = problem as Effect.Effect<string | undefined> // each of these nodes provides its `ClusterNode`
           return Effect.zipRight(works, fleet.require(at, "members are ready", () => check))

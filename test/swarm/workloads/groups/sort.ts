@@ -55,8 +55,10 @@ export const sort = group("sort", [repeated, external], (run) => {
       Effect.gen(function*() {
         const [input, output] = [`input ${++jobs}`, `output ${jobs}`]
         const largest = draws.size(1, 1_000)
-        const numbers = Float64Array.from({ length: draws.size(1, memory === undefined ? 100 : 1_200) - 1 }, () =>
-          draws.between(1, largest))
+        const numbers = Float64Array.from(
+          { length: draws.size(1, memory === undefined ? 100 : 1_200) - 1 },
+          () => draws.between(1, largest)
+        )
         yield* datasets.allocate(input, numbers.byteLength)
         yield* datasets.write(input, 0, new Uint8Array(numbers.buffer))
         const { attempts } = yield* Effect.tapError(
@@ -65,8 +67,7 @@ export const sort = group("sort", [repeated, external], (run) => {
             if (!reason.startsWith("no attempt")) {
               run.violation("only lost nodes fail a sort", reason)
             }
-            return Effect.ignore(Effect.map(datasets.size(output), () =>
-              run.violation("no partial output", output)))
+            return Effect.ignore(Effect.map(datasets.size(output), () => run.violation("no partial output", output)))
           }
         )
         if (attempts > 1) run.count(repeated)

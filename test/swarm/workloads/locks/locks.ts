@@ -225,8 +225,10 @@ const follow = (run: Run, at: At<DistributedLock>): Effect.Effect<void> =>
       owners.set(token, owner)
       if (token > highest) highest = token
     }
-    const watching = Effect.flatMap(DistributedLock, (service) =>
-      Stream.runDrain(Stream.map(service.watch(draws.pick(names)), judge)))
+    const watching = Effect.flatMap(
+      DistributedLock,
+      (service) => Stream.runDrain(Stream.map(service.watch(draws.pick(names)), judge))
+    )
     return Effect.delay(at(draws.pick(run.members()), Effect.ignore(watching)), tempo)
   }))
 

@@ -76,12 +76,13 @@ export const joinOr = <A, E>(
     if (!mayOnlyRead(context)) {
       const inbox = isOpen(context) && joinedByExempt.has(explicit) ? inboxOf(env) : undefined
       if (inbox === undefined) return direct
-      return Effect.flatMap(inbox.join(env, type, rows), (isJoined): Effect.Effect<A | void, E> =>
-        isJoined ? Effect.void : direct)
+      return Effect.flatMap(
+        inbox.join(env, type, rows),
+        (isJoined): Effect.Effect<A | void, E> => isJoined ? Effect.void : direct
+      )
     }
 
-    const refuse = (remedy: string) =>
-      Effect.die(refusal(title, remedy))
+    const refuse = (remedy: string) => Effect.die(refusal(title, remedy))
     if (!isOpen(context)) return refuse(moveOut)
 
     // a row has no idempotency key, so only a receipt keeps a retried job or step from adding it again

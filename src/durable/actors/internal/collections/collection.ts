@@ -20,9 +20,14 @@ export const collectionOf = (
     get: (key) =>
       reading((changes) => {
         const sortKey = changes.codecOf(name).sortKeyOf(key)
-        return changes.reading(name, (decode) =>
-          Effect.map(changes.of(name).get(sortKey), (row) =>
-            row === null ? Option.none() : Option.some(decode(sortKey, row)[1])))
+        return changes.reading(
+          name,
+          (decode) =>
+            Effect.map(
+              changes.of(name).get(sortKey),
+              (row) => row === null ? Option.none() : Option.some(decode(sortKey, row)[1])
+            )
+        )
       }),
     set: (key, value) => {
       const changes = writing()

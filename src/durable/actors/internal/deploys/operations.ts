@@ -103,8 +103,8 @@ export const waitingMessages = ({ env }: Node): Stream.Stream<WaitingMessage, Ac
 export const isWhole = (type: ActorType, format: Format | undefined): boolean =>
   format === undefined ||
   type.readerOf("state", format.manifest)?.findings("state", "", format).some((one) =>
-      isUndeclared(one) || isMerge(one)
-    ) === false
+    isUndeclared(one) || isMerge(one)
+  ) === false
 
 export const keptStates = (
   { env: { formats, store } }: Node,
@@ -118,9 +118,10 @@ export const keptStates = (
       time: new Date(time),
       fields,
       ...state.tag !== "" && { collection: state.tag },
-      state: readable(() =>
-        state.tag === "" && isWhole(type, format) ? type.read("state", state, format, id) : undefined
-      )[0],
+      state:
+        readable(() =>
+          state.tag === "" && isWhole(type, format) ? type.read("state", state, format, id) : undefined
+        )[0],
       json: jsonIn((format ?? type).manifest, stateKindOf(state), state)
     }))
   })

@@ -198,11 +198,13 @@ const compareParts = (before: Manifest, chain: Chain, note: Note): void => {
       if (hasRemoved(after, tag)) {
         const condition = "Deploy this only when no host sends it and none is stored."
         note("OneWay", tag, `${tag} is declared as removed: those that wait become dead letters. ${condition}`)
-      } else {note(
+      } else {
+        note(
           "NeedsMigration",
           tag,
           `${tag} is gone, and may wait in the store. Keep it, or write ${line} to make those dead letters.`
-        )}
+        )
+      }
     } else if (kind === "event") {
       note("NeedsMigration", "events", "The type has no events any longer, and some may be stored.")
     } else if (sideOf(after, `message ${tag}`) !== undefined) {

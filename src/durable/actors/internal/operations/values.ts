@@ -125,10 +125,11 @@ export const converted = (
   id: string
 ): Effect.Effect<Value | string, ActorStoreError> =>
   Effect.catchAllDefect(
-    Effect.map(env.formats.fetch(type, value), (format) =>
-      type.write(kind, value.tag, type.read(kind, value, format, id))),
-    (error) =>
-      Effect.succeed(textOf(error))
+    Effect.map(
+      env.formats.fetch(type, value),
+      (format) => type.write(kind, value.tag, type.read(kind, value, format, id))
+    ),
+    (error) => Effect.succeed(textOf(error))
   )
 
 /** Returns a value in the format of this node as JSON. */

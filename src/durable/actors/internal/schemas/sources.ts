@@ -57,9 +57,11 @@ const variablesOf = (parameters: Tokens): ReadonlyMap<string, Tokens> | undefine
     const own = "#".repeat(i + 1)
     if (isName(parameter)) variables.set(parameter, [own])
     else if (!/^\{([\w$]+(:[\w$]+)?,?)*\}$/.test(parameter)) return undefined
-    else {for (const [, field, name] of parameter.matchAll(/([\w$]+)(?::([\w$]+))?/g)) {
+    else {
+      for (const [, field, name] of parameter.matchAll(/([\w$]+)(?::([\w$]+))?/g)) {
         variables.set(name ?? field!, [own, `.${field}`])
-      }}
+      }
+    }
   }
   return variables
 }

@@ -175,6 +175,9 @@ export const storedMessages = (store: ActorStoreService) =>
   Stream.flatMap(
     Stream.make(...["send", "job", "reminder"] as const),
     (kind) =>
-      Stream.mapConcat(rowsOf(store, tableOf[kind]), ([partition, key, value]) =>
-        messageIn(kind, value).map(({ id, message, type }) => ({ kind, partition, key, type, id, message })))
+      Stream.mapConcat(
+        rowsOf(store, tableOf[kind]),
+        ([partition, key, value]) =>
+          messageIn(kind, value).map(({ id, message, type }) => ({ kind, partition, key, type, id, message }))
+      )
   )

@@ -202,15 +202,18 @@ export const makeRemote = (
   })
 
 const readsOf = (caller: Caller, maxBytes: number, now: () => number) =>
-  readsInPortions({
-    get: (keys, maxBytes) =>
-      Effect.map(caller.read((upToDate) => ({ _tag: "Get", upToDate, maxBytes, keys })), ({ values }) => values),
-    scan: (ranges, maxBytes) =>
-      Effect.map(
-        caller.read((upToDate) => ({ _tag: "Scan", upToDate, maxBytes, ranges })),
-        ({ pages }) => pages
-      )
-  }, { maxBytes, slowMillis: minPatienceMillis, now })
+  readsInPortions(
+    {
+      get: (keys, maxBytes) =>
+        Effect.map(caller.read((upToDate) => ({ _tag: "Get", upToDate, maxBytes, keys })), ({ values }) => values),
+      scan: (ranges, maxBytes) =>
+        Effect.map(
+          caller.read((upToDate) => ({ _tag: "Scan", upToDate, maxBytes, ranges })),
+          ({ pages }) => pages
+        )
+    },
+    { maxBytes, slowMillis: minPatienceMillis, now }
+  )
 
 /** One server holds the snapshot, and gets all its calls. If it misses the last one, the snapshot ends when it is idle. */
 const snapshotOf = (caller: Caller, level: SnapshotLevel, maxBytes: number, now: () => number) =>

@@ -127,14 +127,15 @@ export const reopening = <S, C, R, Needs>(
       return yield* Scope.extend(read, turn)
     })
     const withCause = <A, E>(call: () => Effect.Effect<A, E>) =>
-      Effect.catchAll(Effect.suspend(call), (error): Effect.Effect<never, E | Unavailable> =>
-        error instanceof Unavailable && error.reason === "Stopped"
-          ? Effect.flatMap(status, (own) =>
-            Effect.fail(new Unavailable({ reason: "Stopped", detail: own.problem })))
-          : Effect.fail(error))
+      Effect.catchAll(
+        Effect.suspend(call),
+        (error): Effect.Effect<never, E | Unavailable> =>
+          error instanceof Unavailable && error.reason === "Stopped"
+            ? Effect.flatMap(status, (own) => Effect.fail(new Unavailable({ reason: "Stopped", detail: own.problem })))
+            : Effect.fail(error)
+      )
     return {
-      propose: (command, options) =>
-        withCause(() => present.replica.propose(command, options)),
+      propose: (command, options) => withCause(() => present.replica.propose(command, options)),
       read: (f, options) =>
         withCause(() => {
           const own = present

@@ -203,12 +203,10 @@ export class Starts {
       const sends = [epoch.sendOf(actorKey(type, id), { type, id, message, origin, trace: client.parts[0]!.trace })]
       if (!capacity.take(sizeOf([], sends, blank))) return false
       const writes = result === committed ? [removal("counters", notePrefixes.Committed + name)] : []
-      ledger.submit({ change: { _tag: "Record", key: name, note: undefined } }, {
-        writes,
-        sends,
-        mayGrow: true,
-        onCommitted
-      })
+      ledger.submit(
+        { change: { _tag: "Record", key: name, note: undefined } },
+        { writes, sends, mayGrow: true, onCommitted }
+      )
     }
     if (lastError !== undefined) {
       const fate = isWaiting

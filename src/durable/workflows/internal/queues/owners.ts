@@ -28,5 +28,7 @@ const timeout = 2_000
 export const isWanted = ({ node }: Target, item: Lease): Effect.Effect<boolean, Error> =>
   item.waiter === null
     ? Effect.succeed(true)
-    : Effect.map(ask(targetOf(node, Execution, item.waiter.execution), new Look(), { timeout }), (found) =>
-      isOwner(found, item))
+    : Effect.map(
+      ask(targetOf(node, Execution, item.waiter.execution), new Look(), { timeout }),
+      (found) => isOwner(found, item)
+    )

@@ -92,12 +92,15 @@ export const outsideOf = (sandbox: Sandbox, env: Environment, kind: Detachable =
 /** Returns the user's code, whose Effects get the sources and the services of the task. */
 const codeOf = (sandbox: Sandbox, type: string, { handlers, jobs, notices }: Code, provide: Provide): Code => {
   const wrapped = <F>(all: Readonly<Record<string, F | undefined>>, wrap: (f: F) => F) =>
-    new Proxy<typeof all>({}, {
-      get: (_, tag: string) => {
-        sandbox.findings.ran.add(`${type}.${tag}`)
-        return all[tag] && wrap(all[tag])
+    new Proxy<typeof all>(
+      {},
+      {
+        get: (_, tag: string) => {
+          sandbox.findings.ran.add(`${type}.${tag}`)
+          return all[tag] && wrap(all[tag])
+        }
       }
-    })
+    )
   const inTask = (all: Handlers): Handlers =>
     wrapped(all, (handler) => (state, message) => {
       const result = lifted(handler(state, message))

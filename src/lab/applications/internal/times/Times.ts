@@ -170,9 +170,8 @@ export class Times {
       const pieces = [now, ...boundaries].map((first, at) =>
         [first, (boundaries[at] ?? now + farMillis + 1) - 1] as const
       )
-      const isKept = finder.isPeriodic || this.derived.has(place) || [...runs.values()].some(({ end, hasGuessed }) =>
-        end === undefined || hasGuessed
-      ) ||
+      const isKept = finder.isPeriodic || this.derived.has(place) ||
+        [...runs.values()].some(({ end, hasGuessed }) => end === undefined || hasGuessed) ||
         pieces.some(([first, last]) => effectsOf(runAt(first)) !== effectsOf(runAt(last)))
       const leads = pieces.flatMap(([first, last]) =>
         shapeAt(first).flatMap((part, at) => {

@@ -9,8 +9,8 @@ import type { RequestId } from "../../../../core/Protocol.js"
 import type { Durable, Entry, Message } from "../../../../protocols/multi-paxos/Types.js"
 import * as Ballots from "../../../../protocols/paxos/Ballot.js"
 import type { Answered, Asked } from "../../../../protocols/replication/Types.js"
-import * as Invariants from "./Invariants.js"
 import type { Member } from "./Invariants.js"
+import * as Invariants from "./Invariants.js"
 
 /**
  * @since 0.1.0

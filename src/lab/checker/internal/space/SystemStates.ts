@@ -31,9 +31,11 @@ export class SystemStates<P extends Vocabulary, H> {
     const network: Array<Envelope<P["message"]>> = []
     for (let at = next.head; at < length; at++) {
       if (!this.isOrdered) network.push(moves.envelopes.values[vector[at]!]!)
-      else {for (const envelope of next.channels.envelopesOf(vector[at]!)) {
+      else {
+        for (const envelope of next.channels.envelopesOf(vector[at]!)) {
           network.push(moves.envelopes.values[envelope]!)
-        }}
+        }
+      }
     }
     const { cut, isStable, used } = next.conditions.values[vector[next.conditionsAt]!]!
     return {

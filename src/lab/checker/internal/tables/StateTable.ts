@@ -4,8 +4,8 @@
  *
  * The probability that two of n states share a fingerprint is about n^2 / 2^65.
  */
-import * as WebAssembly from "../../../../core/internal/webAssembly.js"
 import type { Memory } from "../../../../core/internal/webAssembly.js"
+import * as WebAssembly from "../../../../core/internal/webAssembly.js"
 import type { Shape } from "./Capacities.js"
 import { capacityOf, larger, mostOf, offsetOf, smallest } from "./Capacities.js"
 

@@ -6,8 +6,7 @@ import { element, escape } from "./markup.js"
 import { style } from "./style.js"
 
 /** `body` is markup. */
-export const documentOf = (title: string, body: string, ownStyle = ""): string =>
-  `<!DOCTYPE html>
+export const documentOf = (title: string, body: string, ownStyle = ""): string => `<!DOCTYPE html>
 <html lang="en">
 <head>
 <meta charset="utf-8">
@@ -23,8 +22,11 @@ ${body}
 `
 
 /** `rows` has the markup of an item for each step. */
-export const timeline = (trace: Trace, geometry: Geometry, rows: string): string =>
-  `<section id="scroll" tabindex="-1" aria-label="steps">
+export const timeline = (
+  trace: Trace,
+  geometry: Geometry,
+  rows: string
+): string => `<section id="scroll" tabindex="-1" aria-label="steps">
 <div class="heads"><div class="corner">step</div>${heads(trace, geometry)}</div>
 <div class="body">
 <ol id="steps" start="0">

@@ -153,13 +153,14 @@ export class LiveNode {
       join: (options) =>
         Effect.gen(function*() {
           if (process.isKilled) return yield* Effect.interrupt
-          const link = yield* Effect.acquireRelease(Scope.fork(process.links, sequential), (scope) =>
-            Scope.close(scope, Exit.void))
+          const link = yield* Effect.acquireRelease(
+            Scope.fork(process.links, sequential),
+            (scope) => Scope.close(scope, Exit.void)
+          )
           const receive: typeof options.receive = (from, message) =>
             process.isKilled ? undefined : options.receive(from, message)
           const endpoint = yield* Scope.extend(network.join({ ...options, receive }), link)
-          const send: typeof endpoint.send = (to, message) =>
-            process.isKilled ? undefined : endpoint.send(to, message)
+          const send: typeof endpoint.send = (to, message) => process.isKilled ? undefined : endpoint.send(to, message)
           return { ...endpoint, send }
         })
     }

@@ -104,25 +104,26 @@ const disturber = ({ report, wires }: Surroundings): Disturb => (from, to, fault
 }
 
 /** `add` adds a machine to `machines`. */
-const twinStarter = (
-  machines: ReadonlyMap<string, Machine>,
-  routes: Routes,
-  choice: Choice,
-  add: (name: NodeId.NodeId, program: Program) => Machine
-): Owner["startTwin"] =>
-(original, { talksTo }) => {
-  let address = original.id
-  while (machines.has(address)) address = NodeId.make(`${address}'`)
-  const side = talksTo === undefined
-    ? routes.drawSide(original.id, Array.from(machines.values(), ({ name }) => name), choice.fork(address))
-    : membersOf(machines, talksTo).map(({ name }) => name)
-  routes.addTwin(address, original.id, side)
+const twinStarter =
+  (
+    machines: ReadonlyMap<string, Machine>,
+    routes: Routes,
+    choice: Choice,
+    add: (name: NodeId.NodeId, program: Program) => Machine
+  ): Owner["startTwin"] =>
+  (original, { talksTo }) => {
+    let address = original.id
+    while (machines.has(address)) address = NodeId.make(`${address}'`)
+    const side = talksTo === undefined
+      ? routes.drawSide(original.id, Array.from(machines.values(), ({ name }) => name), choice.fork(address))
+      : membersOf(machines, talksTo).map(({ name }) => name)
+    routes.addTwin(address, original.id, side)
 
-  const twin = add(address, original.program)
-  twin.becomeTwin(original, side)
-  twin.restart()
-  return twin
-}
+    const twin = add(address, original.program)
+    twin.becomeTwin(original, side)
+    twin.restart()
+    return twin
+  }
 
 const runIfEffect = (result: unknown): void => void (isPendingEffect(result) && Effect.runFork(result))
 

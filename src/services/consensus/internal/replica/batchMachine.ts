@@ -174,21 +174,22 @@ const skipsHead = (reader: Reader, head: ReadonlyArray<number>): boolean => {
 }
 
 /** Lets `apply` execute only the batches whose holders the fences admit. */
-export const fenced = <S, C, R>(
-  apply: StateMachine<Versioned<S>, Batch<C>, Results<R>>["apply"]
-): typeof apply =>
-(before, batch, ...others) => {
-  const { holders, size } = batch
-  if (holders === undefined && before.fences === undefined) return apply(before, batch, ...others)
-  const { fences, refused } = passing(before.fences, holders ?? [])
-  if (holders !== undefined && size === 0) return { state: { ...before, fences }, result: new Results(0, 0, []) }
-  if (refused !== undefined) {
-    const results = Array.from({ length: size }, () => new Thrown(refusalOf(refused)))
-    return { state: { ...before, fences }, result: new Results<R>(before.revision + 1, 0, results) }
+export const fenced =
+  <S, C, R>(
+    apply: StateMachine<Versioned<S>, Batch<C>, Results<R>>["apply"]
+  ): typeof apply =>
+  (before, batch, ...others) => {
+    const { holders, size } = batch
+    if (holders === undefined && before.fences === undefined) return apply(before, batch, ...others)
+    const { fences, refused } = passing(before.fences, holders ?? [])
+    if (holders !== undefined && size === 0) return { state: { ...before, fences }, result: new Results(0, 0, []) }
+    if (refused !== undefined) {
+      const results = Array.from({ length: size }, () => new Thrown(refusalOf(refused)))
+      return { state: { ...before, fences }, result: new Results<R>(before.revision + 1, 0, results) }
+    }
+    const applied = apply(before, batch, ...others)
+    return { ...applied, state: { ...applied.state, fences } }
   }
-  const applied = apply(before, batch, ...others)
-  return { ...applied, state: { ...applied.state, fences } }
-}
 
 export const headCodec = (machine: Pick<Untyped, "name" | "version">): Codec<Omit<Versioned<unknown>, "state">> => ({
   encode: ({ fences, isAssumed, revision, version }, writer) => {

@@ -35,67 +35,71 @@ const pieceBytes = 262_144
 
 const readOptions: Record<Level, BriefOptions> = { latest: {}, stale: { level: "stale", despiteRival: true } }
 
-export const capturing = <S, C, R, P extends Replicating<S, C, R>>(
-  replica: Replica<S, C, R>,
-  parts: Parts<S, C, R, P>
-): BackupSource["capture"] =>
-(level) =>
-  Effect.gen(function*() {
-    const { algorithm: { layout }, client, machine, machine: { backup: rule, disk, name } } = parts
-    const { applied, divergence, role, term } = yield* replica.status
-    if (level === "stale" && (role === "stopped" || (role !== "restarting" && term + applied === 0))) return undefined
-    const failed = (detail: string) => new BackupFailed({ detail: `${name} gives no backup: ${detail}` })
-    if (divergence !== undefined && level !== "stale") {
-      return yield* failed(`${divergence}. To keep the state of one member, take a backup there with --stale`)
-    }
-    const advice = level === "stale" ? "" : ". If the majority is lost, take a backup with the option stale (--stale)"
-    // the functions of a read get a converted state while a migration is due, and a backup needs the stored one
-    const read = <A>(f: (stored: Versioned<S>) => A, options: BriefOptions) =>
-      replica.read(() => f(client.reads.shown()!.machine), options).pipe(
-        Effect.mapError(({ message }) => failed(message + advice)),
-        Effect.catchAllDefect((defect) => failed(defect instanceof Error ? defect.message : String(defect)))
+export const capturing =
+  <S, C, R, P extends Replicating<S, C, R>>(
+    replica: Replica<S, C, R>,
+    parts: Parts<S, C, R, P>
+  ): BackupSource["capture"] =>
+  (level) =>
+    Effect.gen(function*() {
+      const { algorithm: { layout }, client, machine, machine: { backup: rule, disk, name } } = parts
+      const { applied, divergence, role, term } = yield* replica.status
+      if (level === "stale" && (role === "stopped" || (role !== "restarting" && term + applied === 0))) return undefined
+      const failed = (detail: string) => new BackupFailed({ detail: `${name} gives no backup: ${detail}` })
+      if (divergence !== undefined && level !== "stale") {
+        return yield* failed(`${divergence}. To keep the state of one member, take a backup there with --stale`)
+      }
+      const advice = level === "stale" ? "" : ". If the majority is lost, take a backup with the option stale (--stale)"
+      // the functions of a read get a converted state while a migration is due, and a backup needs the stored one
+      const read = <A>(f: (stored: Versioned<S>) => A, options: BriefOptions) =>
+        replica.read(() => f(client.reads.shown()!.machine), options).pipe(
+          Effect.mapError(({ message }) => failed(message + advice)),
+          Effect.catchAllDefect((defect) => failed(defect instanceof Error ? defect.message : String(defect)))
+        )
+      let copy: ReturnType<NonNullable<typeof disk>["copy"]>
+      let isClosed = false
+      yield* Effect.addFinalizer(() =>
+        Effect.sync(() => {
+          isClosed = true
+          copy?.close()
+        })
       )
-    let copy: ReturnType<NonNullable<typeof disk>["copy"]>
-    let isClosed = false
-    yield* Effect.addFinalizer(() =>
-      Effect.sync(() => {
-        isClosed = true
-        copy?.close()
-      })
-    )
-    const keep = (found: Versioned<S>) => {
-      if (!isClosed) copy = disk?.copy(found.state) // a read also runs after its caller was interrupted
-      return found
-    }
-    const found = yield* read((stored) => level === "stale" ? afterTail(parts, keep) : keep(stored), readOptions[level])
-    if (disk !== undefined && copy === undefined) return undefined
-    const { isAssumed = false, revision, state, version } = found
-    const dataOf = (one: Versioned<S>) => rule?._tag === "Participant" ? rule.data(one.state) : one.revision
-    const hasData = rule?._tag !== "Locks" && rule?._tag !== "Decisions"
-    const capture: Capture = {
-      header: rule?._tag === "Decisions" ? undefined : {
-        name,
-        kind: rule?._tag === "Locks" ? "locks" : disk === undefined ? "memory" : "disk",
-        term: Math.max(term, (yield* replica.status).term),
-        revision,
-        hasFencingRevisions: rule?._tag === "Locks" || rule?._tag === "KeyValue",
-        version,
-        isVersionAssumed: isAssumed,
-        schemas: layout.text,
-        schemaHistory: [...new Set([...layout.texts, layout.text])]
-      },
-      isCurrent: hasData ? read((now) => dataOf(now) === dataOf(found), briefly()) : Effect.succeed(true),
-      prepared: rule?._tag === "Participant" ? [...rule.prepared(state)] : [],
-      commits: rule?._tag === "Decisions" ? [...rule.commits(state)] : [],
-      pieces: (commits) =>
-        !hasData ? [] : copy?.pieces ??
-          piecesOf(
-            machineAt(machine, version).state,
-            rule?._tag === "Participant" ? rule.resolved(state, commits) : state
-          )
-    }
-    return capture
-  })
+      const keep = (found: Versioned<S>) => {
+        if (!isClosed) copy = disk?.copy(found.state) // a read also runs after its caller was interrupted
+        return found
+      }
+      const found = yield* read(
+        (stored) => level === "stale" ? afterTail(parts, keep) : keep(stored),
+        readOptions[level]
+      )
+      if (disk !== undefined && copy === undefined) return undefined
+      const { isAssumed = false, revision, state, version } = found
+      const dataOf = (one: Versioned<S>) => rule?._tag === "Participant" ? rule.data(one.state) : one.revision
+      const hasData = rule?._tag !== "Locks" && rule?._tag !== "Decisions"
+      const capture: Capture = {
+        header: rule?._tag === "Decisions" ? undefined : {
+          name,
+          kind: rule?._tag === "Locks" ? "locks" : disk === undefined ? "memory" : "disk",
+          term: Math.max(term, (yield* replica.status).term),
+          revision,
+          hasFencingRevisions: rule?._tag === "Locks" || rule?._tag === "KeyValue",
+          version,
+          isVersionAssumed: isAssumed,
+          schemas: layout.text,
+          schemaHistory: [...new Set([...layout.texts, layout.text])]
+        },
+        isCurrent: hasData ? read((now) => dataOf(now) === dataOf(found), briefly()) : Effect.succeed(true),
+        prepared: rule?._tag === "Participant" ? [...rule.prepared(state)] : [],
+        commits: rule?._tag === "Decisions" ? [...rule.commits(state)] : [],
+        pieces: (commits) =>
+          !hasData ? [] : copy?.pieces ??
+            piecesOf(
+              machineAt(machine, version).state,
+              rule?._tag === "Participant" ? rule.resolved(state, commits) : state
+            )
+      }
+      return capture
+    })
 
 /**
  * Passes on the state after all entries of the local log, since any of them may have been acknowledged. The replica does

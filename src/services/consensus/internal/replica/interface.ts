@@ -173,8 +173,10 @@ export const replicaOf = <S, C, R, P extends Replicating<S, C, R>>(
         const checked = isChecked ? liveMajority.check(changes, timeout, invite) : Effect.succeed(timeout)
         const change = Effect.flatMap(checked, (left) => operate({ _tag: "ChangeMembership", id, changes }, left))
         // the invited nodes stay learners, so a refusal could no longer say that the members have not changed
-        yield* Effect.mapError(change, (error) =>
-          hasInvited && error._tag !== "OutcomeUnknown" ? new OutcomeUnknown({ reason: "Deadline" }) : error)
+        yield* Effect.mapError(
+          change,
+          (error) => hasInvited && error._tag !== "OutcomeUnknown" ? new OutcomeUnknown({ reason: "Deadline" }) : error
+        )
       }),
     transferLeadership: (options) => operate({ _tag: "TransferLeadership", to: options?.to }, options?.timeout),
     status: Effect.sync(status),

@@ -40,8 +40,12 @@ export const refusalOfOtherProtocol = (
     // others that start now would wait for the last greeting under this name, whose lease this node holds
     const farewell = Effect.ignore(Effect.suspend(() => notes.append([encodeNote({ _tag: "Farewell", from: node })])))
     const isOther = ({ from, protocol }: Greeting) => protocol !== ownVersion && !gone.has(from)
-    const running = yield* findRunning(notes, node, isOther, (suspects) =>
-      Effect.zipRight(farewell, Effect.forEach(suspects, watch, { discard: true })))
+    const running = yield* findRunning(
+      notes,
+      node,
+      isOther,
+      (suspects) => Effect.zipRight(farewell, Effect.forEach(suspects, watch, { discard: true }))
+    )
     if (running === undefined) {
       return undefined
     }

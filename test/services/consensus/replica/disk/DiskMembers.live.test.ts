@@ -113,9 +113,13 @@ describe("a new member of a cluster of one", () => {
       const [directory, network] = [yield* temporary, yield* Layer.build(limited(maxMessageBytes))]
       const starting = start(`${directory}/a`, { ...first, network, snapshotEvery: 2 })
       // a stop takes a snapshot
-      yield* Effect.scoped(Effect.flatMap(starting, (a) =>
-        Effect.forEach([10, 700_000, 3_000, 300_000, 10, 10, 10, 10], (length, i) =>
-          a.propose([`k${i}`, length]))))
+      yield* Effect.scoped(
+        Effect.flatMap(
+          starting,
+          (a) =>
+            Effect.forEach([10, 700_000, 3_000, 300_000, 10, 10, 10, 10], (length, i) => a.propose([`k${i}`, length]))
+        )
+      )
       const a = yield* starting
       yield* a.propose(["later", 10])
       const b = yield* start(`${directory}/b`, { ...second, network, node: "b", joins: true })
@@ -246,8 +250,10 @@ describe("a copy of rows that had no checksums", () => {
         const { a, c } = yield* upgrade("damaged ", copier)
         yield* until(Effect.zipRight(
           a.propose(["later", 0]),
-          Effect.map(c.status, ({ divergence, role }) =>
-            divergence?.includes("not reported") === false || role === "stopped")
+          Effect.map(
+            c.status,
+            ({ divergence, role }) => divergence?.includes("not reported") === false || role === "stopped"
+          )
         ))
         const { divergence = "", role } = yield* c.status
         assert.notStrictEqual(role, "stopped")

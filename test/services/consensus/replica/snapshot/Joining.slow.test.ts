@@ -54,9 +54,12 @@ const filled = (
       ).pipe(Effect.flatMap((built) => Context.get(built, ReplicatedStateMachine.Consensus).replicate(texts)))
     const first = Effect.map(Effect.forEach(nodes, (node) => start(node)), ([a]) => a!)
     // a stop takes a snapshot
-    yield* Effect.scoped(Effect.flatMap(first, (a) =>
-      Effect.forEach(lengths, (count, i) =>
-        a.propose({ key: `key ${i}`, letter: "abc"[i % 3]!, count }))))
+    yield* Effect.scoped(
+      Effect.flatMap(
+        first,
+        (a) => Effect.forEach(lengths, (count, i) => a.propose({ key: `key ${i}`, letter: "abc"[i % 3]!, count }))
+      )
+    )
     return { a: yield* first, start }
   })
 

@@ -152,11 +152,14 @@ describe.each(["Raft", "Multi-Paxos"] as const)("a machine over %s whose Schemas
         const deposit = proposing({ _tag: "Deposit", amount: 50 })
         yield* start(release(100), (replica) => Effect.zipLeft(deposit(replica), isKilled ? kill : Effect.void), change)
         const outcome = yield* Effect.catchAll(start(release(10), total), ({ _tag }) => Effect.succeed(_tag))
-        assert.deepStrictEqual([outcome, yield* start(release(100), total)], [
-          // a replay that would fail a confirmed command stops the node
-          { "a command": "RecoveryFailed", "a replayed state": "Unavailable", "a snapshot": 50 }[what],
-          50
-        ])
+        assert.deepStrictEqual(
+          [outcome, yield* start(release(100), total)],
+          [
+            // a replay that would fail a confirmed command stops the node
+            { "a command": "RecoveryFailed", "a replayed state": "Unavailable", "a snapshot": 50 }[what],
+            50
+          ]
+        )
       })))
   }
 

@@ -296,9 +296,10 @@ for (const copied of ["long", "other"]) {
       yield* Effect.forEach(names, (node) => nodes.start(node, listOf(3)))
       const cause = yield* Effect.flip(Effect.sandbox(nodes.at("a").propose("copy")))
       expect(Cause.squash(cause).message).toContain("would remove a stored key")
-      expect(yield* nodes.at("b").read((all) => all.map(({ record }) => record))).toEqual([{ long: 1 }, {
-        [copied]: 1
-      }])
+      expect(yield* nodes.at("b").read((all) => all.map(({ record }) => record))).toEqual([
+        { long: 1 },
+        { [copied]: 1 }
+      ])
     }
   )
 }

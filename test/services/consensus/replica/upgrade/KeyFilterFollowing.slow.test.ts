@@ -415,10 +415,11 @@ for (
       const [history, answers, failed, seen] = [new Map(), new Map(), [], new Set()]
       const record = (node) =>
         Effect.forkScoped(
-          Stream.runForEach(at(node).watch(), ({ command, result, revision }) =>
-            Effect.sync(() =>
-              history.set(revision, new Set(history.get(revision)).add(`${command.id} ${result}`))
-            ))
+          Stream.runForEach(
+            at(node).watch(),
+            ({ command, result, revision }) =>
+              Effect.sync(() => history.set(revision, new Set(history.get(revision)).add(`${command.id} ${result}`)))
+          )
         )
       for (const node of members) yield* Effect.flatMap(start(node, yield* oneOf(releases)), () => record(node))
       let id = 0

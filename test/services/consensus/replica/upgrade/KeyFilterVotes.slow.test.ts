@@ -125,8 +125,10 @@ for (const algorithm of Object.keys(algorithms)) {
         Effect.forEach(
           keysOf(node),
           (key) =>
-            Effect.flatMap(Random.choice([20, 100, 2_000]), (timeout) =>
-              Effect.delay(propose(node, key, { timeout }), 100))
+            Effect.flatMap(
+              Random.choice([20, 100, 2_000]),
+              (timeout) => Effect.delay(propose(node, key, { timeout }), 100)
+            )
         )
       yield* Effect.all(
         [...names.map(calls), Effect.forEach(names, (node) => Effect.delay(restart(node, wide), 700))],

@@ -125,14 +125,15 @@ export const story = (algorithm: keyof typeof Crashing.algorithms) =>
 
     /** Voters that cannot read a note, as a replica knows them, each with its number of starts. */
     const withoutNotes = ({ status }: Replica<State, Append, Result>) =>
-      Effect.map(status, ({ members }) =>
-        nodes.flatMap(({ name, release, starts }) =>
-          release === 0 && members.some(({ node, role }) =>
-              node === name && role === "voter"
-            )
-            ? [`${name} ${starts}`]
-            : []
-        ))
+      Effect.map(
+        status,
+        ({ members }) =>
+          nodes.flatMap(({ name, release, starts }) =>
+            release === 0 && members.some(({ node, role }) => node === name && role === "voter")
+              ? [`${name} ${starts}`]
+              : []
+          )
+      )
 
     const client = (node: Node) =>
       Effect.gen(function*() {
@@ -313,14 +314,19 @@ const settled = (nodes: ReadonlyArray<Node>) =>
         body: () => Effect.zipRight(Effect.sleep(200), isVoter)
       })
       if (name === "z") yield* Effect.retry(admit(nodes[0]!), { times: 5 })
-      yield* Effect.catchAll(within(60, `${name} as a voter`)(admitted), (error) =>
-        Effect.flatMap(replica!.status, (status) =>
-          Effect.fail(new Error(`${error.message}: ${JSON.stringify(status)}`))))
+      yield* Effect.catchAll(
+        within(60, `${name} as a voter`)(admitted),
+        (error) =>
+          Effect.flatMap(
+            replica!.status,
+            (status) => Effect.fail(new Error(`${error.message}: ${JSON.stringify(status)}`))
+          )
+      )
     }
-    return yield* Effect.forEach(nodes, ({ name, replica }) =>
-      within(20, `a read at ${name}`)(replica!.read((state) =>
-        state
-      )))
+    return yield* Effect.forEach(
+      nodes,
+      ({ name, replica }) => within(20, `a read at ${name}`)(replica!.read((state) => state))
+    )
   })
 
 const judge = (

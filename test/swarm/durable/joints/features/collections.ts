@@ -249,8 +249,11 @@ export class Collections implements Part {
         () => this.drawOne([name, all])
       ])()
     const gets = () => pool.map((key) => this.get(name, key))
-    const ofRows =
-      () => [...draws.chance(0.4) ? gets() : [], ...this.drawOne([name, pool]), ...this.drawOne([name, pool])]
+    const ofRows = () => [
+      ...draws.chance(0.4) ? gets() : [],
+      ...this.drawOne([name, pool]),
+      ...this.drawOne([name, pool])
+    ]
     const fill = call((isQueue ? all : pool).map((key) => this.set(name, key)))
     const steps = Array.from({ length: draws.between(4, 7) }, () => call(isQueue ? ofQueue() : ofRows()))
     const spread = draws.size(20, 4 * slowCommitMillis)

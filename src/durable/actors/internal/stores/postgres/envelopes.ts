@@ -15,11 +15,12 @@ export const isOfCollection = "starts_with(c.row_key, '%r/')"
 export const lastField = `CASE WHEN ${isOfCollection} THEN ',"value":'::bytea ELSE ',"state":' END`
 
 /** False for a copy that PostgreSQL could neither change nor delete. */
-export const isCurrent = (schema: string, row: string): string =>
-  `NOT EXISTS (SELECT FROM ${schema}.json_errors AS e
+export const isCurrent = (schema: string, row: string): string => `NOT EXISTS (SELECT FROM ${schema}.json_errors AS e
       WHERE e.is_stale AND e.partition = ${row}.partition AND e.row_key = ${row}.row_key)`
 
 /** Selects the rows of `counters` in a folder, such as `~derived`, that have JSON. Naming each partition lets it use the index. */
-export const isNoteIn = (schema: string, folder: string): string =>
-  `partition = ANY(ARRAY(SELECT partition FROM ${schema}.partitions))
+export const isNoteIn = (
+  schema: string,
+  folder: string
+): string => `partition = ANY(ARRAY(SELECT partition FROM ${schema}.partitions))
       AND key > '${folder}/' AND key < '${folder}0' AND ${hasEnvelope}`

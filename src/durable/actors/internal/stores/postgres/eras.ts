@@ -36,10 +36,10 @@ export const uniqueKey = (table: string): string => {
 
 /** `page` is the page of the version before. */
 export const addEras = (schema: string): ReadonlyArray<string> =>
-  hotTables.map((table) =>
-    `ALTER TABLE ${schema}.${table} ADD era bigint NOT NULL DEFAULT 0, ADD page bigint, DROP CONSTRAINT ${table}_pkey,
-      ADD PRIMARY KEY (partition, ${table === "partitions" ? "" : "key, "}era), ADD ${uniqueKey(table)}`
-  )
+  hotTables.map((
+    table
+  ) => `ALTER TABLE ${schema}.${table} ADD era bigint NOT NULL DEFAULT 0, ADD page bigint, DROP CONSTRAINT ${table}_pkey,
+      ADD PRIMARY KEY (partition, ${table === "partitions" ? "" : "key, "}era), ADD ${uniqueKey(table)}`)
 
 /** Parts of the statements for one table. */
 export interface Access {
@@ -57,8 +57,7 @@ export const accessTo = (name: string, hasEras: boolean): Access => {
   const ifEras = (text: string) => hasEras ? text : ""
   return {
     lookup: (condition) => `${name} WHERE ${condition} ${ifEras("ORDER BY era DESC LIMIT 1")}`,
-    update: (assignments) =>
-      `UPDATE ${name} AS t SET ${assignments}
+    update: (assignments) => `UPDATE ${name} AS t SET ${assignments}
       ${
         ifEras(
           `, page = ${page}, era = CASE WHEN t.page <> ${page} THEN greatest(txid_current(), t.era + 1) ELSE t.era END`

@@ -15,8 +15,7 @@ import { isCurrent, isNoteIn, isOfCollection, jsonLength, lastField, utf8 } from
  * The rows that decided steps will write. `doc` is null for one that leaves the views. As in the copy, a row whose JSON was cut or
  * cannot be parsed loses its last field. `MATERIALIZED` makes PostgreSQL unpack each lock and parse each row only once.
  */
-const drafts = (schema: string): string =>
-  `WITH locks AS MATERIALIZED (
+const drafts = (schema: string): string => `WITH locks AS MATERIALIZED (
     SELECT partition, doc->'rows' AS places, substring(value FROM 6 + (${jsonLength})) AS bytes
     FROM ${schema}.counters, ${schema}.json_or_null(${utf8}) AS doc
     WHERE ${isNoteIn(schema, "!lock")} AND '!verdict/' || (doc->>'id') = ANY(ARRAY(
@@ -63,10 +62,8 @@ const viewsOf = (schema: string): Readonly<Record<string, string>> => {
   })
   // a join of two unions could not use the index on the generations
   const joins = states.flatMap((s) =>
-    rows.map((r) =>
-      `SELECT s.type, s.id, r.collection, r.key, r.value FROM ${s} AS s JOIN ${r} AS r
-        ON r.partition = s.partition AND r.generation = ANY(s.generations) AND r.type = s.type AND r.id = s.id`
-    )
+    rows.map((r) => `SELECT s.type, s.id, r.collection, r.key, r.value FROM ${s} AS s JOIN ${r} AS r
+        ON r.partition = s.partition AND r.generation = ANY(s.generations) AND r.type = s.type AND r.id = s.id`)
   )
   return {
     actor_states_exact: `${drafts(schema)} SELECT type, id, state FROM (${states.join(" UNION ALL ")}) AS s`,
@@ -94,12 +91,10 @@ export const replacePlainViews = (schema: string): ReadonlyArray<string> => {
     actor_states: `${refusal} AS id, ${refusal}::jsonb AS state`,
     actor_rows: `${refusal} AS id, ${refusal} AS collection, ${refusal}::jsonb AS key, ${refusal}::jsonb AS value`
   }
-  const replacements = Object.entries(columns).map(([name, failing]) =>
-    `CREATE OR REPLACE VIEW ${schema}.${name} AS
+  const replacements = Object.entries(columns).map(([name, failing]) => `CREATE OR REPLACE VIEW ${schema}.${name} AS
       SELECT type, ${failing} FROM unnest(ARRAY(SELECT type FROM ${schema}.actor_types WHERE NOT is_complete)) AS t(type)
       WHERE ${refusal} IS NULL
-      UNION ALL (${viewsOf(schema)[`${name}_exact`]})`
-  )
+      UNION ALL (${viewsOf(schema)[`${name}_exact`]})`)
   return [refuseIncomplete(schema), ...replacements]
 }
 

@@ -98,11 +98,9 @@ const tables = (schema: string): ReadonlyArray<string> => [
     json_states: "generations text[], state jsonb",
     json_rows: "collection text, generation text, key jsonb, value jsonb",
     json_errors: "collection text, key jsonb, error text, is_stale boolean"
-  }).map(([table, columns]) =>
-    `CREATE TABLE ${schema}.${table} (
+  }).map(([table, columns]) => `CREATE TABLE ${schema}.${table} (
       partition int, row_key text COLLATE "C", type text, id text, ${columns}, PRIMARY KEY (partition, row_key)
-    ) WITH (fillfactor = 80, vacuum_truncate = false, autovacuum_vacuum_scale_factor = 0.05)`
-  ),
+    ) WITH (fillfactor = 80, vacuum_truncate = false, autovacuum_vacuum_scale_factor = 0.05)`),
   // a publication can then filter by any column, and its deletions name their actors
   ...["json_states", "json_rows"].map((table) => `ALTER TABLE ${schema}.${table} REPLICA IDENTITY FULL`),
   `CREATE INDEX ON ${schema}.json_states (type)`,
@@ -118,8 +116,10 @@ const plpgsql = (head: string, body: string): string => `CREATE OR REPLACE ${hea
 const home = (schema: string): string => `home regclass DEFAULT ${quoted(`${schema}.actors`)}`
 
 /** People call routines and change rows before a node has opened a renamed schema. See `home.ts`. */
-const guard = (schema: string, actors: string): string =>
-  `IF ${actors} IS DISTINCT FROM to_regclass(${quoted(`${schema}.actors`)}) THEN
+const guard = (
+  schema: string,
+  actors: string
+): string => `IF ${actors} IS DISTINCT FROM to_regclass(${quoted(`${schema}.actors`)}) THEN
     RAISE 'the schema was renamed or copied; let its owner run PostgresActorStore.migrate';
   END IF;`
 
@@ -134,8 +134,7 @@ const parse = (schema: string): string =>
 /** A change without JSON deletes. Subqueries, unlike joins, look up each key also in a table that was empty. */
 const write = (schema: string): string => {
   const stored = (table: string) => `${schema}.${table} WHERE partition = c.partition AND row_key = c.row_key`
-  const remove = (table: string, condition: string) =>
-    `DELETE FROM ${schema}.${table} WHERE ctid = ANY(ARRAY(
+  const remove = (table: string, condition: string) => `DELETE FROM ${schema}.${table} WHERE ctid = ANY(ARRAY(
       SELECT (SELECT ctid FROM ${stored(table)}) FROM unnest(changes) AS c WHERE ${condition}
     ));`
   const update = (table: string, condition: string, own: Record<string, string>) => {
@@ -251,10 +250,8 @@ const backfill = (schema: string): string => {
   const [before, after] = ["OLD TABLE old_rows", "NEW TABLE new_rows"]
   const triggers = Object.entries({ insert: after, update: `${before} ${after}`, delete: before }).map((
     [event, rows]
-  ) =>
-    `CREATE TRIGGER json_${event} AFTER ${event} ON ${schema}.actors REFERENCING ${rows}
-      FOR EACH STATEMENT EXECUTE FUNCTION ${schema}.on_actors_changed();`
-  )
+  ) => `CREATE TRIGGER json_${event} AFTER ${event} ON ${schema}.actors REFERENCING ${rows}
+      FOR EACH STATEMENT EXECUTE FUNCTION ${schema}.on_actors_changed();`)
   return plpgsql(
     `PROCEDURE ${schema}.backfill_json(${home(schema)})`,
     `DECLARE number int; first_key text; last_key text; changes ${schema}.json_change[];

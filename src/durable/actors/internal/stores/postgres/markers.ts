@@ -39,8 +39,10 @@ export const markersOf = (reads: ReadonlyArray<{ readonly table: Table }>) =>
   )
 
 /** A statement that names the tables without a marker. `schema` is an identifier. */
-export const findUnmarked = (schema: string, waitMillis: number): string =>
-  `SELECT standby, ${hiding(markedTables.map((table) => `${schema}.${table}`))}, array_to_string(ARRAY(
+export const findUnmarked = (
+  schema: string,
+  waitMillis: number
+): string => `SELECT standby, ${hiding(markedTables.map((table) => `${schema}.${table}`))}, array_to_string(ARRAY(
     SELECT names[place] FROM ${schema}.get_rows(
       names, array_fill(${marker.partition}, '{${markedTables.length}}'), array_fill('${marker.key}'::text, '{${markedTables.length}}')
     ) WHERE data IS NULL
@@ -52,8 +54,7 @@ export const unmarkedIn = (rows: Rows): ReadonlyArray<Table> => {
 }
 
 /** A statement that any server answers, whatever its timeline. `schema` is an identifier. */
-export const findCreation = (schema: string): string =>
-  `SELECT standby, (
+export const findCreation = (schema: string): string => `SELECT standby, (
     SELECT encode(value, 'hex') FROM ${schema}.members WHERE ${isMarker}
   ) AS creation FROM ${server}`
 

@@ -64,12 +64,17 @@ const storeLock = (schema: string): string =>
 export const excludeForeignWrites = (schema: string): string => `PERFORM pg_advisory_xact_lock(${storeLock(schema)});`
 
 /** A call without a version reaches the procedure too, so that it learns the remedy. */
-const procedure = (name: string, parameters: string, body: string): string =>
-  `CREATE OR REPLACE PROCEDURE ${name}(${parameters}, INOUT answer text, ${versionParameter} int DEFAULT 1)
+const procedure = (
+  name: string,
+  parameters: string,
+  body: string
+): string => `CREATE OR REPLACE PROCEDURE ${name}(${parameters}, INOUT answer text, ${versionParameter} int DEFAULT 1)
     LANGUAGE plpgsql AS ${quoted(body)}`
 
-const reader = (signature: string, body: string): string =>
-  `CREATE OR REPLACE FUNCTION ${signature} LANGUAGE plpgsql STABLE
+const reader = (
+  signature: string,
+  body: string
+): string => `CREATE OR REPLACE FUNCTION ${signature} LANGUAGE plpgsql STABLE
     ${planner.map(([name, value]) => `SET ${name} = ${value}`).join(" ")} AS ${quoted(body)}`
 
 /**
@@ -85,14 +90,12 @@ const coordinate = (schema: string, partitions: Access): string =>
     BEGIN ${opening}
       FOR i IN 1 .. cardinality(row_keys) LOOP
         CASE row_tables[i] ${
-      ["members", "schemas"].map((table) =>
-        `WHEN '${table}' THEN
+          ["members", "schemas"].map((table) => `WHEN '${table}' THEN
           IF lengths[i] < 0 THEN DELETE FROM ${schema}.${table} WHERE partition = 0 AND key = row_keys[i];
           ELSE INSERT INTO ${schema}.${table} VALUES (0, row_keys[i], substring(data FROM starts[i] FOR lengths[i]))
             ON CONFLICT (partition, key) DO UPDATE SET value = excluded.value;
-          END IF;`
-      ).join("\n")
-    }
+          END IF;`).join("\n")
+        }
         END CASE;
       END LOOP;
       FOR i IN 1 .. cardinality(numbers) LOOP
@@ -133,8 +136,8 @@ const commit = (
   const findFenced = `
     IF 0 < ANY(sequences) THEN PERFORM pg_advisory_xact_lock_shared(${storeLock(schema)}); END IF;
     present := ARRAY(SELECT (SELECT epoch FROM ${
-    partitions.lookup("partition = number")
-  }) FROM unnest(foreigners) AS number);
+      partitions.lookup("partition = number")
+    }) FROM unnest(foreigners) AS number);
     fenced := ARRAY(SELECT batch FROM unnest(fence_batches, fence_places, fence_epochs) AS f(batch, place, epoch)
       WHERE epoch IS DISTINCT FROM present[place]);`
   return procedure(
@@ -143,8 +146,10 @@ const commit = (
       confirmed bigint[], set_tables text[], delete_tables text[], row_partitions int[], row_tables text[],
       row_keys text[], starts int[], lengths int[], data bytea
       ${
-      ifForeign(", row_batches int[], foreigners int[], fence_batches int[], fence_places int[], fence_epochs bigint[]")
-    }`,
+        ifForeign(
+          ", row_batches int[], foreigners int[], fence_batches int[], fence_places int[], fence_epochs bigint[]"
+        )
+      }`,
     `DECLARE accepted int[]; is_repeated boolean; gone tid[]; places tid[]; changed int[]; added int[]; written int;
       ${ifForeign("present bigint[]; fenced int[];")}
     BEGIN ${opening} ${ifForeign(findFenced)}
@@ -181,8 +186,7 @@ const commit = (
  */
 const write = (schema: string, table: string, { insert, lookup, update }: Access, batches: string): string => {
   const value = "substring(data FROM starts[i] FOR lengths[i])"
-  const atAll = (places: string, statement: string) =>
-    `IF ${places} IS NOT NULL THEN
+  const atAll = (places: string, statement: string) => `IF ${places} IS NOT NULL THEN
       ${statement};
       GET DIAGNOSTICS written = ROW_COUNT;
       IF written < cardinality(${places}) THEN RAISE 'another program has changed a row of ${table}'; END IF;
@@ -212,12 +216,10 @@ const get = (schema: string, tables: ReadonlyArray<string>, accessOf: AccessOf):
   reader(
     `${schema}.get_rows(row_tables text[], numbers int[], row_keys text[]) RETURNS TABLE (place int, data bytea)`,
     `BEGIN ${
-      tables.map((table) =>
-        `IF '${table}' = ANY(row_tables) THEN RETURN QUERY
+      tables.map((table) => `IF '${table}' = ANY(row_tables) THEN RETURN QUERY
           SELECT i, (SELECT value FROM ${accessOf(table).lookup("partition = numbers[i] AND key = row_keys[i]")})
           FROM ${positionsOf(table)};
-        END IF;`
-      ).join("\n")
+        END IF;`).join("\n")
     }
     END`
   )
@@ -231,11 +233,9 @@ const scan = (schema: string, tables: ReadonlyArray<string>): string =>
     BEGIN
       FOR i IN 1 .. cardinality(row_tables) LOOP
         CASE row_tables[i] ${
-      tables.map((table) =>
-        `WHEN '${table}' THEN OPEN page NO SCROLL FOR SELECT key, value FROM ${schema}.${table}
-          WHERE partition = numbers[i] AND key > afters[i] AND key < befores[i] ORDER BY key;`
-      ).join("\n")
-    }
+          tables.map((table) => `WHEN '${table}' THEN OPEN page NO SCROLL FOR SELECT key, value FROM ${schema}.${table}
+          WHERE partition = numbers[i] AND key > afters[i] AND key < befores[i] ORDER BY key;`).join("\n")
+        }
         END CASE;
         place := i; rows_left := limits[i]; bytes_left := page_bytes;
         LOOP

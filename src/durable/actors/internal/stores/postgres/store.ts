@@ -373,31 +373,34 @@ const readsOf = (
   watch: MarkerWatch,
   { now, timeoutMillis }: Settings
 ) =>
-  readsInPortions({
-    get: (wanted, bytes) => {
-      const markers = markersOf(wanted)
-      const keys = [...markers, ...wanted]
-      const values = [column(keys, "table"), column(keys, "partition"), column(keys, "key"), bytes]
-      const reply = run(valuesOf, statements.get, ...values)
-      return Effect.flatMap(reply, (found) => watch.after(markers, found, (value) => value !== undefined))
+  readsInPortions(
+    {
+      get: (wanted, bytes) => {
+        const markers = markersOf(wanted)
+        const keys = [...markers, ...wanted]
+        const values = [column(keys, "table"), column(keys, "partition"), column(keys, "key"), bytes]
+        const reply = run(valuesOf, statements.get, ...values)
+        return Effect.flatMap(reply, (found) => watch.after(markers, found, (value) => value !== undefined))
+      },
+      scan: (wanted, bytes) => {
+        const markers = markersOf(wanted)
+        const ranges: ReadonlyArray<Range> = [...markers, ...wanted]
+        const reply = run(
+          (rows) => pagesOf(rows, ranges.length),
+          ranges.some(({ isReversed }) => isReversed) ? statements.mixedScan(ranges) : statements.scan,
+          column(ranges, "table"),
+          column(ranges, "partition"),
+          column(ranges, "after"),
+          ranges.map(({ before }) => before ?? afterAllKeys),
+          ranges.map(({ limit }) => Math.min(limit, 2 ** 31 - 1)),
+          Math.ceil(bytes / wanted.length),
+          bytes
+        )
+        return Effect.flatMap(reply, (pages) => watch.after(markers, pages, (page) => page?.rows.length === 1))
+      }
     },
-    scan: (wanted, bytes) => {
-      const markers = markersOf(wanted)
-      const ranges: ReadonlyArray<Range> = [...markers, ...wanted]
-      const reply = run(
-        (rows) => pagesOf(rows, ranges.length),
-        ranges.some(({ isReversed }) => isReversed) ? statements.mixedScan(ranges) : statements.scan,
-        column(ranges, "table"),
-        column(ranges, "partition"),
-        column(ranges, "after"),
-        ranges.map(({ before }) => before ?? afterAllKeys),
-        ranges.map(({ limit }) => Math.min(limit, 2 ** 31 - 1)),
-        Math.ceil(bytes / wanted.length),
-        bytes
-      )
-      return Effect.flatMap(reply, (pages) => watch.after(markers, pages, (page) => page?.rows.length === 1))
-    }
-  }, { maxBytes: portionBytes, slowMillis: timeoutMillis / 2, now })
+    { maxBytes: portionBytes, slowMillis: timeoutMillis / 2, now }
+  )
 
 /** Returns the values of the first keys. Each has a row, and only NULL there means that the store lacks the key. */
 const valuesOf = (rows: Rows): ReadonlyArray<Uint8Array | undefined> => {
@@ -478,8 +481,9 @@ const read = (
   order: string,
   size: string,
   bytes: string
-): string =>
-  `SELECT standby, (SELECT ${hiding(tablesIn(schema))}), ${columns}, (SELECT ${replicationBarrier("true")}) AS barrier,
+): string => `SELECT standby, (SELECT ${hiding(tablesIn(schema))}), ${columns}, (SELECT ${
+  replicationBarrier("true")
+}) AS barrier,
     (SELECT ${ifOnServer("1", bound)}) AS checked
   FROM ${serverWaiting(waitMillis)} LEFT JOIN (
     SELECT *, lead(place) OVER earlier AS next, sum(${overheadBytes} + coalesce(${size}, 0)) OVER earlier AS spent
@@ -491,8 +495,10 @@ const readPages = (target: Target, source: string, order: string): string =>
   read(target, "place, row_key, data, next", source, order, "length(row_key) + octet_length(data)", "$7")
 
 /** The page of the range `r`, as `scan_rows` would give it. It takes one row at a time, to stop at the size of a page. */
-const reversedPage = (schema: string, table: string): string =>
-  `(WITH RECURSIVE walk(key, value, step, bytes, fits) AS (
+const reversedPage = (
+  schema: string,
+  table: string
+): string => `(WITH RECURSIVE walk(key, value, step, bytes, fits) AS (
     SELECT r.before COLLATE "C", NULL::bytea, 0, 0, true WHERE r.is_reversed AND r.name = '${table}'
     UNION ALL
     SELECT one.key, one.value, step + 1, bytes + octet_length(one.key) + octet_length(one.value),

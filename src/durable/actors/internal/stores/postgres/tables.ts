@@ -63,14 +63,12 @@ const layoutOf = (name: string, partitions: number): Schema.Layout => {
         sequence bigint NOT NULL DEFAULT 0
       ) WITH (${updated(10)})`,
       `INSERT INTO ${schema}.partitions (partition) SELECT generate_series(0, ${partitions - 1})`,
-      ...Object.entries(storage).map(([table, parameters]) =>
-        `CREATE TABLE ${schema}.${table} (
+      ...Object.entries(storage).map(([table, parameters]) => `CREATE TABLE ${schema}.${table} (
           partition int NOT NULL,
           key text COLLATE "C" NOT NULL,
           value bytea NOT NULL,
           PRIMARY KEY (partition, key)
-        ) WITH (${parameters})`
-      ),
+        ) WITH (${parameters})`),
       ...addEras(schema),
       ...addMarkers(schema)
     ], [

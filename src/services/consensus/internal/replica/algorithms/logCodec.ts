@@ -28,8 +28,11 @@ export const forwardKinds = <C>(ofClient: number, ofOperator: number, command: L
 export const forwardedKinds = <R>(ofClient: number, ofOperator: number, result: Layout<R>, maxBytes?: number) =>
   ({
     any: [
-      [ofOperator, { id, reply: administeredCodec }, ({ reply }: { readonly reply: Answered<R> }) =>
-        isAdministered(reply)],
+      [
+        ofOperator,
+        { id, reply: administeredCodec },
+        ({ reply }: { readonly reply: Answered<R> }) => isAdministered(reply)
+      ],
       [ofClient, { id, reply: replyCodec(result, maxBytes) }]
     ]
   }) as const

@@ -28,11 +28,11 @@ import { PromptSnapshot } from "../upgrade/PromptSnapshot.js"
 import { stageAt } from "../upgrade/stages.js"
 import * as Snapshots from "./imageRequests.js"
 import { PagedImages } from "./pagedImages.js"
-import * as Arriving from "./receiver.js"
 import type { Receiver } from "./receiver.js"
+import * as Arriving from "./receiver.js"
 import type { StateSize } from "./StateSize.js"
-import * as Writer from "./writer.js"
 import type { ImageWriter } from "./writer.js"
+import * as Writer from "./writer.js"
 
 // Measures the state of a replica if its size is uncertain. The state is encoded like the image of a snapshot, between
 // other work, and the result is dropped.

@@ -219,8 +219,11 @@ export const makeAppend = (
     const run = (effect: Effect.Effect<void>): void => {
       if (closed === undefined) fork(effect)
     }
-    const news = new Notifications(keys.news + own, client.now, (told) =>
-      run(Effect.ignore(client.txn({ success: [told] }))))
+    const news = new Notifications(
+      keys.news + own,
+      client.now,
+      (told) => run(Effect.ignore(client.txn({ success: [told] })))
+    )
     const { abort, commit } = committing(client, keys, view, news, new Turns(client, view, keys, own), run)
 
     const next = (): void => {
@@ -232,8 +235,7 @@ export const makeAppend = (
       try {
         commit(
           encode(sent, writer),
-          sent.reduce((sum, { entries }) =>
-            sum + entries.length, 0),
+          sent.reduce((sum, { entries }) => sum + entries.length, 0),
           done
         )
       } catch (defect) {
@@ -263,8 +265,7 @@ export const makeAppend = (
     )
 
     return appendBy((entries, resume) => {
-      const bytes = entries.reduce((sum, { length }) =>
-        sum + length, 0)
+      const bytes = entries.reduce((sum, { length }) => sum + length, 0)
       const asked = { entries, bytes, resume }
       if (closed !== undefined) answer([asked], closed)
       else if (entries.length > limits.appendEntries || bytes > limits.appendBytes) {

@@ -123,17 +123,20 @@ const opening = (agent: Dispatcher) => {
       isOver = true
       onEnd(error)
     }
-    agent.dispatch({ origin, path, method, headers, body, headersTimeout: 0, bodyTimeout: 0 }, {
-      onRequestStart: (controller) => {
-        started = controller
-        if (isOver) controller.abort(new Late())
-      },
-      onResponseStart: (_, status) => onStatus?.(status),
-      onResponseData: (_, piece) => onData(piece),
-      onResponseEnd: () => end(),
-      // the code of an error may say that nothing was sent, which is true only before the start
-      onResponseError: (_, error) => end(started === undefined ? error : new Error(error.message))
-    })
+    agent.dispatch(
+      { origin, path, method, headers, body, headersTimeout: 0, bodyTimeout: 0 },
+      {
+        onRequestStart: (controller) => {
+          started = controller
+          if (isOver) controller.abort(new Late())
+        },
+        onResponseStart: (_, status) => onStatus?.(status),
+        onResponseData: (_, piece) => onData(piece),
+        onResponseEnd: () => end(),
+        // the code of an error may say that nothing was sent, which is true only before the start
+        onResponseError: (_, error) => end(started === undefined ? error : new Error(error.message))
+      }
+    )
     return (error: Error): void => {
       if (isOver) return
       end(error)

@@ -57,8 +57,7 @@ const mostWriters = 1_024
  * For compacted entries, a later entry of the same writer proves this: a writer stops when the log has lost what it saw,
  * and takes other marks after a failure. Nothing is known of positions below the first row.
  */
-const hasSeen = (entry: string, position: string, mark: string): string =>
-  `CASE WHEN ${position}::bigint > log.floor
+const hasSeen = (entry: string, position: string, mark: string): string => `CASE WHEN ${position}::bigint > log.floor
     THEN EXISTS (SELECT FROM ${entry} WHERE log = $1 AND position = ${position} AND mark = ${mark}::bigint)
     ELSE coalesce((SELECT min(position) FROM ${entry} WHERE log = $1) > ${position}, true) OR EXISTS (
       SELECT FROM ${entry} WHERE log = $1 AND position BETWEEN ${position} AND log.floor
@@ -147,8 +146,8 @@ const logStatements = ({ entry, lease, log, piece, snapshot }: Tables, check: st
   /** $1 log, $2 position */
   compact: `UPDATE ${log} SET floor = greatest(floor, $2) WHERE id = $1 AND ${check}
     AND $2 <= coalesce((SELECT position FROM ${snapshot} AS kept WHERE log = $1 AND ${
-    isWhole(piece)
-  }), 0) RETURNING floor`,
+      isWhole(piece)
+    }), 0) RETURNING floor`,
   /**
    * $1 log, $2 floor. The last entry of each recent writer stays without its data, for `hasSeen`. The first row stays
    * too, unless a writer is forgotten.
