@@ -2,7 +2,6 @@ import { availableParallelism } from "node:os"
 import { setFlagsFromString } from "node:v8"
 import { defineConfig } from "vitest/config"
 import { compiledFiles, compiledSource } from "./test/compiled.js"
-import { lateOptimization } from "./test/flags.js"
 import { LongestFirst } from "./test/longestFirst.js"
 import { scaled } from "./test/scale.js"
 import { translatedExamples } from "./test/translated.js"
@@ -17,7 +16,7 @@ const plainEffect4 = ["test/**/*.e4.*"]
 const processors = availableParallelism()
 
 /** Searches allocate fast. Worker threads have the flags of this process, and forks get them as arguments. */
-const flags = [...lateOptimization, "--min-semi-space-size=64", "--max-semi-space-size=64"]
+const flags = ["--min-semi-space-size=64", "--max-semi-space-size=64"]
 for (const flag of flags) setFlagsFromString(flag)
 
 // Node.js would read these certificates at the start of each process, and the tests reach only the loopback interface

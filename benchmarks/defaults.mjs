@@ -1,6 +1,6 @@
 // Measures what the safe defaults cost. This checkout and another one take turns in short rounds.
 // It fails if a median ratio is below 0.7 for durable actors, or below 0.8 for puts, locks and plain actors.
-// usage: node benchmarks/defaults.mjs OTHER_CHECKOUT [OLD_KEYS] [ROW...], after `npm run pack:effect4` in both, on Node.js 22
+// usage: node benchmarks/defaults.mjs OTHER_CHECKOUT [OLD_KEYS] [ROW...], after `npm run pack:effect4` in both
 // The rows are keyed, workflow, secret, old-keys, put, lock, messages, propose and propose-array. Without any, all run.
 import { fork } from "node:child_process"
 import { randomBytes } from "node:crypto"

@@ -82,9 +82,6 @@ export const checkForEffect4 = (options: Options): void => {
   }
   if (suites.includes("headline")) choosePublished(options)
   else choose(options)
-  if (Number.parseInt(process.versions.node) < 22) {
-    throw new UnknownName(`--effect4 needs Node.js 22 or later, and this is ${process.version}`)
-  }
 }
 
 const stopSignals = ["SIGINT", "SIGTERM", "SIGHUP"] as const

@@ -30,7 +30,7 @@ const strip = (out) => {
     entryPoints: inputs().filter((path) => path.endsWith(".ts") && !path.endsWith(".d.ts")),
     outdir: out,
     outbase: join(here, ".."),
-    target: "node20",
+    target: "node26",
     tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } },
     logLevel: "warning"
   })

@@ -1,5 +1,5 @@
 # Three members of the key-value server `synod node`. For your own application, see kubernetes-actors.
-# The image has Node.js 20 and the command synod. First create the secrets:
+# The image has Node.js 26 and the command synod. First create the secrets:
 #   kubectl create secret generic synod --from-literal=secret="$(openssl rand -hex 32)" --from-file=tokens.json
 #   kubectl create secret tls synod-tls --cert=member.pem --key=member.key   # for the names that the clients use
 # A member that moves gets another address. Its name stays, and the others resolve it again at each connection.

@@ -1,7 +1,7 @@
 // Builds and tests the edition for Effect 4, in effect4/build. It installs the packages of effect4/package.json first.
 // usage: node scripts/effect4.mjs check [PATH...]    checks the types of the package, or only of these parts of src
 //        node scripts/effect4.mjs transpile          makes effect4/build a package without types, in a few seconds
-//        node scripts/effect4.mjs test [ARGUMENT...] runs vitest, which needs Node.js 22
+//        node scripts/effect4.mjs test [ARGUMENT...] runs vitest
 //        node scripts/effect4.mjs pack               builds the package, and prints the path of its tarball last
 import { build } from "esbuild"
 import { spawnSync } from "node:child_process"
@@ -44,7 +44,7 @@ const transpile = async () => {
     outbase: "src",
     outdir: "dist",
     format: "esm",
-    target: "es2022",
+    target: "node26",
     tsconfig: "config/tsconfig.base.json",
     logLevel: "error"
   })
@@ -72,10 +72,7 @@ const pack = async () => {
 
 const commands = { check, transpile, test, pack }
 const [command, ...args] = process.argv.slice(2)
-if (command === "test" && Number.parseInt(process.versions.node) < 22) {
-  console.error("these tests need Node.js 22. `.ci/run part NAME` installs it, and runs the tests of a folder")
-  process.exitCode = 2
-} else if (Object.hasOwn(commands, command)) {
+if (Object.hasOwn(commands, command)) {
   install()
   const sources = stage()
   writeManifest(edition)

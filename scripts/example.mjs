@@ -1,5 +1,5 @@
 // Runs an example with the library from src, without a build: npm run example -- NAME
-// It runs the form for Effect 3, which needs neither Node.js 22 nor the packages of Effect 4.
+// It runs the form for Effect 3, which does not need the packages of Effect 4.
 import { build } from "esbuild"
 import { spawnSync } from "node:child_process"
 import fs from "node:fs"
@@ -22,7 +22,7 @@ if (!names.includes(name)) {
     bundle: true,
     platform: "node",
     format: "esm",
-    target: "node20",
+    target: "node26",
     alias: aliasesTo("./src"),
     packages: "external",
     plugins: [withInspector, examplesForEffect3],

@@ -58,7 +58,7 @@ const { outputFiles: [code] } = buildSync({
   write: false,
   minify: true,
   platform: "node",
-  target: "node20",
+  target: "node26",
   format: "esm",
   packages: "external",
   // the API for operators and the inspector are most of the size, and a node without `http` does not load them

@@ -88,11 +88,11 @@ export const writeManual = (project, manual) => {
 }
 
 const strictness = {
-  plain: { options: { strict: true, module: "NodeNext", target: "ES2023", skipLibCheck: true } },
+  plain: { options: { strict: true, module: "NodeNext", target: "ES2025", skipLibCheck: true } },
   strictest: {
     base: join(root, "config", "tsconfig.base.json"),
     options: {
-      lib: ["ES2023", "es2024.string", "DOM"],
+      lib: ["ES2025", "DOM"],
       noUnusedLocals: false,
       composite: false,
       incremental: false,

@@ -35,7 +35,7 @@ const { metafile } = await build({
   outbase: root,
   outdir,
   format: "esm",
-  target: "es2022",
+  target: "node26",
   sourcemap: "external",
   metafile: true,
   absWorkingDir: root,

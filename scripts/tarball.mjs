@@ -128,14 +128,14 @@ const typeCheck = (compiler, module, moduleResolution, skipLibCheck = true) => {
     join(temporary, "tsconfig.json"),
     JSON.stringify({
       compilerOptions: {
-        target: "ES2022",
+        target: "ES2025",
         module,
         moduleResolution,
         strict: true,
         exactOptionalPropertyTypes: true,
         noEmit: true,
         skipLibCheck,
-        lib: ["ES2023"],
+        lib: ["ES2025"],
         types: ["node"]
       },
       files: ["consumer.ts"]

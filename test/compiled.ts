@@ -42,7 +42,7 @@ const compile = (): void => {
       sourcemap: true,
       sourcesContent: false,
       tsconfig,
-      target: "es2022"
+      target: "node26"
     })
   }
   const bundle = `${folder}${bundleName}.js`

@@ -24,7 +24,7 @@ beforeAll(async () => {
     splitting: true,
     platform: "node",
     format: "esm",
-    target: "node20",
+    target: "node26",
     alias: aliasesTo("./src"),
     plugins: [examplesForEffect3],
     external: ["fs-native-extensions"],

@@ -36,7 +36,7 @@ export const programOf = async (file: URL): Promise<string> => {
     bundle: true,
     platform: "node",
     format: "esm",
-    target: "node20",
+    target: "node26",
     packages: "external",
     tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } },
     plugins: [withCompiledSource, ...root === repository ? [examplesForEffect3] : []],

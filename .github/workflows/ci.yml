@@ -21,16 +21,12 @@ env:
 
 jobs:
   check:
-    name: Node.js ${{ matrix.node }}
+    name: Linux
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && 30 || 300 }}
-    strategy:
-      fail-fast: false
-      matrix:
-        node: [20, 22, 24]
     # In the container the script runs as root, so it installs the servers and the browser that the live tests need.
     container:
-      image: node:${{ matrix.node }}-bookworm
+      image: node:26-bookworm
       options: --init # reaps the processes that tests kill
     steps:
       - uses: actions/checkout@v5
@@ -45,7 +41,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     container:
-      image: node:22-bookworm
+      image: node:26-bookworm
       options: --init
     steps:
       - uses: actions/checkout@v5
@@ -71,7 +67,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 22
+          node-version: 26
       - run: npm ci --ignore-scripts --no-audit --no-fund
       - run: npm run --silent synod -- demo bank
       - run: npm run build

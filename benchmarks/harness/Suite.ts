@@ -103,6 +103,6 @@ export interface Suite {
   /** Runs only when the command names it. */
   readonly isOnRequest?: boolean
   /** The versions of its workers, if they differ from those of the command. */
-  readonly machine?: () => Pick<Machine, "effect" | "node">
+  readonly machine?: () => Pick<Machine, "effect">
   readonly groups: ReadonlyArray<Group>
 }

@@ -1,4 +1,4 @@
-FROM node:22-slim AS build
+FROM node:26-slim AS build
 WORKDIR /build
 COPY package*.json synod.tgz ./
 RUN npm install --ignore-scripts --no-audit
@@ -7,7 +7,7 @@ RUN npm run build
 # Only the native packages stay. All others are in the bundle.
 RUN npm prune --omit=dev --ignore-scripts --no-audit
 
-FROM node:22-slim
+FROM node:26-slim
 WORKDIR /app
 COPY --from=build /build/node_modules node_modules
 COPY --from=build /build/dist dist

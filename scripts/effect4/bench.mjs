@@ -23,7 +23,7 @@ buildSync({
   entryPoints: ["benchmarks/**/*.ts", "src/**/*.ts", "test/edition/effect/**/*.ts"],
   outbase: ".",
   outdir: out,
-  target: "node22",
+  target: "node26",
   tsconfig: "config/tsconfig.base.json",
   logLevel: "error"
 })

@@ -35,7 +35,6 @@ export const edition = {
   ),
   // `@effect/sql-pg` 3 installs it, and version 4 has a driver of its own
   dependencies: { ...manifest.dependencies, pg: manifest.peerDependencies.pg },
-  engines: { node: ">=22.19.0" },
   peerDependencies: peers,
   peerDependenciesMeta: Object.fromEntries(
     Object.keys(peers).filter((name) => !required.includes(name)).map((name) => [name, { optional: true }])

@@ -5,7 +5,7 @@
 // --only      runs only the test files in this folder, such as test/network/
 // --except    runs all parts but the named ones
 // SYNOD_SCALE runs more seeds, as in the tests.
-// The exit status is 77 if Node.js 22 is not available, or if no file in the folder of --only runs on Effect 4.
+// The exit status is 77 if no file in the folder of --only runs on Effect 4.
 import { build } from "esbuild"
 import { spawnSync } from "node:child_process"
 import { existsSync, mkdtempSync, rmSync } from "node:fs"
@@ -29,26 +29,6 @@ import { released } from "./verify/released.mjs"
 import { otherRuntimes } from "./verify/runtimes.mjs"
 import { isLive, omissionsIn, selection, testFiles } from "./verify/tests.mjs"
 import { otherVersions } from "./verify/versions.mjs"
-
-/** Runs this script again with Node.js 22 from conda-forge. Returns its exit status. */
-const withNewerNode = () => {
-  const prefix = join(root, "build", "node-22")
-  const program = join(prefix, "bin", "node")
-  if (!existsSync(program)) {
-    const args = ["create", "-q", "-y", "-p", prefix, "-c", "conda-forge", "nodejs>=22.19,<23"]
-    const { error, status } = spawnSync("micromamba", args, { stdio: "inherit" })
-    if (error?.code === "ENOENT") {
-      console.log(`needs Node.js 22.19 or micromamba, and this is Node.js ${process.versions.node}`)
-      return 77
-    }
-    if (status !== 0) return 1
-  }
-  const env = { ...process.env, PATH: `${dirname(program)}${delimiter}${process.env.PATH}` }
-  return spawnSync(program, process.argv.slice(1), { stdio: "inherit", env }).status ?? 1
-}
-
-const [major, minor] = process.versions.node.split(".").map(Number)
-if (major < 22 || (major === 22 && minor < 19)) process.exit(withNewerNode())
 
 const { positionals, values } = parseArgs({
   options: {

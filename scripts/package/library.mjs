@@ -101,7 +101,7 @@ const plugin = (home, publicFiles) => {
     load: async (id) => {
       const { code, map } = await transform(isBundle(id) ? bundleSource() : readFileSync(id, "utf8"), {
         loader: "ts",
-        target: "node20",
+        target: "node26",
         tsconfigRaw: { compilerOptions },
         sourcefile: id,
         sourcemap: true,

@@ -1123,7 +1123,7 @@ export const bugs = [
   {
     name: "task-call-overtakes-the-inbox",
     file: "src/durable/tasks/internal/calls.ts",
-    at: "«deliverWaiting(node, type.name, id)»,",
+    at: "«deliverWaiting(node, type.name, shardOfKeys(keys), { lane: laneOf(keys) })»,",
     bug: "Effect.void",
     scenario: "tasks",
     law: "describe and cancel see each committed addition"
@@ -1163,7 +1163,7 @@ export const bugs = [
   {
     name: "cancellation-keeps-the-stored-task",
     file: "src/durable/tasks/internal/Step.ts",
-    at: "const wasStored = «yield* this.drop(task)»",
+    at: "this.cancelRest(task, «yield* this.drop(task)»)",
     bug: "(yield* this.stored(idOf(task))) !== undefined",
     scenario: "tasks",
     law: "a cancelled task does not begin"

@@ -37,7 +37,7 @@ const resultsWith = (bug) => {
   const { code } = transformSync(planted(readFileSync(join(root, bug.file), "utf8"), bug), {
     banner: `globalThis.identity = (value) => value; globalThis.plantedBugs = new Set(["${bug.name}"]);`,
     loader: "ts",
-    target: "es2022",
+    target: "node26",
     tsconfigRaw: readFileSync(join(root, "config", "tsconfig.base.json"), "utf8")
   })
   writeFileSync(compiled, code)

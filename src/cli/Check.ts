@@ -17,7 +17,6 @@ import * as Command from "./internal/arguments/command.js"
 import * as Options from "./internal/arguments/inputs.js"
 import { bytes, choice, integer } from "./internal/arguments/options.js"
 import type { Unreached } from "./internal/check/branches.js"
-import { optimizeLater } from "./internal/check/compiler.js"
 import { countsOf, openOf, people, traceText } from "./internal/check/report.js"
 import type { Watch } from "./internal/check/search.js"
 import { explore, refusing } from "./internal/check/search.js"
@@ -192,7 +191,6 @@ export const checkOf = (models: Models) =>
       }
       const watch = { budgetMillis, isQuiet: given.json }
       const isFound = ({ properties }: Report<unknown>) => properties.some(({ verdict }) => verdict === "violated")
-      if (walks === undefined) optimizeLater()
       const report = yield* walks !== undefined
         ? walked(subject, { ...limits, ...walks }, budgetMillis)
         : given.workers === 1

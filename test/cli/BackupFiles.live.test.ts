@@ -32,7 +32,7 @@ describe("a backup", { concurrent: false }, () => {
     const { sha256 } = JSON.parse((await verify(write("plain", archive))).stdout)
     const gzip = zlib.gzipSync(archive)
     const inTwoParts = Buffer.concat([zlib.gzipSync(archive.subarray(0, 5)), zlib.gzipSync(archive.subarray(5))])
-    const zstd = zlib.zstdCompressSync?.(archive) ?? gzip
+    const zstd = zlib.zstdCompressSync(archive)
     for (const bytes of [gzip, zlib.gzipSync(gzip), inTwoParts, zstd]) {
       expect(JSON.parse((await verify(write("packed", bytes))).stdout).sha256).toBe(sha256)
     }
@@ -72,11 +72,13 @@ describe("a backup", { concurrent: false }, () => {
     expect(refusal(await verify(join(root, "missing")))).toContain("ENOENT")
   })
 
-  it.skipIf(zlib.zstdCompressSync === undefined)("in zstd that Node.js reads in part is not misjudged", async () => {
+  it("in zstd may have several frames, and none may be cut off", async () => {
     const { archive, write } = released()
     const frames = [archive.subarray(0, 600), archive.subarray(600)].map((part) => zlib.zstdCompressSync(part))
-    expect((await verify(write("file", Buffer.concat(frames)))).stderr).not.toContain("damaged")
-    expect((await verify(write("file", zlib.zstdCompressSync(archive).subarray(0, 40)))).stderr).toContain("cut off")
+    expect(JSON.parse((await verify(write("file", Buffer.concat(frames)))).stdout)).toHaveProperty("sha256")
+    expect((await verify(write("file", zlib.zstdCompressSync(archive).subarray(0, 40)))).stderr).toContain(
+      "end of file"
+    )
   })
 
   it("of an application with the SQL inbox is restored with a warning", async () => {

@@ -52,6 +52,12 @@ describe("versions of maps and sets", () => {
     expect(versions(seed, none, including, excluding).map(view)).toEqual(copies.map(view))
   })
 
+  it("a version of a set has the algebra of a Set", () => {
+    const all = keys.reduce<ReadonlySet<string>>(including, new Set())
+    expect([...all.intersection(new Set(["k3", "other"]))]).toEqual(["k3"])
+    expect([all.isSupersetOf(excluding(all, "k3")), all.isSubsetOf(excluding(all, "k3"))]).toEqual([true, false])
+  })
+
   it("two changes of one version do not see each other", () => {
     const base = keys.reduce<ReadonlyMap<string, number>>((map, key) => set(map, key, 0), new Map())
     const all = [set(base, "k1", 1), without(base, "k1"), set(base, "k2", 2), base]

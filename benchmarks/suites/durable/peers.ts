@@ -2,7 +2,6 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { createRequire } from "node:module"
 import { join, resolve } from "node:path"
-import { hasLaterNode, laterNode } from "../../harness/LaterNode.js"
 import { temporaryFolder } from "../../harness/Machine.js"
 import { freePorts } from "../../harness/Ports.js"
 import { spawnLeashed } from "../replicated/processes.js"
@@ -10,8 +9,7 @@ import { opening } from "./bank.js"
 import { pause } from "./workload.js"
 
 export const hint =
-  "npm install workerd @restatedev/restate-server @restatedev/restate-sdk in a folder, and name it in " +
-  "BENCH_PEERS; the SDK needs Node.js 22, which BENCH_PEERS_NODE can name"
+  "npm install workerd @restatedev/restate-server @restatedev/restate-sdk in a folder, and name it in BENCH_PEERS"
 
 const modules = join(process.env["BENCH_PEERS"] ?? ".", "node_modules")
 
@@ -22,8 +20,7 @@ export const peerVersion = (name: string): string => {
 }
 
 /** On an earlier Node.js the SDK of Restate does not serve, and the benchmark would wait for it forever. */
-export const isInstalled = (name: string): boolean =>
-  peerVersion(name) !== "" && (!name.startsWith("@restatedev/") || hasLaterNode())
+export const isInstalled = (name: string): boolean => peerVersion(name) !== ""
 
 export const loadPeer = (name: string): unknown => createRequire(resolve(modules, "..", "package.json"))(name)
 
@@ -131,7 +128,7 @@ bind-address = "127.0.0.1:${admin}"
   )
   const stop = stopping(folder, [
     spawnLeashed("env", ["DO_NOT_TRACK=1", program, "--config-file", join(folder, "restate.toml")]),
-    spawnLeashed(laterNode, [join(folder, "service.mjs")])
+    spawnLeashed(process.execPath, [join(folder, "service.mjs")])
   ])
   const register = () =>
     fetch(`http://127.0.0.1:${admin}/deployments`, {

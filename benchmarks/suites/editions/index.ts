@@ -1,18 +1,12 @@
-/** Cases of other suites on both editions, which take turns on the same Node.js. */
+/** Cases of other suites on both editions, which take turns. */
 import { execFileSync } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
 import { root, versionOf } from "../../harness/Checkout.js"
-import { hasLaterNode, laterNode, laterNodeVersion } from "../../harness/LaterNode.js"
 import type { Group, Implementation, Suite } from "../../harness/Suite.js"
 import { actor } from "../actor/index.js"
 import { durable } from "../durable/index.js"
-
-const requires = {
-  installed: hasLaterNode,
-  hint: "it needs Node.js 22, which BENCH_PEERS_NODE can name"
-}
 
 const effect4 = (): string =>
   JSON.parse(readFileSync(join(root, "effect4", "package.json"), "utf8")).devDependencies.effect
@@ -24,7 +18,7 @@ const build = (): string => {
   if (built !== undefined) return built
   process.stderr.write("synod bench: building the edition for Effect 4\n")
   const script = join(root, "scripts", "effect4", "bench.mjs")
-  return built = execFileSync(laterNode, [script], { encoding: "utf8" }).trim()
+  return built = execFileSync(process.execPath, [script], { encoding: "utf8" }).trim()
 }
 
 const onBoth = (suite: Suite, names: ReadonlyArray<string>): ReadonlyArray<Group> =>
@@ -32,9 +26,8 @@ const onBoth = (suite: Suite, names: ReadonlyArray<string>): ReadonlyArray<Group
     const own = group.implementations[0]!
     const from = (folder: () => string): Implementation => ({
       ...own,
-      requires,
       command: () => [
-        laterNode,
+        process.execPath,
         "--expose-gc",
         join(folder(), "harness", "worker.js"),
         suite.name,
@@ -56,7 +49,7 @@ export const editions: Suite = {
   about: "the edition for Effect 4 beside that for Effect 3",
   usesDisk: true,
   isOnRequest: true,
-  machine: () => ({ node: laterNodeVersion(), effect: `${effect4()} and ${versionOf("effect")}` }),
+  machine: () => ({ effect: `${effect4()} and ${versionOf("effect")}` }),
   groups: [
     ...onBoth(durable, ["a keyed transfer over HTTP"]),
     ...onBoth(actor, ["ask from a fiber", "remote asks, 256 in flight", "effectful ring", "Effect.gen ping-pong"])

@@ -48,7 +48,7 @@ class Connection {
 
   constructor(private readonly socket: Socket) {
     socket.setNoDelay(true)
-    socket.on("data", (chunk) => this.receive(chunk))
+    socket.on("data", (chunk: Buffer) => this.receive(chunk))
     // protocol 0, nothing seen, 10 s, a new session without password, not read-only
     this.write([int(0), long(0n), int(10_000), long(0n), int(16), Buffer.alloc(16), no])
   }

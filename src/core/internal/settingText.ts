@@ -40,10 +40,9 @@ export const shown = (name: string): string => /^[\p{L}\p{N}_./:@+-]+$/u.test(na
 
 /**
  * Returns the name that a variable was meant to have. If a file begins with a byte order mark, `node --env-file` keeps
- * the mark and an `export` in the first name. Node.js 20 also keeps the comments and the empty lines before that name.
+ * the mark and an `export` in the first name.
  */
-export const plainName = (name: string): string =>
-  trimmed(trimmed(name).split(/[\r\n]/).at(-1)!).replace(/^(export|set)\s+/i, "").toUpperCase()
+export const plainName = (name: string): string => trimmed(name).replace(/^(export|set)\s+/i, "").toUpperCase()
 
 export interface Environment {
   readonly [name: string]: string | undefined

@@ -148,6 +148,20 @@ const at = <K, V>(added: Entry<K, V>, version: number): Entry<K, V> | undefined 
   return added.since <= version ? entry : undefined
 }
 
+/** The methods of `Set` that combine or compare two sets. They refuse any receiver but a real `Set`. */
+const algebra = [
+  "union",
+  "intersection",
+  "difference",
+  "symmetricDifference",
+  "isSubsetOf",
+  "isSupersetOf",
+  "isDisjointFrom"
+] as const
+
+interface SetVersion<K> extends Pick<ReadonlySet<K>, typeof algebra[number]> {}
+
+// oxlint-disable-next-line no-unsafe-declaration-merging -- the loop below the class defines these methods
 class SetVersion<K> implements ReadonlySet<K> {
   constructor(readonly members: ReadonlyMap<K, K>) {}
 
@@ -183,6 +197,14 @@ class SetVersion<K> implements ReadonlySet<K> {
 // `extends` would allocate an unused table for each version
 Object.setPrototypeOf(MapVersion.prototype, Map.prototype)
 Object.setPrototypeOf(SetVersion.prototype, Set.prototype)
+
+for (const name of algebra) {
+  Object.defineProperty(SetVersion.prototype, name, {
+    value(this: ReadonlySet<unknown>, other: ReadonlySetLike<unknown>) {
+      return new Set(this)[name](other)
+    }
+  })
+}
 
 /** Returns the map with this entry. */
 export const set = <K, V>(map: ReadonlyMap<K, V>, key: K, value: V): ReadonlyMap<K, V> =>

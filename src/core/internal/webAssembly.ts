@@ -1,4 +1,4 @@
-/** The declarations of WebAssembly that are used here. The ES2023 library has none, and the browser's has too much. */
+/** The declarations of WebAssembly that are used here. The library of ECMAScript has none, and the browser's has too much. */
 export interface Memory {
   readonly buffer: ArrayBuffer
   readonly grow: (pages: number) => number

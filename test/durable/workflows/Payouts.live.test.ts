@@ -32,7 +32,7 @@ const bundle = (outfile) =>
     bundle: true,
     platform: "node",
     format: "esm",
-    target: "node20",
+    target: "node26",
     alias: aliasesTo("./src"),
     external: ["fs-native-extensions", "pg", "lmdb"],
     banner: {

@@ -38,7 +38,7 @@ const runner = (folder: string, ports: Ports) =>
         bundle: true,
         platform: "node",
         format: "esm",
-        target: "node20",
+        target: "node26",
         alias: aliasesTo("./src"),
         external: ["fs-native-extensions"],
         banner: {

@@ -109,7 +109,7 @@ export class LogEngine {
           this.guard(node, "open", this.memory.connect(node).open(name)),
           this.memory.connect(leaseOf(node)).open(name),
           (log, leased): Log => ({
-            ...this.entries(node, log),
+            ...this.entries(node, name, log),
             ...this.leadership(node, leased),
             ...this.images(node, log)
           })
@@ -129,14 +129,14 @@ export class LogEngine {
   }
 
   /** Counts the copies of entries in a log. A flood is a violation, and its node gets no more answers. */
-  private countCopies(node: string, entries: ReadonlyArray<Uint8Array>): Effect.Effect<void> {
+  private countCopies(node: string, name: string, entries: ReadonlyArray<Uint8Array>): Effect.Effect<void> {
     const { configuration: { tempo }, now, violation } = this.run
     for (const entry of entries) {
-      const key = `${node} ${Math.floor(now() / tempo)} ${fingerprint(entry)}`
+      const key = `${node} ${name} ${Math.floor(now() / tempo)} ${fingerprint(entry)}`
       const copies = 1 + (this.copies.get(key) ?? 0)
       this.copies.set(key, copies)
       if (copies < maxCopies) continue
-      violation("no flood", `${node} has appended one entry ${copies} times within ${tempo} ms`)
+      violation("no flood", `${node} has appended one entry to ${name} ${copies} times within ${tempo} ms`)
       return Effect.never
     }
     return Effect.void
@@ -148,12 +148,12 @@ export class LogEngine {
       logs.size > 0 ? `${node} has not campaigned for ${[...logs]} since a refusal` : []
     )[0]
 
-  private entries(node: string, log: Log): Omit<Log, "campaign" | "compact" | "snapshot"> {
+  private entries(node: string, name: string, log: Log): Omit<Log, "campaign" | "compact" | "snapshot"> {
     const { count, draws } = this.run
     const append: Log["append"] = (entries) =>
       Effect.suspend(() => {
         if (!this.hasLateAppends || draws.chance(0.5)) {
-          return Effect.tap(log.append(entries), () => this.countCopies(node, entries))
+          return Effect.tap(log.append(entries), () => this.countCopies(node, name, entries))
         }
         const late = Effect.tap(log.append(entries), () => count("log: an append arrives after its client gave up"))
         Queue.unsafeOffer(this.work, Effect.ignore(Effect.delay(late, draws.size(1, 8 * this.run.configuration.tempo))))

@@ -203,17 +203,15 @@ export class StoreClient {
 
   readonly readAll = (level: ReadLevel) => Effect.suspend(() => this.list({ seen: 0 }, "", level))
 
-  /** Deletes all keys. */
-  readonly drain = Effect.suspend(() =>
-    Effect.map(
-      Effect.forEach(
-        [...this.ledger.last.state.entries.keys()].filter((key) => key !== registerKey),
-        (key) => this.delete({ seen: 0 }, key),
-        { concurrency: 2 }
-      ),
+  /** Deletes all keys. The register alone may fill the store, so its history ends here. */
+  readonly drain = Effect.suspend(() => {
+    this.endHistory()
+    const keys = [...this.ledger.last.state.entries.keys()]
+    return Effect.map(
+      Effect.forEach(keys, (key) => this.delete({ seen: 0 }, key), { concurrency: 2 }),
       (outcomes) => outcomes.map(obstacleOf).find((obstacle) => obstacle !== undefined)
     )
-  )
+  })
 
   /** Writes a short value. */
   readonly touch = Effect.suspend(() => Effect.map(this.put({ seen: 0 }, "a/k1", `at ${this.run.now()}`), obstacleOf))

@@ -1,5 +1,4 @@
 /** The items of one durable queue, and tasks. `--case "queue items"` and `--case "tasks by"` select these cases. */
-import process from "node:process"
 import { versionOf } from "../../../harness/Checkout.js"
 import type { Group, Implementation } from "../../../harness/Suite.js"
 import { requires } from "../../commit/postgres.js"
@@ -26,8 +25,8 @@ const graphile = (store: Store, isBatching: boolean): Implementation => ({
     return graphileVersion()
   },
   requires: {
-    installed: () => requires.installed() && graphileVersion() !== "" && Number.parseInt(process.versions.node) >= 22,
-    hint: "it needs PostgreSQL and Node.js 22; npm install graphile-worker in a folder, and name it in BENCH_PEERS"
+    installed: () => requires.installed() && graphileVersion() !== "",
+    hint: "it needs PostgreSQL; npm install graphile-worker in a folder, and name it in BENCH_PEERS"
   },
   start: async () => (await import("./graphile.js")).start(store, isBatching)
 })

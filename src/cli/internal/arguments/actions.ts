@@ -17,7 +17,7 @@ interface Group {
   readonly actions: Readonly<Record<string, Action>>
 }
 
-interface Actions {
+export interface Actions {
   /** Returns the help of the actions among which some words choose. */
   readonly chooserOf: (words: ReadonlyArray<string>) => Chooser
   /** Returns the command for the action that they name. */

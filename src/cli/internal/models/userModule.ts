@@ -136,7 +136,7 @@ export const compile = async (file: string, mayJoinSynod = true): Promise<string
     write: false,
     format: "esm",
     platform: "node",
-    target: "node20",
+    target: "node26",
     // the same choice as Node makes among the files of a package
     conditions: ["node", "import"],
     mainFields: ["main"],

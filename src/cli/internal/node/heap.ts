@@ -5,7 +5,7 @@
  */
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
-import { constants, type NodeGCPerformanceDetail, type PerformanceEntry, PerformanceObserver } from "node:perf_hooks"
+import { constants, type PerformanceEntry, PerformanceObserver } from "node:perf_hooks"
 import { getHeapStatistics, setFlagsFromString } from "node:v8"
 
 /**
@@ -38,7 +38,7 @@ export class Growth {
 const grow = (percent: number): void => setFlagsFromString(`--heap-growing-percent=${percent}`)
 
 const isMajor = (entry: PerformanceEntry): boolean =>
-  (entry as { readonly detail?: NodeGCPerformanceDetail }).detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR
+  (entry as { readonly detail?: { readonly kind: number } }).detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR
 
 /**
  * Controls the growth of the heap while the Scope is open.

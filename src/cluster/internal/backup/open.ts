@@ -91,13 +91,13 @@ async function* piecesOf(handle: fsp.FileHandle, start: number | null): Source {
 }
 
 async function* plainOf(source: Source, kind: Kind): Source {
-  const { content, head, layers, pieces } = await unpacked(source)
+  const { content, head, pieces } = await unpacked(source)
   try {
     // the reader of the server's text knows more encodings, and refuses the rest itself
     const isAccepted = content._tag === "Backup"
       ? content.kind === kind
       : content._tag === "Unknown" && kind === "server"
-    if (!isAccepted) throw refusal(reasonOf(content, head, layers))
+    if (!isAccepted) throw refusal(reasonOf(content, head))
     yield head
     yield* pieces
   } finally {
@@ -135,12 +135,9 @@ const headOf = async (pieces: AsyncGenerator<Uint8Array>): Promise<Buffer> => {
 async function* decompressed(source: Source, { name, tool, unpack }: Compression): AsyncGenerator<Uint8Array> {
   const input = Readable.from(source, { objectMode: false })
   const unpacker = unpack()
-  let given = 0
-  input.on("data", (piece: Uint8Array) => given += piece.length)
   try {
     // a failure of either stream also ends the iteration
     yield* pipeline(input, unpacker, () => {})
-    if (name === "zstd" && unpacker.bytesWritten < given) throw new Error("Node.js reads only its first frame")
   } catch (error) {
     if (!(error instanceof Error) || error instanceof ActorArchiveError || "syscall" in error) throw error
     throw refusal(
@@ -152,15 +149,13 @@ async function* decompressed(source: Source, { name, tool, unpack }: Compression
 
 const refusal = (detail: string) => new ActorArchiveError({ reason: "Damaged", detail })
 
-const reasonOf = (content: Content, head: Buffer, layers: ReadonlyArray<Compression>): string => {
+const reasonOf = (content: Content, head: Buffer): string => {
   switch (content._tag) {
     case "Backup":
       return ofOtherKind[content.kind]
     case "Unusable":
       return content.reason
     case "Unknown":
-      // Node.js does not report the early end of a frame of zstd
-      if (head.length === 0 && layers.length > 0) return "is cut off, or has an empty content. Use another copy"
       return head.length === 0
         ? "is empty, so the command that should have written the backup has failed"
         : "is not a backup of a Synod store, or has lost its first bytes. If it is in an archive, encrypted, or " +

@@ -7,22 +7,14 @@ import { magic } from "./format.js"
 /** The archive of an application, or the lines of JSON that the key-value server writes. */
 export type Kind = "application" | "server"
 
-/** `bytesWritten` counts the input that it has used. */
-type Unpacker = Duplex & { readonly bytesWritten: number }
-
 export type Content =
   | { readonly _tag: "Backup"; readonly kind: Kind }
-  | { readonly _tag: "Compressed"; readonly name: string; readonly tool: string; readonly unpack: () => Unpacker }
+  | { readonly _tag: "Compressed"; readonly name: string; readonly tool: string; readonly unpack: () => Duplex }
   | { readonly _tag: "Unusable"; readonly reason: string }
   | { readonly _tag: "Unknown" }
 
 /** The number of bytes that identify each content. */
 export const headBytes = 128
-
-/** Node.js has it from version 22.15 on. */
-const { createZstdDecompress } = zlib as { readonly createZstdDecompress?: () => Unpacker }
-
-const noZstd = "is compressed by zstd, which Node.js reads from version 22.15 on: zstd -dc FILE | synod ... -"
 
 const converted = "was converted as text, as by an editor, Git or `>` in Windows PowerShell, which has changed its " +
   "bytes. Take the backup again with `synod admin backup FILE`, and copy it as a binary file"
@@ -33,9 +25,7 @@ export const contentOf = (head: Buffer): Content => {
   const mark = head.toString("hex", 0, 4)
   if (mark.startsWith("1f8b")) return { _tag: "Compressed", name: "gzip", tool: "gzip -dc", unpack: zlib.createGunzip }
   if (mark === "28b52ffd") {
-    return createZstdDecompress === undefined
-      ? { _tag: "Unusable", reason: noZstd }
-      : { _tag: "Compressed", name: "zstd", tool: "zstd -dc", unpack: createZstdDecompress }
+    return { _tag: "Compressed", name: "zstd", tool: "zstd -dc", unpack: zlib.createZstdDecompress }
   }
 
   // what remains of UTF-16 or of a byte order mark is its ASCII

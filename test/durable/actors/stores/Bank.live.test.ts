@@ -111,7 +111,7 @@ describe("a bank on three processes keeps each cent", { concurrent: false }, () 
       bundle: true,
       platform: "node",
       format: "esm",
-      target: "node20",
+      target: "node26",
       alias: aliasesTo("./src"),
       external: ["fs-native-extensions", "pg", "lmdb"],
       banner: {

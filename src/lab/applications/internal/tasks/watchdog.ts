@@ -13,12 +13,12 @@ const fiberKeys = ["effect/FiberCurrent", "~effect/Fiber/currentFiber"]
 let runner: { readonly script: Script; readonly context: Context } | undefined
 
 /**
- * From Node.js 24 on, the optimizer's loop unrolling can leave a loop without a check for interrupts, such as one around
+ * The optimizer's loop unrolling can leave a loop without a check for interrupts, such as one around
  * `Array(100).fill(0)`. Nothing could then stop that loop. The optimization stays off for the rest of the process, because code that
  * is optimized between two checks could run in the second.
  */
 const makeRunner = (): NonNullable<typeof runner> => {
-  if (Number.parseInt(process.versions.v8) >= 13) setFlagsFromString("--no-turboshaft-loop-unrolling")
+  setFlagsFromString("--no-turboshaft-loop-unrolling")
   return { script: new Script("run()"), context: createContext() }
 }
 
