@@ -7,10 +7,9 @@
 // SYNOD_SCALE runs more seeds, as in the tests.
 // The exit status is 77 if no file in the folder of --only runs on Effect 4.
 import { build } from "esbuild"
-import { spawnSync } from "node:child_process"
-import { existsSync, mkdtempSync, rmSync } from "node:fs"
+import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
-import { delimiter, dirname, join, resolve } from "node:path"
+import { join, resolve } from "node:path"
 import process from "node:process"
 import { parseArgs } from "node:util"
 import { checkOverloads } from "../package/editor.mjs"

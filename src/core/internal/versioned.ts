@@ -159,9 +159,9 @@ const algebra = [
   "isDisjointFrom"
 ] as const
 
+// oxlint-disable-next-line no-unsafe-declaration-merging -- the loop below the class defines these methods
 interface SetVersion<K> extends Pick<ReadonlySet<K>, typeof algebra[number]> {}
 
-// oxlint-disable-next-line no-unsafe-declaration-merging -- the loop below the class defines these methods
 class SetVersion<K> implements ReadonlySet<K> {
   constructor(readonly members: ReadonlyMap<K, K>) {}
 
