@@ -159,7 +159,7 @@ const algebra = [
   "isDisjointFrom"
 ] as const
 
-// oxlint-disable-next-line no-unsafe-declaration-merging -- the loop below the class defines these methods
+// oxlint-disable no-unsafe-declaration-merging -- the loop below the class defines these methods
 interface SetVersion<K> extends Pick<ReadonlySet<K>, typeof algebra[number]> {}
 
 class SetVersion<K> implements ReadonlySet<K> {
