@@ -26,6 +26,9 @@ export class Keeper {
    * Sessions whose end was proposed. Their nodes have already given them up, so a late keep-alive does not save them.
    */
   private readonly ending = new Set<number>()
+  /** How to answer the keep-alives that wait for the next read, by session. */
+  private waiting = new Map<number, (isOpen: boolean) => void>()
+  private isReading = false
   private looked: number
   private readonly metrics = Metrics.recorder()
 
@@ -96,13 +99,27 @@ export class Keeper {
 
   /** A keep-alive has arrived. `answer` reports whether the session is open, if this node may say so. */
   beat(session: number, answer: (isOpen: boolean) => void): void {
-    const { epoch } = this
-    if (epoch === undefined) return
+    if (this.epoch === undefined) return
     this.heard.set(session, this.port.now())
+    this.waiting.set(session, answer)
+    this.confirm()
+  }
+
+  /** Answers all waiting keep-alives by one read. With a read for each, they could fill the replica's `maxPending`. */
+  private confirm(): void {
+    const { epoch, waiting } = this
+    if (this.isReading || waiting.size === 0) return
+    this.isReading = true
+    this.waiting = new Map()
     this.port.machine.unsafeRead(
-      (state) => state.epoch === epoch ? state.sessions.has(String(session)) : undefined,
+      (state) =>
+        state.epoch === epoch
+          ? Array.from(waiting, ([session, answer]) => ({ answer, isOpen: state.sessions.has(String(session)) }))
+          : [],
       (outcome) => {
-        if (Exit.isSuccess(outcome) && outcome.value !== undefined) answer(outcome.value)
+        this.isReading = false
+        if (Exit.isSuccess(outcome)) { for (const { answer, isOpen } of outcome.value) answer(isOpen) }
+        this.confirm()
       }
     )
   }

@@ -33,7 +33,11 @@ export const group = <S>(
   draw: (run, use) =>
     Effect.sync(() => {
       const { tempo } = run.configuration
-      const length = run.draws.pick([1, 2, 3, 3])
+      const drawn = run.draws.pick([1, 2, 3, 3])
+      // a node refuses a new cluster of PBFT with two or three members
+      const length = drawn > 1 && run.configuration.isOnNode === true && run.configuration.foundation === "pbft"
+        ? 4
+        : drawn
       const { layer, layerOnNode, operation } = draw(run)
       const onNode = run.configuration.isOnNode === true ? layerOnNode : undefined
       const fleet = new Fleet<unknown, S>(run, Array.from({ length }), (_, node, nodes) =>

@@ -90,7 +90,8 @@ export class Reads<S, C, R> {
     isBrief = false
   ): void {
     if (this.isStopped) return onDone(unavailable("Stopped"))
-    if (this.size >= this.options.maxPending) return onDone(unavailable("Overloaded"))
+    const mayWait = level !== "stale" || this.shown() === undefined
+    if (mayWait && this.size >= this.options.maxPending) return onDone(unavailable("Overloaded"))
     const reader: Reader<S> = {
       f,
       onDone: onDone as Reader<S>["onDone"], // it receives what f returned
