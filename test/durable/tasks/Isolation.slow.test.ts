@@ -161,3 +161,22 @@ describe("an operator cancels only the chosen one of two tasks with one key", ()
     expect(p.ended).toEqual(["second"])
   })
 })
+
+story(
+  "an operator cancels a task without a key that has become a dead letter since it was listed",
+  function*({ host }) {
+    const p = probe(
+      { retry: Schedule.intersect(Schedule.spaced("1 minute"), Schedule.recurs(1)) },
+      () => Effect.fail("down")
+    )
+    const a = yield* host("a", p.types)
+    yield* a.run(p.add("hook"))
+    yield* sleep(30_000)
+    const one = yield* a.run(operator)
+    const { items: [{ key }] } = yield* a.run(one.tasks({ type: "Probe" }))
+    yield* sleep(60_000)
+    expect(yield* a.run(deadLetters)).toHaveLength(1)
+    yield* a.run(one.discard({ key }))
+    expect(yield* a.run(deadLetters)).toHaveLength(0)
+  }
+)

@@ -156,6 +156,7 @@ export class Step {
 
   /** Leaves a task with the same keys and another number alone. */
   *cancelOnly(task: Numbered): Program<boolean> {
+    if (task.key === "") return yield* this.cancel(task)
     yield* this.reconcile()
     const isStored = (yield* this.stored(idOf(task)))?.seq === task.seq
     const holder = yield* this.slotWithKeys(task)
@@ -168,16 +169,19 @@ export class Step {
   private *cancelRest(task: Numbered, wasStored: boolean): Program<boolean> {
     const slot = yield* this.slotWithKeys(task)
     const { _tag, job } = this.phaseOf(task)
+    const isReporting = this.isGivingUp(task)
     this.cancelJob(task)
-    if (slot !== undefined && job !== undefined && isUnderWay(job, slot)) {
-      this.update({ ...slot, isCancelled: true })
-      this.self.remind(`stop/${slot.seq}`, { after: maxStopMillis }, new this.task.messages.Stopped(slot))
-    } else if (slot !== undefined) {
-      yield* this.release(slot)
-    }
+    if (slot !== undefined) yield* this.vacate(slot, isReporting || (job !== undefined && isUnderWay(job, slot)))
     const isFound = wasStored || slot !== undefined || job !== undefined || _tag === "given up"
     if (isFound) yield* this.record(task, "Cancelled")
     return isFound
+  }
+
+  /** Frees the slot of a task that has been cancelled or replaced. If `awaitsMessage`, that message frees it. */
+  private *vacate(slot: Slot, awaitsMessage: boolean): Program {
+    if (!awaitsMessage) return yield* this.release(slot)
+    this.update({ ...slot, isCancelled: true })
+    this.self.remind(`stop/${slot.seq}`, { after: maxStopMillis }, new this.task.messages.Stopped(slot))
   }
 
   /** It changes nothing, so that a job which asks again gets a new answer. */
@@ -238,12 +242,13 @@ export class Step {
     yield* this.reconcile()
   }
 
-  /** Adds the task that runs `onGiveUp`, unless the one that was given up has been replaced. */
+  /** Adds the task that runs `onGiveUp`, unless the one that was given up has been replaced or cancelled. */
   *givenUp({ cause, run }: Of<"GivenUp">): Program {
     const { epoch, type } = this.draft.actor
     const head = headOf(run)
     const slot = this.slotOf(head)
-    if (slot !== undefined && !slot.isCancelled && this.phaseOf(head).job === undefined) yield* this.release(slot)
+    if (slot?.isCancelled === true) return yield* this.stopped(slot)
+    if (slot !== undefined && this.phaseOf(head).job === undefined) yield* this.release(slot)
     yield* this.reconcile()
     const later = yield* this.stored(idOf(head))
     if (later !== undefined && later.seq !== head.seq) return
@@ -258,7 +263,7 @@ export class Step {
     for (const slot of this.window) {
       const { _tag, job } = this.phaseOf(slot)
       if (slot.isCancelled || _tag === "unknown" || job !== undefined) continue
-      if (_tag === "given up" && hasWaitingResult(this.draft, part(jobNameOf(slot)))) continue
+      if (this.isGivingUp(slot)) continue
       if (this.isKept(slot) && this.hasSucceeded(slot)) yield* this.record(slot, "Succeeded")
       yield* this.release(slot)
     }
@@ -320,6 +325,11 @@ export class Step {
   private isRunning(slot: Slot): boolean {
     const { _tag } = this.phaseOf(slot)
     return _tag === "running" || _tag === "unknown"
+  }
+
+  /** True if the message `GivenUp` is on its way. */
+  private isGivingUp(task: Numbered): boolean {
+    return this.phaseOf(task)._tag === "given up" && hasWaitingResult(this.draft, part(jobNameOf(task)))
   }
 
   /** True if the message `Succeeded` is on its way. */
@@ -419,8 +429,9 @@ export class Step {
     }
     const slot = yield* this.slotWithKeys(task)
     if (slot === undefined || !this.isRunning(slot)) {
+      const isReporting = this.isGivingUp(task)
       this.cancelJob(task)
-      if (slot !== undefined) yield* this.release(slot)
+      if (slot !== undefined) yield* this.vacate(slot, isReporting)
     }
     yield* this.drop(task)
     if (!this.isKept(task)) return

@@ -11,9 +11,11 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
 import * as Actor from "../../../../src/actor/Actor.js"
 import * as DurableActor from "../../../../src/durable/actors/DurableActor.js"
 import * as DurableActors from "../../../../src/durable/actors/DurableActors.js"
+import { maxLosses, quarantined } from "../../../../src/durable/actors/internal/quarantine/Suspects.js"
 import { CurrentOrigin, jobKeyLifetimeMillis } from "../../../../src/durable/actors/internal/step/Origin.js"
 import { shardOfAdd } from "../../../../src/durable/tasks/internal/calls.js"
 import { addOf } from "../../../../src/durable/tasks/internal/options.js"
@@ -87,6 +89,7 @@ export class Outage implements Load {
   private readonly entries: Array<Entry> = []
   private readonly judgeStore: () => void
   private isRepaired = false
+  private hasRetried = false
 
   constructor(
     private readonly stage: Stage,
@@ -170,10 +173,12 @@ export class Outage implements Load {
       tell(`${text} begins, in the epoch ${epoch}`)
       this.faults.onStep(process.name)
       if (attempts.some((other) => other.key !== key)) violation("a task keeps its idempotency key", text)
-      if (attempts.some((other) => other.epoch <= epoch && other.number > attempt)) {
+      // the retry of a dead letter begins its Schedule again
+      const isRetried = this.hasRetried && this.mayBeQuarantined(entry)
+      if (!isRetried && attempts.some((other) => other.epoch <= epoch && other.number > attempt)) {
         violation("the number of an attempt never goes back", text)
       }
-      if (before?.hasSucceeded === false) {
+      if (before?.hasSucceeded === false && !this.mayBeQuarantined(before)) {
         violation("a serial key keeps its order", `${text} precedes task ${before.id}`)
       }
       if (now() - (attempts[0]?.at ?? now()) > jobKeyLifetimeMillis) count(events.outlasted)
@@ -189,6 +194,23 @@ export class Outage implements Load {
       entry.hasSucceeded = true
     }) as Effect.Effect<void, unknown, DurableActors.DurableActors> // the runtime gives each job its origin
   }
+
+  /** A task that hangs while its host is killed again and again becomes a dead letter, which frees its serial key. */
+  private mayBeQuarantined({ attempts }: Entry): boolean {
+    const byNumber = Map.groupBy(attempts, ({ number }) => number)
+    return this.hadDeadLetters && byNumber.values().some(({ length }) => length > maxLosses)
+  }
+
+  private get hadDeadLetters(): boolean {
+    return this.hasRetried || this.store.keysOf("dead_letters").length > 0
+  }
+
+  /** Any other dead letter stays, and is a finding. */
+  private readonly retryQuarantined = Stream.runForEach(DurableActors.deadLetters, ({ cause, key }) => {
+    if (!cause.includes(quarantined)) return Effect.void
+    this.hasRetried = true
+    return DurableActors.resend(key, { force: true })
+  })
 
   private book(entry: string) {
     if (!this.isForDays) return Effect.void
@@ -215,6 +237,14 @@ export class Outage implements Load {
       yield* eventually(
         "an operator is answered",
         Effect.map(hurry, (answer) => Option.contains(answer, true) ? undefined : "Hurry has failed")
+      )
+    }
+
+    if (this.hadDeadLetters) {
+      const retry = cluster.at(caller, Effect.isSuccess(this.retryQuarantined))
+      yield* eventually(
+        "an operator is answered",
+        Effect.map(retry, (answer) => Option.contains(answer, true) ? undefined : "a retry has failed")
       )
     }
 

@@ -16,7 +16,7 @@ import { Trials } from "./Trials.js"
 
 const prefix = "~suspect/"
 /** The losses after which a message is quarantined. Fewer also happen beside an innocent one. */
-const maxLosses = 3
+export const maxLosses = 3
 const maxAloneMillis = 60_000
 /** After this time a mark is deleted: its message has run for long without harm. */
 const markLifetimeMillis = 600_000
