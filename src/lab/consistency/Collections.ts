@@ -9,8 +9,9 @@
  *
  * @since 0.1.0
  */
+import { keysOfLog } from "./internal/unseen.js"
 import { acknowledged, answers, jsonText, valueKey } from "./internal/values.js"
-import type { Specification, Value } from "./Specification.js"
+import { type Specification, type Value, withKeys } from "./Specification.js"
 
 /**
  * An element of a queue or stack. It cannot be null, because null is the result for "empty".
@@ -291,32 +292,33 @@ export const counter = (): Specification<number, CounterInput, Value> => ({
  * @since 0.1.0
  * @category constructors
  */
-export const log = (): Specification<ReadonlyArray<Value>, LogInput, Value> => ({
-  name: "log",
-  initial: [],
-  step: (entries, input, output) => {
-    switch (input._tag) {
-      case "Append":
-        return acknowledged(output) || output === entries.length ? [...entries, input.value] : undefined
-      case "Entry":
-        return answers(output, entries[input.index] ?? null) ? entries : undefined
-      case "Length":
-        return answers(output, entries.length) ? entries : undefined
-      case "Entries":
-        return output === undefined || output === jsonText(entries) ? entries : undefined
-    }
-  },
-  stateKey: entriesKey,
-  operationKey: (input, output) => {
-    switch (input._tag) {
-      case "Append":
-        return `append ${valueKey(input.value)} ${valueKey(output)}`
-      case "Entry":
-        return `entry ${input.index} ${valueKey(output)}`
-      default:
-        return `${input._tag} ${valueKey(output)}`
-    }
-  },
-  isPure: (input) => input._tag !== "Append",
-  partition: byKey
-})
+export const log = (): Specification<ReadonlyArray<Value>, LogInput, Value> =>
+  withKeys<ReadonlyArray<Value>, LogInput, Value>(keysOfLog, {
+    name: "log",
+    initial: [],
+    step: (entries, input, output) => {
+      switch (input._tag) {
+        case "Append":
+          return acknowledged(output) || output === entries.length ? [...entries, input.value] : undefined
+        case "Entry":
+          return answers(output, entries[input.index] ?? null) ? entries : undefined
+        case "Length":
+          return answers(output, entries.length) ? entries : undefined
+        case "Entries":
+          return output === undefined || output === jsonText(entries) ? entries : undefined
+      }
+    },
+    stateKey: entriesKey,
+    operationKey: (input, output) => {
+      switch (input._tag) {
+        case "Append":
+          return `append ${valueKey(input.value)} ${valueKey(output)}`
+        case "Entry":
+          return `entry ${input.index} ${valueKey(output)}`
+        default:
+          return `${input._tag} ${valueKey(output)}`
+      }
+    },
+    isPure: (input) => input._tag !== "Append",
+    partition: byKey
+  })

@@ -8,6 +8,7 @@
  *
  * @since 0.1.0
  */
+import { type Call, type Keys, keysOfValue } from "./internal/unseen.js"
 import { acknowledged, same, type Value, valueKey } from "./internal/values.js"
 
 /**
@@ -69,7 +70,17 @@ export interface Specification<S, I, O> {
    * or `fencedLock`. Optional.
    */
   readonly access?: (input: I) => Access | undefined
+  /**
+   * Returns coarser keys for the search of one object's history. States may share a key if no sequence of these
+   * operations tells them apart, and operations if they lead from each state to states with one key. Optional.
+   *
+   * @since 0.9.0
+   */
+  readonly keysFor?: ((calls: ReadonlyArray<Call<I, O>>) => Keys<S, I, O>) | undefined
 }
+
+/** @since 0.9.0 */
+export type { Call, Keys } from "./internal/unseen.js"
 
 /**
  * Operations whose values a checker can follow, if each value is written once.
@@ -122,6 +133,21 @@ export type KeyValueInput =
   | { readonly _tag: "Delete"; readonly key: string }
   | { readonly _tag: "Cas"; readonly key: string; readonly from: Value; readonly to: Value }
 
+/**
+ * Adds `keysFor`. A copy of the specification with another `step` is another object, and keeps its exact keys.
+ *
+ * @internal
+ */
+export const withKeys = <S, I, O>(
+  keysOf: NoInfer<(exact: Keys<S, I, O>, calls: ReadonlyArray<Call<I, O>>) => Keys<S, I, O>>,
+  specification: Specification<S, I, O>
+): Specification<S, I, O> => ({
+  ...specification,
+  keysFor(calls) {
+    return this.step === specification.step ? keysOf(this, calls) : this
+  }
+})
+
 /** The value itself. Copying a long string that was built by appends would cost more than the search. */
 const stateKey = (value: Value): Value => value
 
@@ -153,7 +179,7 @@ const isPureCas = (from: Value, to: Value, output: Value): boolean => output ===
  */
 export const casRegister = (
   options: { readonly initial?: Value } = {}
-): Specification<Value, RegisterInput, Value> => ({
+): Specification<Value, RegisterInput, Value> => withKeys(keysOfValue, {
   name: "cas-register",
   initial: options.initial ?? null,
   step: (state, input, output) => {
@@ -225,7 +251,7 @@ export const register = (
  */
 export const keyValue = (
   options: { readonly initial?: Value } = {}
-): Specification<Value, KeyValueInput, Value> => ({
+): Specification<Value, KeyValueInput, Value> => withKeys(keysOfValue, {
   name: "kv",
   initial: options.initial ?? null,
   step: (state, input, output) => {

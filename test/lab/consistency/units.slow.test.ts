@@ -137,7 +137,7 @@ describe("budgets", () => {
   })
 
   it("the result is unknown when the memory runs out", () => {
-    expect(check(keyValue(), hard("k", 14), { memory: 1_000_000 })).toMatchObject({
+    expect(check(keyValue(), hard("k", 18), { memory: 1_000_000 })).toMatchObject({
       verdict: "unknown",
       reason: "memory"
     })

@@ -4,7 +4,7 @@
  *
  * Configurations are stored in an append-only Int32Array. A hash table with open addressing on an incremental Zobrist
  * hash points into it. On a hit the configurations are compared exactly, because a hash alone could produce wrong
- * verdicts.
+ * verdicts. The hash leaves out the open operations, so that a configuration meets those that have used fewer of them.
  *
  * Completed operations are numbered by invocation. So their bits are ones, then a short mixed window, then zeros. Only
  * the window is stored: the memory for a long history depends on its concurrency, and not on the square of its length.
@@ -23,10 +23,15 @@ const mix = (value: number): number => {
 
 const HEADER = 4 // hash, state, first word of the window, words in the window
 
+/** Maximum number of sets of open operations that are compared with a new one. Further sets only match exactly. */
+const COMPARED = 32
+
 export class Configurations {
   private readonly words: Int32Array
   private readonly zobrist: Int32Array
+  /** The hashes of the completed and of the open operations in the set. */
   private hash = 0
+  private openHash = 0
   /** Every completed word before `base` is all ones; every completed word after `top` is zero. */
   private base = 0
   private top = -1
@@ -56,8 +61,11 @@ export class Configurations {
   add(bit: number): void {
     const word = bit >>> 5
     this.words[word]! |= 1 << (bit & 31)
+    if (word >= this.completedWords) {
+      this.openHash ^= this.zobrist[bit]!
+      return
+    }
     this.hash ^= this.zobrist[bit]!
-    if (word >= this.completedWords) return
     if (word > this.top) this.top = word
     while (this.base < this.completedWords && this.words[this.base] === -1) this.base++
   }
@@ -65,21 +73,48 @@ export class Configurations {
   remove(bit: number): void {
     const word = bit >>> 5
     this.words[word]! &= ~(1 << (bit & 31))
+    if (word >= this.completedWords) {
+      this.openHash ^= this.zobrist[bit]!
+      return
+    }
     this.hash ^= this.zobrist[bit]!
-    if (word >= this.completedWords) return
     if (word < this.base) this.base = word
     while (this.top >= 0 && this.words[this.top] === 0) this.top--
   }
 
-  /** Adds the current set together with `state`. Returns false if it was already there. */
+  /**
+   * Adds the current set together with `state`. Returns false if it was already there, possibly with only some of its
+   * open operations.
+   */
   insert(state: number): boolean {
     const hash = this.hash ^ mix(state + 1)
+    return this.insertAt(hash, state, COMPARED) ?? this.insertAt(hash ^ this.openHash, state, Infinity)!
+  }
+
+  /** Returns undefined if this hash has `most` other sets of open operations. */
+  private insertAt(hash: number, state: number, most: number): boolean | undefined {
     const window = Math.max(0, this.top + 1 - this.base)
     const mask = this.slots.length - 1
     let slot = hash & mask
+    let others = 0
+    let larger = 0
     for (let offset = this.slots[slot]!; offset !== 0; offset = this.slots[slot = (slot + 1) & mask]!) {
-      if (this.equals(offset, hash, state, window)) return false
+      if (!this.equals(offset, hash, state, window)) continue
+      let onlyThere = 0
+      let onlyHere = 0
+      for (let word = this.completedWords, at = offset + HEADER + window; word < this.words.length; word++, at++) {
+        onlyThere |= this.arena[at]! & ~this.words[word]!
+        onlyHere |= this.words[word]! & ~this.arena[at]!
+      }
+      if (onlyThere === 0) return false
+      if (onlyHere === 0) larger = offset
+      others++
     }
+    if (larger !== 0) {
+      this.arena.set(this.words.subarray(this.completedWords), larger + HEADER + window)
+      return true
+    }
+    if (others >= most) return undefined
     this.append(hash, state, window)
     this.slots[slot] = this.used - this.lengthOf(window)
     if (++this.count * 2 > this.slots.length) this.rehash()
@@ -90,15 +125,15 @@ export class Configurations {
     return HEADER + window + this.words.length - this.completedWords
   }
 
+  /** Compares the state and the completed operations. */
   private equals(offset: number, hash: number, state: number, window: number): boolean {
-    const { arena, base, completedWords, words } = this
+    const { arena, base, words } = this
     if (
       arena[offset] !== hash || arena[offset + 1] !== state || arena[offset + 2] !== base
       || arena[offset + 3] !== window
     ) return false
     let at = offset + HEADER
     for (let word = base; word < base + window; word++) if (arena[at++] !== words[word]) return false
-    for (let word = completedWords; word < words.length; word++) if (arena[at++] !== words[word]) return false
     return true
   }
 

@@ -5,7 +5,7 @@
  * The search asks for the same transition thousands of times. A lookup in three Int32Arrays takes a few nanoseconds,
  * and `step` on long strings takes some microseconds.
  */
-import type { Specification, Value } from "../Specification.js"
+import type { Keys, Specification, Value } from "../Specification.js"
 
 /** Counts the bytes that a check uses over all its partitions, and holds the limit. */
 export interface Meter {
@@ -43,12 +43,13 @@ export class Transitions<S, I, O> {
     private readonly specification: Specification<S, I, O>,
     private readonly inputs: ReadonlyArray<I>,
     private readonly outputs: ReadonlyArray<O | undefined>,
-    private readonly meter: Meter
+    private readonly meter: Meter,
+    private readonly keys: Keys<S, I, O> = specification
   ) {
     const classes = new Map<string, number>()
     this.classOf = Int32Array.from(inputs, (input, operation) => {
       meter.poll?.(16)
-      const key = specification.operationKey(input, outputs[operation])
+      const key = keys.operationKey(input, outputs[operation])
       const known = classes.get(key)
       if (known !== undefined) return known
       classes.set(key, this.members.length)
@@ -82,7 +83,7 @@ export class Transitions<S, I, O> {
   }
 
   private intern(state: S): number {
-    const key = this.specification.stateKey(state)
+    const key = this.keys.stateKey(state)
     const known = this.stateIds.get(key)
     if (known !== undefined) return known
     const id = this.states.push(state) - 1

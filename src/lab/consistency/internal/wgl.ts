@@ -2,20 +2,21 @@
  * Searches for a linearization of one partition, with the algorithm of Wing and Gong and the cache of Lowe. It works on
  * typed arrays, and can be paused so that partitions take turns.
  *
- * The list holds calls and returns in real-time order. The next operation of a linearization is one whose call comes
- * before the first return in the list. Choosing it removes its call and return from the list. If the scan reaches a
- * return, the choices so far are refuted.
+ * One list holds the calls and returns of completed operations in real-time order, and another the calls of open ones.
+ * The next operation of a linearization is one whose call comes before the first return. Choosing it removes it from its
+ * list. Completed operations are tried first. If none of either list is left to try, the choices so far are refuted.
  *
- * Four sound prunings:
+ * Six sound prunings:
  * - (a) Equal open operations are interchangeable, so only the earliest one that is not linearized is tried.
  * - (b) An open operation that would not change the state is never tried. The search ends when all *completed*
  *   operations are linearized.
  * - (c) An operation that is pure in *every* state for its recorded output, and legal now, is committed without a
- *   branch point when the scan reaches it. Wherever a linearization has it, it can be moved here. (Committing such
- *   operations in a separate pass after every choice costs more than it saves: 1.6 M steps instead of 0.9 M on the
- *   50-client key-value log of Porcupine, 253 k instead of 184 k on the etcd logs.)
+ *   branch point when the scan reaches it. Wherever a linearization has it, it can be moved here.
  * - (d) After an open operation, an operation that leads to the same state without it is not tried. A linearization
- *   with the fewest open operations never has this pair. This reduces the steps on the etcd logs from 184 k to 71 k.
+ *   with the fewest open operations never has this pair.
+ * - (e) A configuration is skipped if the cache has the same one with only some of its open operations, because that can
+ *   do all that this one can. Trying open operations last puts the smaller sets into the cache first.
+ * - (f) States and operations that this history cannot tell apart count as equal (`Specification.keysFor`).
  *
  * Sources: Wing and Gong, JPDC 1993; Lowe, Testing for linearizability, CCPE 2017; Horn and Kroening, FORTE 2015
  * (partitions).
@@ -48,12 +49,19 @@ export class Search<S, I, O> {
   /** For an open operation, the previous equal one, or -1. */
   private readonly twin: Int32Array
   private readonly bit: Int32Array
-  /** A doubly linked list. Entry 0 is the head, 2i + 1 is the call of operation i, and 2i + 2 is its return. */
+  /**
+   * Two doubly linked lists, whose heads are 0 and `openHead`. Entry 2i + 1 is the call of operation i, and 2i + 2 is its
+   * return.
+   */
+  private readonly openHead: number
   private readonly after: Int32Array
   private readonly before: Int32Array
   private readonly stack: Int32Array
   private readonly stackState: Int32Array
   private readonly stackCommitted: Uint8Array
+  /** For each depth, the position of the first return, once the scan has reached it. */
+  private readonly firstReturn: Int32Array
+  private isRefuted = false
   private depth = 0
   private state = 0
   private cursor = 0
@@ -77,8 +85,10 @@ export class Search<S, I, O> {
     this.operations = [...done, ...open]
     this.completed = this.remaining = done.length
     const n = this.operations.length
+    const inputs = this.operations.map(({ input }) => input)
     const outputs = this.operations.map((operation) => operation.outcome === "ok" ? operation.output : undefined)
-    this.transitions = new Transitions(specification, this.operations.map(({ input }) => input), outputs, meter)
+    const keys = specification.keysFor?.(inputs.map((input, i) => ({ input, output: outputs[i] })))
+    this.transitions = new Transitions(specification, inputs, outputs, meter, keys)
     this.configurations = new Configurations(done.length, open.length, meter)
     meter.poll?.(4 * n)
     this.bit = Int32Array.from({ length: n }, (_, i) => this.configurations.bitOf(i, done.length))
@@ -90,8 +100,9 @@ export class Search<S, I, O> {
       this.twin[i] = latest.get(operationClass) ?? -1
       latest.set(operationClass, i)
     }
-    this.after = new Int32Array(2 * n + 1)
-    this.before = new Int32Array(2 * n + 1)
+    this.openHead = 2 * n + 2
+    this.after = new Int32Array(2 * n + 3)
+    this.before = new Int32Array(2 * n + 3)
     meter.poll?.(4 * n)
     this.link()
     meter.poll?.(4 * n)
@@ -99,22 +110,27 @@ export class Search<S, I, O> {
     this.stackState = new Int32Array(n)
     this.stackCommitted = new Uint8Array(n)
     this.best = new Int32Array(n)
-    meter.bytes += 48 * n
+    this.firstReturn = new Int32Array(n)
+    meter.bytes += 52 * n
     this.cursor = this.after[0]!
   }
 
   /** Searches for about `budget` more steps. After a verdict, further calls return the same verdict. */
   run(budget: number): Progress {
-    const { after, completed, rule, transitions, twin } = this
+    const { after, completed, firstReturn, openHead, operations, rule, transitions, twin } = this
     const end = this.steps + budget
-    while (this.steps < end) {
+    while (this.steps < end && !this.isRefuted) {
       if (this.remaining === 0) return "consistent"
       this.steps++
       const entry = this.cursor
       const operation = (entry - 1) >> 1
+      if (entry === openHead || (operation >= completed && operations[operation]!.call > firstReturn[this.depth]!)) {
+        this.backtrack()
+        continue
+      }
       if ((entry & 1) === 0) {
         this.note(operation)
-        if (!this.backtrack()) return this.exhaust(entry)
+        this.cursor = after[openHead]!
         continue
       }
       const next = transitions.next(this.state, transitions.classOf[operation]!)
@@ -131,6 +147,7 @@ export class Search<S, I, O> {
       else this.cursor = after[0]!
       if (this.meter.bytes > this.meter.limit) return "out-of-memory"
     }
+    if (this.isRefuted) return "inconsistent"
     return this.remaining === 0 ? "consistent" : "running"
   }
 
@@ -152,7 +169,7 @@ export class Search<S, I, O> {
   }
 
   /**
-   * Builds the list. Positions are distinct, so one number holds a position and its entry, and numbers sort without a
+   * Builds the lists. Positions are distinct, so one number holds a position and its entry, and numbers sort without a
    * comparator.
    */
   private link(): void {
@@ -165,15 +182,14 @@ export class Search<S, I, O> {
       if (operation.outcome === "ok") keys[at++] = operation.return * entries + 2 * i + 2
     }
     keys.sort()
-    let last = 0
+    after[this.openHead] = before[this.openHead] = this.openHead
     for (let i = 0; i < keys.length; i++) {
       const entry = keys[i]! % entries
-      after[last] = entry
-      before[entry] = last
-      last = entry
+      const head = entry > 2 * this.completed ? this.openHead : 0
+      before[entry] = before[head]!
+      after[entry] = head
+      this.relink(entry)
     }
-    after[last] = 0
-    before[0] = last
   }
 
   /** Rule (d): the latest choice was an open operation, and this operation would lead to `next` without it too. */
@@ -207,11 +223,8 @@ export class Search<S, I, O> {
     this.remaining--
   }
 
-  /**
-   * Undoes the latest choice and the commits that followed it, and continues after it. Returns false if no choice is
-   * left.
-   */
-  private backtrack(): boolean {
+  /** Undoes the latest choice and the commits that followed it, and continues after it. */
+  private backtrack(): void {
     while (this.depth > 0) {
       const operation = this.stack[--this.depth]!
       this.configurations.remove(this.bit[operation]!)
@@ -224,24 +237,17 @@ export class Search<S, I, O> {
       this.state = this.stackState[this.depth]!
       this.cursor = this.after[2 * operation + 1]!
       if (this.depth < this.synced) this.synced = this.depth
-      return true
+      return
     }
-    this.synced = 0
-    return false
+    this.isRefuted = true
   }
 
-  /**
-   * The history is refuted. The cursor stays at the refuting return, so that further calls of `run` return the same
-   * verdict.
-   */
-  private exhaust(entry: number): Progress {
-    this.cursor = entry
-    return "inconsistent"
-  }
-
+  /** Records that the scan has reached the return of this operation. */
   private note(operation: number): void {
     const position = this.operations[operation]!
-    if (position.outcome !== "ok" || position.return <= this.furthest) return
+    if (position.outcome !== "ok") return
+    this.firstReturn[this.depth] = position.return
+    if (position.return <= this.furthest) return
     this.furthest = position.return
     this.furthestOperation = operation
     for (let i = this.synced; i < this.depth; i++) this.best[i] = this.stack[i]!
