@@ -1,6 +1,7 @@
 /** `synod explore MODEL` serves the state space of a model on loopback, with a page for each state. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import * as Durations from "../edition/time/Durations.js"
 import type { Explorer } from "../lab/explorer/Explorer.js"
 import { ofActions, ofSystem } from "../lab/explorer/Explorer.js"
 import type { Entry, Reader, Request } from "../lab/model/Entry.js"
@@ -21,6 +22,9 @@ const options = {
   )
 }
 
+/** The milliseconds for the search for violating runs, before the first page is served. */
+const searchMillis = 4_000
+
 const exploring: Reader<Explorer> = { actions: ofActions, system: ofSystem }
 
 /**
@@ -38,7 +42,8 @@ export const exploreOf = (models: Models) =>
         const entry = yield* entryOf(models, model)
         const explorer = yield* build(entry, parameters, Option.getOrUndefined(mutant))
         const { serve } = yield* Effect.promise(() => import("./internal/explore/explorerServer.js"))
-        yield* serve(explorer, port)
+        const elapsed = yield* Durations.makeStopwatch
+        yield* serve(explorer, port, explorer.violations(() => elapsed() / searchMillis))
       }).pipe(Effect.scoped)
   )
 

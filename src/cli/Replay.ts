@@ -104,7 +104,9 @@ export const replay = Command.make(
           `seed ${seed} of the strategy ${strategy}: ${events} events, ${virtualMillis} virtual ms, trace ${traceHash}`
         )
         for (const { atMillis, detail, property } of violations) {
-          printLine(`${property} is violated at ${atMillis} ms: ${detail}`)
+          const [summary, ...why] = detail.split("\n")
+          printLine(`${property} is violated at ${atMillis} ms: ${summary}`)
+          for (const line of why) printLine(`  ${line}`)
         }
         for (const line of lies) printLine(`  ${line}`)
         if (violation === undefined) printLine("every property held")

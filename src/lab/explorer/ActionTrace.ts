@@ -5,8 +5,8 @@
  * @since 0.1.0
  */
 import type { ActionModel } from "../model/ActionModel.js"
-import { claimsOf } from "./internal/claims.js"
-import type { Found, Trace } from "./Trace.js"
+import { claimsOf, failureIn } from "./internal/claims.js"
+import type { Found, Step, Trace } from "./Trace.js"
 import * as Value from "./Value.js"
 
 /**
@@ -33,19 +33,23 @@ import * as Value from "./Value.js"
 export const make = <V extends { readonly [name: string]: unknown }>(
   model: ActionModel<V>,
   found: Found<V>
-): Trace => ({
-  title: model.name,
-  finding: found.finding,
-  lanes: Object.keys(found.steps[0]?.state ?? {}),
-  steps: found.steps.map(({ event, state }, i) => ({
+): Trace => {
+  const steps = found.steps.map(({ event, state }, i): Step => ({
     kind: i === 0 ? "start" : "action",
     label: event ?? "start",
     headline: event ?? "start",
     state: Object.entries(state).map(([name, value]) => ({ name, kind: "variable", value: Value.of(value) })),
     claims: claimsOf(model.properties, found.steps[i - 1]?.state, { event: event ?? "", state })
-  })),
-  messages: [],
-  bands: [],
-  operations: [],
-  loop: found.loop
-})
+  }))
+  return {
+    title: model.name,
+    finding: found.finding,
+    lanes: Object.keys(found.steps[0]?.state ?? {}),
+    steps,
+    messages: [],
+    bands: [],
+    operations: [],
+    loop: found.loop,
+    failsAt: failureIn(steps, found.finding)
+  }
+}

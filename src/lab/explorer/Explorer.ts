@@ -6,6 +6,9 @@
  */
 import { encode } from "../../core/Canonical.js"
 import type { Vocabulary } from "../../core/Protocol.js"
+import type { Exploration, Report } from "../checker/Checker.js"
+import { Refusal, start, startSystem } from "../checker/Checker.js"
+import * as Walks from "../checker/Walks.js"
 import type { ActionModel } from "../model/ActionModel.js"
 import type { Event } from "../model/Event.js"
 import { describe } from "../model/Event.js"
@@ -13,7 +16,7 @@ import type { System, SystemModel } from "../model/SystemModel.js"
 import * as Transitions from "../model/Transitions.js"
 import * as ActionTrace from "./ActionTrace.js"
 import { describe as describeChange, difference } from "./Difference.js"
-import { claimsOf } from "./internal/claims.js"
+import { claimsOf, firstViolations } from "./internal/claims.js"
 import * as SystemTrace from "./SystemTrace.js"
 import type { Claim, Found, Trace } from "./Trace.js"
 import * as Value from "./Value.js"
@@ -49,6 +52,20 @@ export interface Place {
 }
 
 /**
+ * A run that violates a property.
+ *
+ * @since 0.9.0
+ * @category models
+ */
+export interface Violation {
+  readonly name: string
+  /** The place at which the run ends. */
+  readonly path: ReadonlyArray<number>
+  /** For an infinite run: the step to whose state it returns. */
+  readonly loop: number | undefined
+}
+
+/**
  * A state space that can be explored.
  *
  * @since 0.1.0
@@ -58,6 +75,13 @@ export interface Explorer {
   readonly name: string
   /** Returns the place with this path, or an error message. */
   readonly visit: (path: ReadonlyArray<number>) => Place | string
+  /**
+   * Returns a run for each property that a bounded search finds violated: first breadth first, and then by random walks.
+   * Finding none proves nothing. `spent` returns the share of the caller's time that has passed, and 1 ends the search.
+   *
+   * @since 0.9.0
+   */
+  readonly violations: (spent?: () => number) => ReadonlyArray<Violation>
 }
 
 /**
@@ -68,6 +92,10 @@ export interface Explorer {
  */
 export const longestPath = 1_000
 
+/** The bounds of the search for violations. */
+const maxStates = 200_000
+const walks = { walks: 2_000, maxSteps: 200, seed: 1 }
+
 /** A state space of either kind of model. */
 interface Space<S, E> {
   readonly name: string
@@ -75,6 +103,9 @@ interface Space<S, E> {
   readonly successors: (state: S) => ReadonlyArray<Successor<S, E>>
   readonly claims: (before: S | undefined, event: string, state: S) => ReadonlyArray<Claim>
   readonly trace: (found: Found<S, E>) => Trace
+  readonly start: () => Exploration<S>
+  /** Returns equal texts for a state and for the checker's form of it. */
+  readonly keyOf: (state: S) => string
 }
 
 interface Successor<S, E> {
@@ -114,7 +145,9 @@ export const ofSystem = <P extends Vocabulary, H>(model: SystemModel<P, H>): Exp
         isBeyond: !Transitions.isInside(model, after)
       })),
     claims: (before, event, state) => claimsOf(model.properties, before, { event, state }),
-    trace: (found) => SystemTrace.make(model, found)
+    trace: (found) => SystemTrace.make(model, found),
+    start: () => startSystem(model, { exhaustive: false }),
+    keyOf: (state) => SystemTrace.keyOf(model, state)
   })
 
 /**
@@ -156,11 +189,14 @@ export const ofActions = <V extends { readonly [name: string]: unknown }>(model:
         })
       ),
     claims: (before, event, state) => claimsOf(model.properties, before, { event, state }),
-    trace: (found) => ActionTrace.make(model, found)
+    trace: (found) => ActionTrace.make(model, found),
+    start: () => start(model, { exhaustive: false }),
+    keyOf: encode
   })
 
 const explorer = <S, E>(space: Space<S, E>): Explorer => ({
   name: space.name,
+  violations: (spent = () => 0) => violationsOf(space, spent),
   visit: (path) => {
     const [first, ...rest] = path
     const state = space.initial[first ?? -1]
@@ -180,12 +216,54 @@ const explorer = <S, E>(space: Space<S, E>): Explorer => ({
     const last = steps.at(-1)!.state
     return {
       path,
-      trace: space.trace({ steps }),
+      trace: withFinding(space.trace({ steps })),
       next: space.successors(last).map((successor) => choice(space, last, successor)),
       initials: space.initial.length
     }
   }
 })
+
+/** Names the invariants that the run has violated, also if they are true again. */
+const withFinding = (trace: Trace): Trace => {
+  const violated = [...firstViolations(trace.steps)]
+  if (violated.length === 0) return trace
+  const finding = violated.map(([name, step]) => `${name} is violated in step ${step}`).join("; ")
+  return { ...trace, finding, failsAt: violated[0]![1] }
+}
+
+const violationsOf = <S, E>(space: Space<S, E>, spent: () => number): ReadonlyArray<Violation> => {
+  const runsOf = ({ properties }: Report<S>): ReadonlyArray<Violation> =>
+    properties.flatMap(({ loop, name, trace, verdict }) => {
+      const path = verdict === "violated" && trace !== undefined ? pathOf(space, trace) : undefined
+      return path === undefined ? [] : [{ name, path, loop }]
+    })
+  try {
+    const report = space.start().run({ maxStates, isInterrupted: () => spent() >= 0.5 })
+    const found = runsOf(report)
+    if (found.length > 0 || report.complete) return found
+    return runsOf(Walks.run(space.start(), { ...walks, isInterrupted: () => spent() >= 1 }))
+  } catch (error) {
+    if (error instanceof Refusal) return [] // a model that cannot be checked can still be explored
+    throw error
+  }
+}
+
+/** Returns the path of a run of the checker, or undefined if it has none. */
+const pathOf = <S, E>(space: Space<S, E>, steps: Found<S>["steps"]): ReadonlyArray<number> | undefined => {
+  if (steps.length > longestPath + 1) return undefined
+  const path: Array<number> = []
+  let next: ReadonlyArray<{ readonly name?: string; readonly state: S }> = space.initial.map((state) => ({ state }))
+  for (const { event, state } of steps) {
+    const key = space.keyOf(state)
+    const fitting = [...next.keys()].filter((i) => space.keyOf(next[i]!.state) === key)
+    // the checker adds a number to the name of an action with several results
+    const number = fitting.find((i) => next[i]!.name === event) ?? fitting[0]
+    if (number === undefined) return undefined
+    path.push(number)
+    next = space.successors(next[number]!.state)
+  }
+  return path
+}
 
 const choice = <S, E>(space: Space<S, E>, before: S, { isBeyond, label, name, state }: Successor<S, E>): Choice => {
   const held = new Map(space.claims(undefined, "", before).map(({ holds, name }) => [name, holds]))

@@ -8,7 +8,7 @@
  *
  * @since 0.1.0
  */
-import type { Place } from "./Explorer.js"
+import type { Place, Violation } from "./Explorer.js"
 import { dataOf } from "./internal/page/data.js"
 import { documentOf, timeline } from "./internal/page/frame.js"
 import type { Geometry } from "./internal/page/geometry.js"
@@ -38,11 +38,11 @@ import { continuation } from "./Trace.js"
  * @since 0.1.0
  * @category rendering
  */
-export const toHtml = (trace: Trace): string => page(trace, undefined)
+export const toHtml = (trace: Trace): string => page(trace, undefined, "")
 
 /**
  * Returns the HTML page of a place in a state space, for a server that serves each place at its path, such as `/0/3/1`.
- * The page opens at the last step and has links to the next places.
+ * The page opens at the last step and has links to the next places, and to the end of each of `violations`.
  *
  * @example
  * ```ts
@@ -61,9 +61,11 @@ export const toHtml = (trace: Trace): string => page(trace, undefined)
  * @since 0.1.0
  * @category rendering
  */
-export const placeToHtml = (place: Place): string => page(place.trace, place)
+export const placeToHtml = (place: Place, violations: ReadonlyArray<Violation> = []): string =>
+  page(place.trace, place.path, onward(place, violations))
 
-const page = (trace: Trace, place: Place | undefined): string => {
+/** `links` is markup. */
+const page = (trace: Trace, path: Place["path"] | undefined, links: string): string => {
   const geometry = geometryOf(trace)
   return documentOf(
     trace.title,
@@ -73,18 +75,16 @@ ${legend(trace)}
 </div>
 <main>
 ${timeline(trace, geometry, rows(trace, geometry))}
-${details(trace, place)}
+${details(trace, links)}
 </main>
-<script type="application/json" id="trace">${json(dataOf(trace, place?.path))}</script>
+<script type="application/json" id="trace">${json(dataOf(trace, path))}</script>
 <script>${script}</script>`
   )
 }
 
 const header = (trace: Trace): string => {
-  const { finding, steps, title } = trace
-  const isViolated = steps.some(({ claims }) => claims.some(({ holds, isInvariant }) => isInvariant && !holds)) &&
-    finding?.includes("violated") === true
-  const isBad = isViolated || trace.failsAt !== undefined
+  const { failsAt, finding, steps, title } = trace
+  const isBad = failsAt !== undefined
   const end = continuation(trace)
   return `<header class="top">
 <h1>${escape(title)}</h1>
@@ -113,11 +113,11 @@ const rows = ({ loop, steps }: Trace, { heightOf }: Geometry): string =>
     }, link)
   }).join("\n")
 
-const details = ({ messages }: Trace, place: Place | undefined): string => `<aside>
+const details = ({ messages }: Trace, links: string): string => `<aside>
 <nav><h2 id="place"></h2><button id="back" title="the step before">&larr; back</button><button id="on" title="the next step">on &rarr;</button></nav>
 <p id="event" aria-live="polite"></p>
 <noscript>The details of a step need JavaScript; the diagram does not.</noscript>
-${place === undefined ? "" : onward(place)}
+${links}
 <h3>Properties</h3><ul id="claims"></ul>
 <h3>Changes</h3><ul id="changes"></ul>
 ${messages.length === 0 ? "" : "<h3>Messages</h3>"}<ul id="messages"></ul>

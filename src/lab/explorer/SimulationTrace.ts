@@ -61,26 +61,32 @@ export const make = <P extends Vocabulary>(
   const window: Window = { from: Math.max(0, until - size), until }
   const shown = sightings.slice(window.from, until + 1)
   const parts = new Parts(scenario.nodes)
+  const [summary, ...why] = violation?.detail.split("\n") ?? []
+  const explained = why.length === 0 ? {} : { explanation: why.join("\n") }
   const trace: Trace = {
     title: `${recording.scenario}, seed ${recording.seed}`,
     finding: [
       violation === undefined
         ? "every property held"
-        : `${violation.property} violated at ${violation.atMillis} ms: ${violation.detail}`,
+        : `${violation.property} violated at ${violation.atMillis} ms: ${summary}`,
       ...(shown.length === sightings.length ? [] : [`steps ${window.from} to ${until} of ${last} are shown`])
     ].join("; "),
     lanes: scenario.nodes,
     steps: shown.map((sighting, i): Step => ({
       ...heading(sighting, i, window),
       state: parts.of(sighting),
-      claims: violation === undefined
-        ? []
-        : [{ name: violation.property, isInvariant: true, holds: window.from + i < broken }]
+      claims: violation === undefined ? [] : [{
+        name: violation.property,
+        isInvariant: true,
+        ...window.from + i < broken ? { holds: true } : { holds: false, ...explained }
+      }],
+      answers: i === 0 ? undefined : sighting.answers
     })),
     messages: passages.flatMap((passage) => messageIn(window, passage)),
     bands: bands.flatMap((band) => bandIn(window, band)),
     operations: operations.flatMap((operation) => operationIn(window, operation)),
-    loop: undefined
+    loop: undefined,
+    failsAt: violation === undefined ? undefined : index(window, broken)
   }
   return { trace, report }
 }

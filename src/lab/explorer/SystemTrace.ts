@@ -7,17 +7,19 @@
 import { encode } from "../../core/Canonical.js"
 import type { NodeId } from "../../core/NodeId.js"
 import type { Vocabulary } from "../../core/Protocol.js"
+import { isClientHistory } from "../model/ClientHistory.js"
 import type { Event } from "../model/Event.js"
 import { describe } from "../model/Event.js"
 import { unmarked } from "../model/internal/Flight.js"
 import type { Envelope, System, SystemModel } from "../model/SystemModel.js"
 import * as Transitions from "../model/Transitions.js"
-import { claimsOf } from "./internal/claims.js"
+import { claimsOf, failureIn } from "./internal/claims.js"
+import { judged, operationList } from "./internal/clients.js"
 import { describeCut } from "./internal/cuts.js"
 import { Messages } from "./internal/messages.js"
 import { registerOperations } from "./internal/register.js"
-import { follow, watch, Witness } from "./internal/witness.js"
-import type { Band, Found, Kind, Part, Step, Trace } from "./Trace.js"
+import { effectsOf, follow, operate, widest } from "./internal/witness.js"
+import type { Band, Found, Kind, Operation, Part, Step, Trace } from "./Trace.js"
 import * as Value from "./Value.js"
 
 /**
@@ -43,37 +45,38 @@ export const make = <P extends Vocabulary, H>(
   { finding, loop, steps }: Found<System<P, H>, Event<P>>
 ): Trace => {
   const states = steps.map(({ state }) => state)
-  const witness = new Witness<P>()
-  // the run may come from a check of other claims, and only those about progress make all losses a step
-  const widest: SystemModel<P, H> = {
-    ...model,
-    properties: [{ name: "progress", kind: "noDeadlock", done: () => true }]
-  }
-  const watched = watch(widest, witness)
   const messages = new Messages(model.network.kind === "set")
   for (const envelope of states[0]?.network ?? []) messages.send(envelope, 0)
-  const events = steps.slice(1).map((step, i) => {
-    const before = states[i]!
-    const event = eventOf(widest, before, step, i + 1)
-    witness.forget()
-    Transitions.apply(watched, before, event)
-    follow(messages, witness, event, before, step.state, i + 1)
-    witness.operate(event, i + 1)
-    return event
+  const operations: Array<Operation> = []
+  const shown = steps.map((step, i): Step => {
+    const { state } = step
+    const before = states[i - 1]
+    if (before === undefined) {
+      const claims = claimsOf(model.properties, undefined, { event: "", state })
+      return { kind: "start", label: "start", headline: "start", state: partsOf(model, state), claims }
+    }
+
+    const event = eventOf(widest(model, model.history), before, step, i)
+    const effects = effectsOf(model, before, event)
+    follow(messages, effects, event, before, state, i)
+    operate(operations, effects, event, i)
+    return {
+      ...heading(event, state),
+      state: partsOf(model, state),
+      claims: claimsOf(model.properties, before, { event: describe(event), state }),
+      answers: effects.answers
+    }
   })
   return {
     title: model.name,
     finding,
     lanes: model.nodes,
-    steps: states.map((state, i): Step => ({
-      ...(i === 0 ? { kind: "start", label: "start", headline: "start" } : heading(events[i - 1]!, states[i]!)),
-      state: partsOf(model, state),
-      claims: claimsOf(model.properties, states[i - 1], { event: i === 0 ? "" : describe(events[i - 1]!), state })
-    })),
+    steps: shown,
     messages: messages.list(),
     bands: bandsOf(model.nodes, states),
-    operations: [...witness.operations, ...registerOperations(states.map(({ history }) => history))],
-    loop
+    operations: [...judged(model, states, operations), ...registerOperations(states.map(({ history }) => history))],
+    loop,
+    failsAt: failureIn(shown, finding)
   }
 }
 
@@ -92,8 +95,13 @@ const eventOf = <P extends Vocabulary, H>(
   throw new RangeError(`${model.name}: the model does not allow step ${step}: ${event ?? "an event without a name"}`)
 }
 
-/** A text that identifies a state. It ignores the marks of crashes, and the order of messages on an unordered network. */
-const keyOf = <P extends Vocabulary, H>({ network }: SystemModel<P, H>, system: System<P, H>): string => {
+/**
+ * Returns a text that identifies a state. It ignores the marks of crashes, and the order of messages on an unordered
+ * network.
+ *
+ * @internal
+ */
+export const keyOf = <P extends Vocabulary, H>({ network }: SystemModel<P, H>, system: System<P, H>): string => {
   const channel = ({ from, to }: Envelope<unknown>) => encode([from, to])
   const sortKey = network.kind === "ordered" ? channel : encode
   const keyed = system.network.map(unmarked).map((envelope) => [sortKey(envelope), envelope] as const)
@@ -188,10 +196,13 @@ const partsOf = <P extends Vocabulary, H>(
   { clients, nodes }: SystemModel<P, H>,
   { clients: asking, cut, history, isStable, network, nodes: locals, used }: System<P, H>
 ): ReadonlyArray<Part> => [
-  ...nodes.map((name, i): Part => ({ name, kind: "node", value: Value.of(locals[i]) })),
+  // the numbering of requests is bookkeeping of the model
+  ...nodes.map((name, i): Part => ({ name, kind: "node", value: Value.of({ ...locals[i], requests: undefined }) })),
   implied("network", network),
-  ...(clients.length === 0 ? [] : [variable("clients", asking)]),
-  ...(history === undefined ? [] : [variable("history", history)]),
+  ...(clients.length === 0 ? [] : [implied("clients", asking)]),
+  ...(history === undefined
+    ? []
+    : [isClientHistory(history) ? implied("history", operationList(history)) : variable("history", history)]),
   implied("faults", used),
   implied("partition", cut === undefined ? "none" : describeCut(cut)),
   implied("isStable", isStable)

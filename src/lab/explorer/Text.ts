@@ -1,16 +1,16 @@
 /**
- * Formats traces as text: one event per line, followed by its changes.
+ * Formats traces as text: one event per line, followed by its messages, changes and answers.
  *
  * @since 0.1.0
  */
 import { describe } from "./Difference.js"
 import type { Claim, Message, Trace } from "./Trace.js"
-import { changes, continuation } from "./Trace.js"
+import { answerLines, changes, continuation } from "./Trace.js"
 import * as Value from "./Value.js"
 
 /**
- * Returns the trace as text. Properties are listed when their value changes. Control characters in names and messages
- * are escaped.
+ * Returns the trace as text. Properties are listed when their value changes, and the last step explains those that it
+ * violates. Control characters in names and messages are escaped.
  *
  * @example
  * ```ts
@@ -32,24 +32,33 @@ import * as Value from "./Value.js"
 export const toText = (trace: Trace): string => {
   const lines = [trace.title, ...(trace.finding === undefined ? [] : [trace.finding])]
   for (const [i, step] of trace.steps.entries()) {
-    lines.push(`${i}. ${step.label}`)
-    for (const message of trace.messages) {
-      if (message.sent === i && !message.isCopy) lines.push(`     ${sending(message)}`)
-    }
-    for (const message of trace.messages) {
-      if (message.ended === i && message.fate === "lost" && step.kind !== "drop") {
-        lines.push(`     loses ${passage(message)}`)
-      }
-    }
-    for (const change of changes(trace, i)) lines.push(`     ${describe(change)}`)
     const before = new Map(trace.steps[i - 1]?.claims.map((claim) => [claim.name, said(claim)]))
-    for (const claim of step.claims) {
-      if (before.get(claim.name) !== said(claim)) lines.push(`     ${claim.name}: ${said(claim)}`)
-    }
+    const claims = step.claims.flatMap((claim) => [
+      ...before.get(claim.name) === said(claim) ? [] : [`${claim.name}: ${said(claim)}`],
+      ...i === trace.steps.length - 1 ? claim.explanation?.split("\n").map((line) => `  ${line}`) ?? [] : []
+    ])
+    lines.push(`${i}. ${step.label}`)
+    for (const line of [...effectLines(trace, i), ...claims]) lines.push(`     ${line}`)
   }
   const end = continuation(trace)
   if (end !== undefined) lines.push(end)
   return `${lines.map(visible).join("\n")}\n`
+}
+
+/**
+ * Returns a line for each message, change and answer of a step.
+ *
+ * @internal
+ */
+export const effectLines = (trace: Trace, i: number): ReadonlyArray<string> => {
+  const step = trace.steps[i]!
+  const lost = step.kind === "drop" ? [] : trace.messages.filter(({ ended, fate }) => ended === i && fate === "lost")
+  return [
+    ...trace.messages.filter(({ isCopy, sent }) => sent === i && !isCopy).map(sending),
+    ...lost.map((message) => `loses ${passage(message)}`),
+    ...changes(trace, i).map(describe),
+    ...answerLines(step)
+  ].map(visible)
 }
 
 const sending = (message: Message): string => `sends ${passage(message)}`

@@ -10,6 +10,7 @@
 import type { Change } from "./Difference.js"
 import { difference } from "./Difference.js"
 import type { Value } from "./Value.js"
+import { text } from "./Value.js"
 
 /**
  * The kind of event in a step.
@@ -62,6 +63,12 @@ export interface Claim {
   readonly isInvariant: boolean
   readonly holds: boolean
   readonly thrown?: string | undefined
+  /**
+   * Why an invariant is false, in one or more lines.
+   *
+   * @since 0.9.0
+   */
+  readonly explanation?: string | undefined
 }
 
 /**
@@ -79,6 +86,12 @@ export interface Step {
   readonly lane?: string | undefined
   readonly state: ReadonlyArray<Part>
   readonly claims: ReadonlyArray<Claim>
+  /**
+   * The answers that clients get in this step. `reply` is undefined if a crash has ended the request.
+   *
+   * @since 0.9.0
+   */
+  readonly answers?: ReadonlyArray<{ readonly client: string; readonly reply: Value | undefined }> | undefined
 }
 
 /**
@@ -187,6 +200,15 @@ export const changes = (trace: Trace, step: number): ReadonlyArray<Change> => {
     kind === "implied" ? [] : difference(before.get(name), value, name)
   )
 }
+
+/**
+ * Returns a line for each answer that a client gets in a step.
+ *
+ * @since 0.9.0
+ * @category rendering
+ */
+export const answerLines = ({ answers = [] }: Step): ReadonlyArray<string> =>
+  answers.map(({ client, reply }) => `${client} gets ${reply === undefined ? "no answer" : text(reply)}`)
 
 /**
  * Describes how an infinite run continues after its last step. Returns undefined for a finite run.

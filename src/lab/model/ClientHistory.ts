@@ -8,11 +8,13 @@
  * @since 0.1.0
  */
 import type { Vocabulary } from "../../core/Protocol.js"
-import type { Event, ProcessId } from "../consistency/History.js"
+import { explain } from "../consistency/Explanation.js"
+import type { Event, History, ProcessId } from "../consistency/History.js"
 import { fromEvents, MalformedHistory } from "../consistency/History.js"
 import * as Linearizability from "../consistency/Linearizability.js"
 import type { Specification } from "../consistency/Specification.js"
-import type { HistoryModel, SystemProperty } from "./SystemModel.js"
+import type { Always } from "./Property.js"
+import type { HistoryModel, System, SystemProperty } from "./SystemModel.js"
 
 /**
  * The events, and the number of lost operations of each client. After a lost operation a client continues as another
@@ -106,8 +108,9 @@ const note = <I, O>(events: ReadonlyArray<Event<I, O>>, event: Event<I, O>): Rea
 }
 
 /**
- * Returns the claim that the history of the clients is linearizable. It is checked once for each history. Throws a
- * `RangeError` if the history is too long to be checked.
+ * Returns the claim that the history of the clients is linearizable. It is checked once for each history, and a
+ * failure lists the operations and marks the one that no order explains. Throws a `RangeError` if the history is too
+ * long to be checked.
  *
  * @example
  * ```ts
@@ -122,17 +125,57 @@ const note = <I, O>(events: ReadonlyArray<Event<I, O>>, event: Event<I, O>): Rea
  */
 export const linearizable = <P extends Vocabulary, S, I, O>(
   specification: Specification<S, I, O>
-): SystemProperty<P, ClientHistory<I, O>> => ({
-  name: "linearizable",
-  kind: "always",
-  reads: "history",
-  holds: ({ history }) => {
-    const operations = fromEvents(history.events)
-    if (operations instanceof MalformedHistory) throw operations
-    const { verdict } = Linearizability.check(specification, operations)
-    if (verdict === "unknown") {
-      throw new RangeError("the history of the clients is too long to be judged: give the model fewer requests")
-    }
-    return verdict === "consistent"
+): SystemProperty<P, ClientHistory<I, O>> => {
+  const judge = ({ history }: System<P, ClientHistory<I, O>>) =>
+    Linearizability.check(specification, historyOf(history))
+  const claim: Judging<System<P, ClientHistory<I, O>>> = {
+    name: "linearizable",
+    kind: "always",
+    reads: "history",
+    isLasting: true,
+    judge,
+    holds: (system) => {
+      const { verdict } = judge(system)
+      if (verdict === "unknown") {
+        throw new RangeError("the history of the clients is too long to be judged: give the model fewer requests")
+      }
+      return verdict === "consistent"
+    },
+    explain: (system) =>
+      explain(specification, historyOf(system.history), judge(system), (process) => `client ${clientOf(process)}`)
   }
-})
+  return claim
+}
+
+/**
+ * A claim that also gives the evidence for its verdict, which traces draw.
+ *
+ * @internal
+ */
+export interface Judging<S> extends Always<S, "history"> {
+  readonly judge: (state: S) => Linearizability.Result
+}
+
+/** @internal */
+export const isJudging = <P extends Vocabulary, H>(claim: SystemProperty<P, H>): claim is Judging<System<P, H>> =>
+  "judge" in claim
+
+/** @internal */
+export const isClientHistory = (history: unknown): history is ClientHistory<unknown, unknown> =>
+  typeof history === "object" && history !== null && Object.keys(history).length === 2 && "lost" in history &&
+  "events" in history && Array.isArray(history.events) &&
+  history.events.every((event) => typeof event?.process === "string" && typeof event.type === "string")
+
+/** @internal */
+export const historyOf = <I, O>({ events }: ClientHistory<I, O>): History<I, O> => {
+  const history = fromEvents(events)
+  if (history instanceof MalformedHistory) throw history
+  return history
+}
+
+/**
+ * Returns the number of the client that ran as this process.
+ *
+ * @internal
+ */
+export const clientOf = (process: ProcessId): number => parseInt(String(process))

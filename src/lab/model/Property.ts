@@ -31,6 +31,31 @@ export interface Claim<R> {
 export interface Always<S, R> extends Claim<R> {
   readonly kind: "always"
   readonly holds: (state: S) => boolean
+  /**
+   * Returns why the claim is false in this state, in one or more lines. Reports and pages of a failure show it.
+   *
+   * @since 0.9.0
+   */
+  readonly explain?: ((state: S) => string | undefined) | undefined
+  /**
+   * Once the claim is false, it stays false in that run, so random runs judge it only at their end.
+   *
+   * @since 0.9.0
+   */
+  readonly isLasting?: boolean | undefined
+}
+
+/**
+ * Returns why a claim is false in this state, if it can tell. An `explain` that throws does not hide the violation.
+ *
+ * @internal
+ */
+export const explanationOf = <S, R>(property: Property<S, R>, state: S): string | undefined => {
+  try {
+    return property.kind === "always" ? property.explain?.(state) : undefined
+  } catch (error) {
+    return `\`explain\` threw ${String(error)}`
+  }
 }
 
 /**

@@ -17,6 +17,7 @@ import type { Protocol, RequestId, Vocabulary } from "../../core/Protocol.js"
 import { Recorder } from "../../core/Recorder.js"
 import { hooksOf } from "../model/internal/Hooks.js"
 import type { Property } from "../model/Property.js"
+import { explanationOf } from "../model/Property.js"
 import type { Local, System, SystemModel } from "../model/SystemModel.js"
 import { noFaults, protocolOf } from "../model/SystemModel.js"
 import type { Ask, Client as ModelClient } from "../model/Workload.js"
@@ -373,10 +374,9 @@ class Run<P extends Vocabulary, H> {
       if (property.kind !== "always") this.open[at] = answer
       else if (answer) {
         const doubt = `, but it reads ${this.substitute}, which only the checker knows`
-        return {
-          property: property.name,
-          detail: this.detailOf(`is false${this.substitute === undefined ? "" : doubt}`, members)
-        }
+        const detail = this.detailOf(`is false${this.substitute === undefined ? "" : doubt}`, members)
+        const why = explanationOf(property, system)
+        return { property: property.name, detail: why === undefined ? detail : `${detail}\n${why}` }
       }
     }
     return undefined

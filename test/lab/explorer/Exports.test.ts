@@ -38,8 +38,6 @@ a story
      sends a -> b Ping{n: 1}
      a.state.asked + 0
      a.timers[0] + "again"
-     clients[0].asked: 0 -> 1
-     clients[0].open + {id: 0, node: "a", request: "play"}
 2. duplicate a -> b Ping{n: 1}
 3. deliver a -> b Ping{n: 1}
      sends b -> a Pong{n: 1}
@@ -60,8 +58,7 @@ a story
      a.durable: 0 -> 1
      a.state.seen: 0 -> 1
      a.state.asked - 0
-     clients[0].state: 0 -> 1
-     clients[0].open - {id: 0, node: "a", request: "play"}
+     client 0 gets "won"
 10. deliver a -> b Ping{n: 1}
      sends b -> a Pong{n: 1}
 11. drop a -> b Ping{n: 1}

@@ -85,7 +85,9 @@ describe("the trace of a simulated run", () => {
     expect(answered.length).toBeGreaterThan(0)
     for (const { client, invoked, returned } of answered) {
       expect(client).toMatch(/^client \d+$/)
-      expect(returned!).toBeGreaterThan(invoked)
+      expect(trace.steps[invoked]!.headline).toContain(`request of ${client} `)
+      expect(trace.steps[returned!]!.answers).toMatchObject([{ client }])
+      expect(returned!).toBeGreaterThanOrEqual(invoked)
     }
   })
 })

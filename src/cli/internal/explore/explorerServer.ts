@@ -7,7 +7,7 @@ import { serveApp } from "../../../cluster/http/appServer.js"
 import { createServer, listen } from "../../../cluster/http/connections.js"
 import { formatAddress, isLoopback, parseAddress } from "../../../cluster/input/address.js"
 import type { App } from "../../../edition/Endpoints.js"
-import type { Explorer } from "../../../lab/explorer/Explorer.js"
+import type { Explorer, Violation } from "../../../lab/explorer/Explorer.js"
 import { longestPath } from "../../../lab/explorer/Explorer.js"
 import { placeToHtml } from "../../../lab/explorer/Html.js"
 import type { Address } from "../../../network/Network.js"
@@ -18,18 +18,26 @@ import { stopSignal } from "../process/signals.js"
 const host = "127.0.0.1"
 
 /** Serves until a signal stops it, and prints the address on standard error. */
-export const serve = (explorer: Explorer, port: number): Effect.Effect<void, BadInput, Scope.Scope> =>
+export const serve = (
+  explorer: Explorer,
+  port: number,
+  violations: ReadonlyArray<Violation>
+): Effect.Effect<void, BadInput, Scope.Scope> =>
   Effect.gen(function*() {
-    const address = yield* make(explorer, port)
+    const address = yield* make(explorer, port, violations)
     printNote(`synod: ${explorer.name} at http://${formatAddress(address)}/`)
     yield* stopSignal
   })
 
 /** Listens until the Scope closes. */
-export const make = (explorer: Explorer, port: number): Effect.Effect<Address, BadInput, Scope.Scope> =>
+export const make = (
+  explorer: Explorer,
+  port: number,
+  violations: ReadonlyArray<Violation> = []
+): Effect.Effect<Address, BadInput, Scope.Scope> =>
   Effect.gen(function*() {
     const server = createServer(64)
-    yield* serveApp(server, app(explorer))
+    yield* serveApp(server, app(explorer, violations))
     return yield* listen(server, { host, port }, "port")
   })
 
@@ -42,7 +50,7 @@ const isForeign = (authority: string | undefined): boolean => {
   return address === undefined || !isLoopback(address)
 }
 
-const app = (explorer: Explorer): App =>
+const app = (explorer: Explorer, violations: ReadonlyArray<Violation>): App =>
   Effect.map(HttpServerRequest.HttpServerRequest, ({ headers, method, url }) => {
     if (isForeign(headers["host"])) return refusal(403, "only requests to this machine by a loopback name are answered")
     if (method !== "GET" && method !== "HEAD") {
@@ -55,7 +63,7 @@ const app = (explorer: Explorer): App =>
     }
     try {
       const place = explorer.visit(path.slice(1).split("/").map(Number))
-      return typeof place === "string" ? refusal(404, place) : HttpServerResponse.html(placeToHtml(place))
+      return typeof place === "string" ? refusal(404, place) : HttpServerResponse.html(placeToHtml(place, violations))
     } catch (error) {
       return refusal(500, `the model threw: ${error instanceof Error ? error.message : String(error)}`)
     }

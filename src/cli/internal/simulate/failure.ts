@@ -1,6 +1,7 @@
 /** Chooses the failure that `synod simulate` shows, shrinks it, and describes it. */
 import type { Opened } from "../../../lab/catalogue/scenarios/Catalog.js"
 import * as SimulationTrace from "../../../lab/explorer/SimulationTrace.js"
+import { effectLines } from "../../../lab/explorer/Text.js"
 import type { Recording } from "../../../lab/simulation/Recording.js"
 import * as Shrink from "../../../lab/simulation/Shrink.js"
 import type { Outcome } from "./seeds.js"
@@ -13,8 +14,9 @@ const mostRuns = 1_000
 /** The number of failures that are shrunk in search of one within the model. */
 const maxCandidates = 3
 
-/** A longer run is not printed, because its page shows it better. */
+/** Only the end of a longer run is printed, and only the start of a longer line. Its page has more. */
 const maxSteps = 40
+const maxLine = 300
 
 /** Returns a shrunk failure: one within the model, apart from liars, if there is any, and otherwise the first. */
 export const shrinkFailure = (scenario: Opened, { failures, withinModel }: Outcome): Shrink.Shrunk | undefined => {
@@ -33,12 +35,13 @@ export const shrinkFailure = (scenario: Opened, { failures, withinModel }: Outco
   return first
 }
 
-/** Returns a line for each step of a short run, or a line that tells how to see a long one. */
-export const stepsOf = (scenario: Opened, recording: Recording): ReadonlyArray<string> => {
-  const { steps } = scenario.use((one) => SimulationTrace.make(one, recording, { steps: maxSteps + 1 })).trace
-  return steps.length > maxSteps + 1
-    ? [`it has more than ${maxSteps} steps; add --html FILE to the command below to draw them`]
-    : steps.slice(1).map(({ label }) => label)
+/** Returns the lines for the last steps of a run: each event, followed by its messages, changes and answers. */
+export const stepsOf = (scenario: Pick<Opened, "use">, recording: Recording): ReadonlyArray<string> => {
+  const { trace } = scenario.use((one) => SimulationTrace.make(one, recording, { steps: maxSteps }))
+  return trace.steps.flatMap(({ label }, i) => {
+    if (i === 0 && label !== "start") return `${label}; add --html FILE to the command below to draw more`
+    return [label, ...effectLines(trace, i).map((line) => `    ${line}`)]
+  }).map((line) => line.length > maxLine ? `${line.slice(0, maxLine)}...` : line)
 }
 
 /** What a failure can need beyond its model. */

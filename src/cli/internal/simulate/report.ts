@@ -156,6 +156,7 @@ const printFailure = ({ strategy }: Request, failure: Failure, steps: ReadonlyAr
   const shrunk = `shrunk from ${before.decisions} to ${plural(after.decisions, "random choice")}`
   printLine(`the run of seed ${seed} of the strategy ${strategy}, ${shrunk}:`)
   for (const step of steps) printLine(`  ${step}`)
-  printLine(`seed ${seed}: ${property} is violated at ${atMillis} ms: ${detail}`)
-  for (const line of [...lies, ...note === undefined ? [] : [note], replay]) printLine(`  ${line}`)
+  const [summary, ...why] = detail.split("\n")
+  printLine(`seed ${seed}: ${property} is violated at ${atMillis} ms: ${summary}`)
+  for (const line of [...why, ...lies, ...note === undefined ? [] : [note], replay]) printLine(`  ${line}`)
 }

@@ -6,9 +6,10 @@ import type { NodeId } from "../../../core/NodeId.js"
 import type { Protocol, Vocabulary } from "../../../core/Protocol.js"
 import type { Client, ClientApi, Scenario, Session } from "../../simulation/Scenario.js"
 import type { Happening, Watcher } from "../../simulation/Watcher.js"
-import type { Band, Kind, Message, Operation } from "../Trace.js"
+import type { Band, Kind, Message, Operation, Step } from "../Trace.js"
 import * as Value from "../Value.js"
 import { describeCut } from "./cuts.js"
+import { clientName } from "./witness.js"
 
 /** A step of the simulated run. A run has thousands of steps, and a trace shows some of them. */
 export interface Sighting {
@@ -21,6 +22,7 @@ export interface Sighting {
   readonly content: unknown
   /** For each lane, the state after the step. `undefined` if the node is down. */
   readonly states: ReadonlyArray<unknown>
+  readonly answers?: Step["answers"]
 }
 
 /** A message as it was sent, before its content is converted for display. */
@@ -31,6 +33,13 @@ export interface Passage extends Omit<Message, "content" | "ended" | "fate"> {
 }
 
 type Open<A> = { -readonly [K in keyof A]: A[K] }
+
+interface Received {
+  readonly client: string
+  readonly open: Open<Operation> | undefined
+}
+
+const stranger: Received = { client: "a client", open: undefined }
 
 export class Spectator<P extends Vocabulary> implements Watcher {
   readonly sightings: Array<Sighting>
@@ -44,6 +53,8 @@ export class Spectator<P extends Vocabulary> implements Watcher {
   private now: () => number = () => 0
   private states: ReadonlyArray<unknown>
   private readonly flying = new Map<unknown, Array<Passage>>()
+  /** The requests that nodes have received, by the node and the id. A client may have given one up before its step. */
+  private readonly received = new Map<string, Received>()
   private readonly lanes: ReadonlyArray<NodeId>
 
   constructor(private readonly inner: Scenario<P>) {
@@ -131,23 +142,22 @@ export class Spectator<P extends Vocabulary> implements Watcher {
         return state
       },
       onMessage: (before, from, message, out) => {
-        const state = inner.onMessage(before, from, message, out)
-        const step = this.see("deliver", id, `deliver ${from} -> ${id}`, message, state)
-        this.land(from, id, message, step, "delivered")
-        return state
+        this.land(from, id, message, this.see("deliver", id, `deliver ${from} -> ${id}`, message), "delivered")
+        return this.amend(id, inner.onMessage(before, from, message, out))
       },
       ...(onTimer === undefined ? {} : {
         onTimer: (before, timer, out) => {
-          const state = onTimer(before, timer, out)
-          this.see("timer", id, `timer of ${id}:`, timer, state)
-          return state
+          this.see("timer", id, `timer of ${id}:`, timer)
+          return this.amend(id, onTimer(before, timer, out))
         }
       }),
       ...(onRequest === undefined ? {} : {
         onRequest: (before, request, asked, out) => {
-          const state = onRequest(before, request, asked, out)
-          this.see("request", id, `request at ${id}:`, asked, state)
-          return state
+          const { client, open } = this.received.get(`${id} ${request}`) ?? stranger
+          const step = this.see("request", id, `request of ${client} at ${id}:`, asked)
+          // as in the history of a model, an operation begins when its node handles it
+          if (open !== undefined) open.invoked = step
+          return this.amend(id, onRequest(before, request, asked, out))
         }
       }),
       ...(onDurable === undefined ? {} : {
@@ -163,62 +173,73 @@ export class Spectator<P extends Vocabulary> implements Watcher {
     }
   }
 
-  private amend(id: NodeId, state: P["state"]): void {
+  /** Gives the latest step its result, and returns it. A step is seen before that, because its handler may throw. */
+  private amend(id: NodeId, state: P["state"]): P["state"] {
     this.states = this.states.with(this.lanes.indexOf(id), state)
     this.sightings[this.step] = { ...this.sightings[this.step]!, states: this.states }
+    return state
   }
 
   private watch(session: Session<P>): Session<P> {
     this.session = session
     return {
       ...session,
-      clients: session.clients.map((make, i) =>
-        session.seen === undefined ? this.client(make, `client ${i + 1}`) : make
-      ),
+      clients: session.clients.map((make, i) => session.seen === undefined ? this.client(make, clientName(i)) : make),
       always: (members, changed, before) => {
         const { id, state } = members[changed]!
         if (state === undefined && before.state !== undefined) this.crashed(id)
         return session.always(members, changed, before)
       },
       onSend: (from, to, message) => {
-        const last = this.sightings[this.step]!
-        const isOwn = last.lane === undefined ? last.kind === "start" : last.lane === from.id && last.at === this.now()
-        if (!isOwn) this.see("durable", from.id, `${from.id} releases what waited for the disk`)
+        this.release(from.id)
         this.fly(from.id, to, message, false)
         session.onSend?.(from, to, message)
+      },
+      onRequest: (node, id, request, client) => {
+        const open = this.operations.findLast((operation) => operation.client === clientName(client))
+        this.received.set(`${node} ${id}`, { client: clientName(client), open })
+        session.onRequest?.(node, id, request, client)
+      },
+      onReply: (node, id, reply) => {
+        this.release(node)
+        this.answer(this.received.get(`${node} ${id}`) ?? stranger, Value.of(reply))
+        session.onReply?.(node, id, reply)
       }
     }
   }
 
+  /** Adds a step for what leaves a node, unless the latest step is its own. */
+  private release(id: NodeId): void {
+    const last = this.sightings[this.step]!
+    const isOwn = last.lane === undefined ? last.kind === "start" : last.lane === id && last.at === this.now()
+    if (!isOwn) this.see("durable", id, `${id} releases what waited for the disk`)
+  }
+
+  /** Records an answer when it leaves its node. A wrong one ends the run before its client has it. */
+  private answer({ client, open }: Received, reply: Value.Value): void {
+    const last = this.sightings[this.step]!
+    this.sightings[this.step] = { ...last, answers: [...last.answers ?? [], { client, reply }] }
+    if (open === undefined) return
+    open.reply = Value.gist(reply)
+    open.returned = this.step
+  }
+
   private client(make: (api: ClientApi<P>) => Client<P>, name: string): (api: ClientApi<P>) => Client<P> {
-    return (api) => {
-      let open: Open<Operation> | undefined
-      const client = make({
+    return (api) =>
+      make({
         ...api,
         ask: (node, request, timeout) => {
-          open = {
+          this.operations.push({
             client: name,
-            request: Value.gist(Value.of(request)),
+            request: `${Value.gist(Value.of(request))} at ${node}`,
             reply: undefined,
             invoked: this.step,
             returned: undefined,
             isViolation: false
-          }
-          this.operations.push(open)
+          })
           api.ask(node, request, timeout)
         }
       })
-      return {
-        onWake: () => client.onWake(),
-        onReply: (reply, state) => {
-          if (open !== undefined && reply !== undefined) {
-            open.reply = Value.gist(Value.of(reply))
-            open.returned = this.step
-          }
-          client.onReply(reply, state)
-        }
-      }
-    }
   }
 
   private crashed(id: NodeId): void {

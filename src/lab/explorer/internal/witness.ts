@@ -1,87 +1,93 @@
 /**
- * Observes the effects of an event while the model's semantics applies it. A state alone does not show who sent a
- * message, or which reply a client received.
+ * Observes the effects of an event. A state alone does not show who sent a message, or which reply a client received.
+ *
+ * The semantics also tries events that do not happen, to see which others are possible. So the effects are collected in
+ * the history of the resulting state, which has only those of the event itself.
  */
 import { encode } from "../../../core/Canonical.js"
 import type { Vocabulary } from "../../../core/Protocol.js"
 import type { Event } from "../../model/Event.js"
-import { hooksOf } from "../../model/internal/Hooks.js"
 import type { Envelope, System, SystemModel } from "../../model/SystemModel.js"
+import * as Transitions from "../../model/Transitions.js"
 import type { Operation } from "../Trace.js"
 import * as Value from "../Value.js"
 import type { Messages } from "./messages.js"
 
 /** What nodes and clients did in one event. */
-export class Witness<P extends Vocabulary> {
-  readonly sent: Array<Envelope<P["message"]>> = []
-  readonly delivered: Array<Envelope<P["message"]>> = []
-  readonly replies: Array<{ readonly client: number; readonly reply: P["reply"] }> = []
-  readonly lost: Array<number> = []
-  readonly operations: Array<Operation> = []
-
-  forget(): void {
-    for (const list of [this.sent, this.delivered, this.replies, this.lost]) list.length = 0
-  }
-
-  /** Records operations. A client has one open request at a time, so a reply belongs to its latest one. */
-  operate(event: Event<P>, step: number): void {
-    if (event._tag === "Request") {
-      const { client, node, request } = event
-      this.operations.push({
-        client: `client ${client}`,
-        request: `${Value.gist(Value.of(request))} at ${node}`,
-        reply: undefined,
-        invoked: step,
-        returned: undefined,
-        isViolation: false
-      })
-    }
-    const close = (client: number, end: Partial<Operation>): void => {
-      const at = this.operations.findLastIndex((operation) => operation.client === `client ${client}`)
-      const open = this.operations[at]
-      if (open !== undefined) this.operations[at] = { ...open, ...end }
-    }
-    for (const { client, reply } of this.replies) {
-      close(client, { reply: Value.gist(Value.of(reply)), returned: step })
-    }
-    for (const client of this.lost) close(client, { reply: "unknown: the node crashed" })
-  }
+export interface Effects<P extends Vocabulary> {
+  readonly sent: ReadonlyArray<Envelope<P["message"]>>
+  readonly delivered: ReadonlyArray<Envelope<P["message"]>>
+  /** `reply` is undefined if a crash has ended the request. */
+  readonly answers: ReadonlyArray<{ readonly client: string; readonly reply: Value.Value | undefined }>
 }
 
-/** Returns the same model, which reports its effects to the witness. */
-export const watch = <P extends Vocabulary, H>(
+export const effectsOf = <P extends Vocabulary, H>(
   model: SystemModel<P, H>,
-  { delivered, lost, replies, sent }: Witness<P>
-): SystemModel<P, H> => ({
+  before: System<P, H>,
+  event: Event<P>
+): Effects<P> => {
+  const none: Effects<P> = { sent: [], delivered: [], answers: [] }
+  const answer = (effects: Effects<P>, client: number, reply: Value.Value | undefined): Effects<P> => ({
+    ...effects,
+    answers: [...effects.answers, { client: clientName(client), reply }]
+  })
+  const watched = widest<P, H, Effects<P>>(model, {
+    initial: none,
+    onDeliver: (effects, envelope) => ({ ...effects, delivered: [...effects.delivered, envelope] }),
+    onSend: (effects, envelope) => ({ ...effects, sent: [...effects.sent, envelope] }),
+    onReply: (effects, client, reply) => answer(effects, client, Value.of(reply)),
+    onLost: (effects, client) => answer(effects, client, undefined)
+  })
+  return Transitions.apply(watched, { ...before, history: none }, event).history
+}
+
+/**
+ * Returns the model with this history, and with every event that a check of it can take. A run may come from a check of
+ * other claims, and only those about progress make all losses a step.
+ */
+export const widest = <P extends Vocabulary, H, G>(
+  model: SystemModel<P, H>,
+  history: SystemModel<P, G>["history"]
+): SystemModel<P, G> => ({
   ...model,
-  history: {
-    ...model.history,
-    onDeliver: (history, envelope) => {
-      delivered.push(envelope)
-      return model.history.onDeliver(history, envelope)
-    },
-    onSendFrom: (history, envelope, durable) => {
-      sent.push(envelope)
-      return hooksOf(model.history).onSendFrom(history, envelope, durable)
-    }
-  },
-  clients: model.clients.map((of, client) => ({
-    ...of,
-    onReply: (state, reply, ask) => {
-      replies.push({ client, reply })
-      return of.onReply(state, reply, ask)
-    },
-    onLost: (state, ask) => {
-      lost.push(client)
-      return of.onLost(state, ask)
-    }
-  }))
+  history,
+  boundary: model.boundary && (() => true), // the events depend only on whether there is one
+  properties: [{ name: "progress", kind: "noDeadlock", done: () => true }]
 })
+
+export const clientName = (client: number): string => `client ${client}`
+
+/** Records operations. A client has one open request at a time, so a reply belongs to its latest one. */
+export const operate = <P extends Vocabulary>(
+  operations: Array<Operation>,
+  { answers }: Effects<P>,
+  event: Event<P>,
+  step: number
+): void => {
+  if (event._tag === "Request") {
+    operations.push({
+      client: clientName(event.client),
+      request: `${Value.gist(Value.of(event.request))} at ${event.node}`,
+      reply: undefined,
+      invoked: step,
+      returned: undefined,
+      isViolation: false
+    })
+  }
+  for (const { client, reply } of answers) {
+    const at = operations.findLastIndex((operation) => operation.client === client)
+    const open = operations[at]
+    if (open === undefined) continue
+    operations[at] = reply === undefined
+      ? { ...open, reply: "unknown: the node crashed" }
+      : { ...open, reply: Value.gist(reply), returned: step }
+  }
+}
 
 /** Updates the messages with the effects of an event. */
 export const follow = <P extends Vocabulary, H>(
   messages: Messages,
-  { delivered, sent }: Witness<P>,
+  { delivered, sent }: Effects<P>,
   event: Event<P>,
   before: System<P, H>,
   after: System<P, H>,

@@ -1,8 +1,9 @@
 /** The data for the script of a page. Equal value trees are stored once. */
 import type { Trace } from "../../Trace.js"
-import { changes } from "../../Trace.js"
+import { answerLines, changes } from "../../Trace.js"
 import type { Value } from "../../Value.js"
 import { text, view } from "../../Value.js"
+import { firstViolations } from "../claims.js"
 import { cut } from "./markup.js"
 
 /** A tree in the pool. A leaf is its text. Any other tree is its kind, followed by the indices of its children. */
@@ -17,12 +18,17 @@ export interface Data {
   readonly path: ReadonlyArray<number> | null
   /** The step at which the page opens otherwise. */
   readonly first: number
+  /** The first step that violates each invariant. */
+  readonly violations: ReadonlyArray<readonly [name: string, step: number]>
   readonly pool: ReadonlyArray<Node>
   readonly steps: ReadonlyArray<{
     readonly label: string
     readonly state: ReadonlyArray<readonly [name: string, tree: number]>
     readonly changes: ReadonlyArray<readonly [path: string, before: string | null, after: string | null]>
-    readonly claims: ReadonlyArray<readonly [name: string, holds: boolean, isInvariant: boolean, thrown: string | null]>
+    readonly answers: ReadonlyArray<string>
+    readonly claims: ReadonlyArray<
+      readonly [name: string, holds: boolean, isInvariant: boolean, thrown: string | null, explanation: string | null]
+    >
   }>
   readonly messages: ReadonlyArray<
     readonly [from: string, to: string, tree: number, sent: number, ended: number, fate: string, isCopy: boolean]
@@ -35,13 +41,15 @@ export const dataOf = (trace: Trace, path?: ReadonlyArray<number> | undefined): 
   return {
     path: path ?? null,
     first: trace.failsAt ?? 0,
+    violations: [...firstViolations(trace.steps)],
     pool: pool.nodes,
     steps: trace.steps.map(({ claims, label, state }, i) => ({
       label: cut(label, limit),
       state: state.map(({ name, value }) => [name, pool.place(value)] as const),
       changes: changes(trace, i).map(({ after, before, path }) => [path, shown(before), shown(after)] as const),
-      claims: claims.map(({ holds, isInvariant, name, thrown }) =>
-        [name, holds, isInvariant, thrown === undefined ? null : cut(thrown, side)] as const
+      answers: answerLines(trace.steps[i]!).map((line) => cut(line, limit)),
+      claims: claims.map(({ explanation = null, holds, isInvariant, name, thrown }) =>
+        [name, holds, isInvariant, thrown === undefined ? null : cut(thrown, side), explanation] as const
       )
     })),
     messages: trace.messages.map(({ content, ended, fate, from, isCopy, sent, to }) =>

@@ -235,7 +235,7 @@ const one = (operation: Operation, before: number, { clientX, height, laneX, y }
   const x = clientX(client)
   const top = y(invoked)
   const bottom = returned === undefined ? height : y(returned)
-  const answer = reply === undefined || returned === undefined ? "no reply" : reply === "null" ? "ok" : reply
+  const answer = reply === undefined || returned === undefined ? "no reply" : reply
   // on a lane, arrows begin and end beside the bar
   const aside = laneX(client) === undefined ? 0 : 9
   const marks = [

@@ -80,10 +80,19 @@ const change = ([path, before, after]) => make(
   ...(after === null ? [] : [make("ins", "", after)])
 )
 
-const claim = ([name, holds, isInvariant, thrown]) =>
-  thrown !== null
-    ? make("li", "fails", name + " threw: " + thrown)
-    : make("li", holds ? "holds" : isInvariant ? "fails" : "open", name + (holds ? "" : isInvariant ? " is violated" : " (not here)"))
+const violations = new Map(data.violations)
+
+const claim = (step) => ([name, holds, isInvariant, thrown, explanation]) => {
+  if (thrown !== null) return make("li", "fails", name + " threw: " + thrown)
+  if (!isInvariant) return make("li", holds ? "holds" : "open", name + (holds ? "" : " (not here)"))
+  if (!holds) return make("li", "fails", name + " is violated", ...(explanation === null ? [] : [why(explanation)]))
+  const first = violations.get(name)
+  return first < step ? make("li", "fails", name + " was violated in step " + first) : make("li", "holds", name)
+}
+
+// an indented line is a row of a table, and does not wrap
+const why = (explanation) =>
+  make("div", "why", ...explanation.split("\n").map((text) => make("div", text.startsWith("  !") ? "row marked" : text.startsWith(" ") ? "row" : "", text)))
 
 const fateOf = ([, , , sent, ended, fate, isCopy], step) => {
   if (ended === step && sent !== step) return (fate === "delivered" && isCopy ? "delivered again" : fate) + ", sent in step " + sent
@@ -111,15 +120,17 @@ const part = (roots, before) => ([name, place]) => {
 }
 
 const tell = (step) => {
-  const { changes, claims, label, state } = data.steps[step]
+  const { answers, changes, claims, label, state } = data.steps[step]
   document.getElementById("place").textContent = "Step " + step + " of " + last
-  document.getElementById("event").textContent = label
+  document.getElementById("event").textContent = [label, ...answers].join("\n")
   if (data.path !== null) {
     const branch = document.getElementById("branch")
     branch.hidden = step === last
     branch.href = "/" + data.path.slice(0, step + 1).join("/")
   }
-  fill("claims", claims.map(claim), "The model has no properties of single states.")
+  const items = claims.map(claim(step))
+  const violatedFirst = items.toSorted((a, b) => (b.className === "fails") - (a.className === "fails"))
+  fill("claims", violatedFirst, "The model has no properties of single states.")
   const touching = data.messages.filter((of) => of[3] === step || of[4] === step)
   const quiet = data.messages.length === 0 ? "" : "No message is sent or received."
   fill("messages", touching.map((of) => message(of, step)), quiet)

@@ -86,13 +86,16 @@ aside nav h2 { font-size: 15px; margin-right: auto; }
 button { font: 13px var(--text); color: inherit; background: var(--ground); border: 1px solid var(--edge); border-radius: 6px; padding: 2px 10px; cursor: pointer; }
 button:hover { border-color: var(--mark); }
 button:focus-visible, summary:focus-visible { outline: 2px solid var(--mark); }
-#event { font: 12.5px/1.5 var(--code); overflow-wrap: anywhere; }
+#event { font: 12.5px/1.5 var(--code); white-space: pre-line; overflow-wrap: anywhere; }
 aside h3 { font-size: 11px; letter-spacing: .06em; text-transform: uppercase; color: var(--soft); margin: 16px 0 5px; font-weight: 650; }
 aside ul { list-style: none; }
 aside li, .tree { font: 12px/1.55 var(--code); overflow-wrap: anywhere; }
 .holds::before { content: "\\2713"; color: var(--good); font-weight: 700; padding-right: 8px; }
 .fails::before { content: "\\2717"; color: var(--bad); font-weight: 700; padding-right: 8px; }
 .fails { color: var(--bad); }
+.why { color: var(--ink); background: var(--ground); border-left: 3px solid var(--bad); padding: 3px 8px; margin: 3px 0; overflow-x: auto; }
+.why .row { white-space: pre; }
+.why .marked { color: var(--bad); font-weight: 700; }
 .open::before { content: "\\25cb"; color: var(--soft); padding-right: 8px; }
 .change { padding: 3px 8px; border-left: 3px solid var(--edge); margin-bottom: 4px; background: var(--ground); }
 .change b { font-weight: 600; display: block; }
