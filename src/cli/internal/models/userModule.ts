@@ -17,6 +17,7 @@ import { fileURLToPath, pathToFileURL } from "node:url"
 import { reasonOf } from "../../../cluster/input/systemErrors.js"
 import { runnerName } from "../../../lab/applications/internal/portable.js"
 import { BadInput } from "../../Errors.js"
+import { importMeta } from "./importMeta.js"
 
 // Shortens an index of this package, such as `synod/lab`, to the modules that a file of the user imports. esbuild would
 // otherwise read every module of the package, only to leave most of them out.
@@ -140,12 +141,12 @@ export const compile = async (file: string, mayJoinSynod = true): Promise<string
     // the same choice as Node makes among the files of a package
     conditions: ["node", "import"],
     mainFields: ["main"],
-    define: { "import.meta.url": JSON.stringify(pathToFileURL(resolve(file)).href) },
+    ...importMeta,
     sourcemap: "inline",
     sourceRoot: pathToFileURL("/").href,
     outfile: "/model.js",
     logLevel: "silent",
-    plugins: [packages(mayJoinSynod && isNative)]
+    plugins: [...importMeta.plugins, packages(mayJoinSynod && isNative)]
   })
   return outputFiles[0]!.text
 }
