@@ -7,6 +7,7 @@ import { type AddressInfo, createServer } from "node:net"
 import { basename, join } from "node:path"
 import process from "node:process"
 import type { Report } from "../../src/lab/benchmark/Benchmark.js"
+import { folderOnDisk } from "../../src/lab/benchmark/internal/disk.js"
 import { freePorts } from "../../src/lab/benchmark/internal/ports.js"
 import { repository } from "../edition/repository.js"
 import { buildFirst, built, refusal, synod } from "./support.js"
@@ -120,6 +121,28 @@ describe("on processes", () => {
     assert.deepStrictEqual(checked, begun.filter((n) => n % 1000 !== 999))
     assert.isAbove(timedOut, 0)
     assert.isAtMost(completed, checked.length)
+  })
+
+  it("lets the callers of a single node take turns with a computation, and counts their wait", async () => {
+    const file = write(`nodes: 1, layer: Layer.empty, check: () => true, timeout: 3000,
+      operation: () => Effect.sync(() => { for (const end = performance.now() + 2; performance.now() < end;); })`)
+    const { completed, latency, timedOut } = await measured([file, ...brief])
+    assert.strictEqual(timedOut, 0)
+    assert.isAtLeast(completed, 16)
+    assert.isAtLeast(latency!.p50, 16)
+  })
+
+  it.runIf(process.platform === "linux")("reports the memory of a node without that of the command", async () => {
+    const file = write(`nodes: 1, layer: Layer.empty, load: { rate: 20 }, operation: () => Effect.succeed(1),
+      name: (globalThis.large = Buffer.alloc(process.send === undefined ? 500 * 2 ** 20 : 1, 1), "large")`)
+    assert.isBelow((await measured([file, ...brief])).resources!.peakBytes, 400 * 2 ** 20)
+  })
+
+  it.runIf(existsSync("/dev/shm"))("keeps the data on a disk if the temporary folder is in memory", async () => {
+    const file = write(`nodes: 1, layer: Layer.empty, load: { rate: 20 },
+      operation: () => Effect.sync(() => process.env.TMPDIR), check: (folder) => folder.startsWith("/var/tmp/")`)
+    assert.isAbove((await measured([file, ...brief], { TMPDIR: "/dev/shm" })).completed, 0)
+    assert.throws(() => folderOnDisk(["/dev/shm", path("absent")]), /in memory.*set TMPDIR/)
   })
 
   it("delays the messages between nodes", async () => {

@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Runtime from "effect/Runtime"
 import * as Schema from "effect/Schema"
-import { mkdirSync } from "node:fs"
+import { mkdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
 import { inspect } from "node:util"
@@ -43,7 +43,10 @@ export const serve = (variants: ReadonlyArray<Variant>, placement: Placement): v
   const layer = Layer.provide(variant.layerOf(placement.node), foundationOf(variant, placement, harness))
   const main = Effect.gen(function*() {
     const obey = obeying(variant, parts, yield* Effect.runtime<unknown>())
-    process.on("message", (orders: ReadonlyArray<Order>) => orders.forEach(obey))
+    process.on("message", (orders: ReadonlyArray<Order>) => {
+      const receivedAt = performance.now()
+      for (const order of orders) obey(order, receivedAt)
+    })
     yield* untilReady(variant, placement, parts)
     answer({ _tag: "Ready" })
     return yield* Effect.never
@@ -124,6 +127,18 @@ const untilReady = (variant: Variant, placement: Placement, { network, services 
 
 /** A caller waits for the generator after this many operations, which bounds the outcomes on their way. */
 const maxRepeats = 2_000
+/** Operations that never wait may keep the event loop for this time. Then the other callers and the answers get their turn. */
+const sliceMillis = 1
+
+/** The present turn of the event loop, once an operation has begun in it. */
+let turn: { readonly since: number } | undefined
+
+const joinTurn = () => {
+  if (turn === undefined) setImmediate(() => turn = undefined)
+  return turn ??= { since: performance.now() }
+}
+
+const nextTurn = Effect.async<void>((resume) => void setImmediate(() => resume(Effect.void)))
 
 const obeying = (variant: Variant, parts: Parts, runtime: Runtime.Runtime<unknown>) => {
   const fork = Runtime.runFork(runtime)
@@ -144,14 +159,18 @@ const obeying = (variant: Variant, parts: Parts, runtime: Runtime.Runtime<unknow
 
   /** The lowest number that no operation has had. It is ahead of the orders once the node has repeated. */
   let unused = 0
-  /** Runs the operations of one order in one fiber, as a loop of the user would. Returns the answer for the last. */
-  const operate = (order: Extract<Order, { readonly n: number }>) =>
+  /**
+   * Runs the operations of one order in one fiber, as a loop of the user would. Returns the answer for the last. A latency includes
+   * the wait for other callers.
+   */
+  const operate = (order: Extract<Order, { readonly n: number }>, receivedAt: number) =>
     Effect.gen(function*() {
-      const until = performance.now() + order.repeatMillis
+      const until = receivedAt + order.repeatMillis
+      let since = receivedAt
       for (let repeats = 0;; repeats++) {
         const n = Math.max(order.n, unused)
         unused = n + 1
-        const since = performance.now()
+        const began = order.repeatMillis > 0 ? joinTurn() : undefined
         const result = yield* Effect.suspend(() => variant.operation(n))
         const now = performance.now()
         const hasRepeated = now < until && repeats < maxRepeats
@@ -162,13 +181,15 @@ const obeying = (variant: Variant, parts: Parts, runtime: Runtime.Runtime<unknow
         })
         if (!hasRepeated) return ended
         answers.later(ended)
+        since = performance.now()
+        if (turn !== undefined && turn === began && since - turn.since > sliceMillis) yield* nextTurn
       }
     })
 
-  return (order: Order): void => {
+  return (order: Order, receivedAt: number): void => {
     switch (order._tag) {
       case "operation":
-        return run(order.id, () => operate(order), (last) => answer(last as Answer))
+        return run(order.id, () => operate(order, receivedAt), (last) => answer(last as Answer))
       case "event":
         return run(order.id, () => variant.event!(order.n))
       case "term":
@@ -208,9 +229,13 @@ const done = (id: number, result: unknown, local?: Local): Answer => {
   }
 }
 
+/** Linux lets a process inherit `maxRSS` from the one that has started it, but not `VmHWM`. */
+const ownPeakKibibytes = (): number => Number(/^VmHWM:\s*(\d+)/m.exec(readFileSync("/proc/self/status", "utf8"))?.[1])
+
 const usage = (): Answer => {
   const { maxRSS, systemCPUTime, userCPUTime } = process.resourceUsage()
-  return { _tag: "Usage", cpuMillis: (userCPUTime + systemCPUTime) / 1_000, peakBytes: 1_024 * maxRSS }
+  const peak = (process.platform === "linux" && ownPeakKibibytes()) || maxRSS
+  return { _tag: "Usage", cpuMillis: (userCPUTime + systemCPUTime) / 1_000, peakBytes: 1_024 * peak }
 }
 
 /** A killed node cannot be asked for its usage, so a node that answers also tells it this often. */

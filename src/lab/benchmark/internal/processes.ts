@@ -1,4 +1,4 @@
-/** The place `processes`: one process for each node, on loopback TCP and in a temporary folder. */
+/** The place `processes`: one process for each node, on loopback TCP and in a temporary folder on a disk. */
 import * as Deferred from "effect/Deferred"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -8,6 +8,7 @@ import { join } from "node:path"
 import { pathToFileURL } from "node:url"
 import { generateSecret } from "../../../cluster/input/userFiles.js"
 import type { Fault, Variant } from "./definition.js"
+import { folderOnDisk } from "./disk.js"
 import { NodeProcess } from "./NodeProcess.js"
 import type { Links, Placement } from "./orders.js"
 import { freePorts } from "./ports.js"
@@ -26,7 +27,11 @@ export const open: Open = (variant, { file }) =>
         new Error("each process imports the benchmark: run synod bench FILE, or name its module in the option file")
       )
     }
-    const reaper = yield* Effect.acquireRelease(Effect.sync(startReaper), ({ close }) => Effect.promise(close))
+    const disk = yield* Effect.try({ try: () => folderOnDisk(), catch: (error) => error as Error }) // it throws no other
+    const reaper = yield* Effect.acquireRelease(
+      Effect.sync(() => startReaper(disk)),
+      ({ close }) => Effect.promise(close)
+    )
     const ports = yield* Effect.promise(() => freePorts(variant.nodes.length))
     writeFileSync(programIn(reaper), programOf(file))
     writeKeys(join(reaper.folder, "keys"), variant.nodes)

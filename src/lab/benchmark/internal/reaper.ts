@@ -35,8 +35,8 @@ export const ended = (child: ChildProcess): Promise<void> =>
     child.once("exit", () => resolve())
   })
 
-export const startReaper = (): Reaper => {
-  const folder = mkdtempSync(join(tmpdir(), "synod-bench-"))
+export const startReaper = (parent = tmpdir()): Reaper => {
+  const folder = mkdtempSync(join(parent, "synod-bench-"))
   // Ctrl-C does not reach a detached process
   const reaper = spawn(process.execPath, ["-e", program, folder], {
     detached: true,
