@@ -36,20 +36,12 @@ import type { Behavior, Type } from "./internal/types.js"
 export { InvalidSettings, type Settings } from "../../cluster/internal/settings/settings.js"
 
 /**
- * The settings of a node, and the limits of its actors. Four limits have other defaults than in `DurableActors.layer`:
- * `stepTimeout` is 30 seconds, `jobTimeout` 10 minutes, `deadLetterUnknownAfter` one day, and `maxAwakeActors` 15,000.
+ * The settings of a node, and the limits of its actors.
  *
  * @since 0.4.0
  * @category models
  */
 export interface Options extends Settings, DurableActors.Options {}
-
-const defaults = {
-  stepTimeout: "30 seconds",
-  jobTimeout: "10 minutes",
-  deadLetterUnknownAfter: "1 day",
-  maxAwakeActors: 15_000
-} as const
 
 /**
  * Hosts actors of these types, with their store. Without settings it is a single node, with its data in the folder
@@ -90,9 +82,8 @@ export const layer = <const Behaviors extends ReadonlyArray<Behavior<never, unkn
   Exclude<Exclude<NeedsOf<Behaviors[number]>, Provided<Behaviors[number]>>, ActorStore>
 > => {
   // a misspelt option stays among the limits also without a value, and is refused there
-  const given = Object.entries(options)
-    .filter(([name, value]) => !(name in prerequisites) && !(name in defaults && value === undefined))
-  const limits = { ...defaults, ...Object.fromEntries(given), ...timesOf(options) }
+  const given = Object.entries(options).filter(([name]) => !(name in prerequisites))
+  const limits = { ...Object.fromEntries(given), ...timesOf(options) }
   // invalid types and limits throw here, and not when the layer is built
   DurableActors.layer(behaviors, limits)
   const actorsOn = (node: Parts) =>

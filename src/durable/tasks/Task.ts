@@ -77,7 +77,7 @@ type AnyWork = Effect.Effect<unknown, unknown, unknown> | Program<unknown, unkno
 export interface Options<A, A0 = never> {
   /** The delays between the attempts. Its input is the error. Defaults to 20 attempts in about 12 minutes. */
   readonly retry?: Schedule.Schedule<unknown, unknown> | undefined
-  /** An attempt that takes longer is interrupted, and has failed. Defaults to `jobTimeout`, 10 minutes with `ActorNode.layer`. */
+  /** An attempt that takes longer is interrupted, and has failed. Defaults to `jobTimeout`, which is 10 minutes. */
   readonly timeout?: Duration.DurationInput | undefined
   /** How many of these tasks one host runs at once. Defaults to a share of `maxRunningJobs`. */
   readonly concurrency?: number | undefined

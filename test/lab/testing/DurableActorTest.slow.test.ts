@@ -52,6 +52,29 @@ const countsOne = (actor: Handle<typeof worker>) =>
   Effect.map(Effect.zipRight(go(actor), actor.state), (count) => expect(count).toBe(1))
 const askPeer = Effect.flatMap(DurableActor.ref(Peer, "b"), DurableActor.ask(new Count()))
 
+describe("the timeouts of production", () => {
+  it.effect("end a handler", () => {
+    const test = run(
+      probe(() => Effect.sleep("31 seconds")),
+      "a",
+      {},
+      (actor) => Effect.zipRight(Effect.fork(go(actor)), actor.advance("1 minute"))
+    )
+    return Effect.map(defectOf(test), ({ message }) => expect(message).toContain("30000 ms (stepTimeout)"))
+  })
+
+  it.effect("end an attempt of a job", () => {
+    let attempts = 0
+    const Work = () => ++attempts === 1 ? Effect.never : Effect.succeed(new Note())
+    return run(worker, "a", { jobs: { Work } }, (actor) =>
+      Effect.gen(function*() {
+        yield* go(actor)
+        yield* actor.advance("11 minutes")
+        expect(yield* actor.state).toBe(1)
+      }))
+  })
+})
+
 describe("the story", () => {
   it.effect("follows a failed assertion", () =>
     Effect.map(
@@ -76,7 +99,8 @@ describe("a test does not pass", () => {
     const Work = () => Effect.tryPromise(async () => expect(1).toBe(2))
     return fails(run(worker, "a", { jobs: { Work } }, go), /assertion in the job Work.*expected 1/)
   })
-  it.effect("if a step never ends", () => fails(run(probe(() => Effect.never), "a", {}, aDay), /Go.* has not ended/))
+  it.effect("if a step never ends", () =>
+    fails(run(probe(() => Effect.never), "a", { stepTimeout: Infinity }, aDay), /Go.* has not ended/))
   it.effect("if a background fiber crashes", () =>
     fails(run(probe(() => Effect.forkDaemon(Effect.delay(Effect.die(boom), 5))), "a", {}, aDay), /background.*boom/))
   it.effect("if it turns the clock back", () => fails(run(worker, "a", {}, (actor) => actor.advance(-5)), /negative/))

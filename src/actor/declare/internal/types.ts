@@ -133,7 +133,7 @@ export interface JobOptions<in Job, out M> {
   readonly concurrency?: number | undefined
   /**
    * An attempt that takes longer is interrupted, and has failed. Defaults to the `jobTimeout` of the layer, which is 10
-   * minutes with `ActorNode.layer`, and no limit with `DurableActors.layer`.
+   * minutes.
    */
   readonly timeout?: Duration.DurationInput | undefined
   /**

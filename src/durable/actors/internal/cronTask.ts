@@ -41,7 +41,7 @@ import type { Behavior, Self } from "./types.js"
 export interface CronOptions {
   /** The time zone of the expression, such as `"Europe/Berlin"`. Defaults to UTC. */
   readonly timeZone?: string | undefined
-  /** An attempt that takes longer is interrupted, and has failed. Defaults to `jobTimeout`, 10 minutes with `ActorNode.layer`. */
+  /** An attempt that takes longer is interrupted, and has failed. Defaults to `jobTimeout`, which is 10 minutes. */
   readonly timeout?: Duration.DurationInput | undefined
   /** The delays between the attempts of a run. Defaults to those of a job. The next time of the task makes the run a dead letter. */
   readonly retry?: Schedule.Schedule<unknown, unknown> | undefined

@@ -26,9 +26,9 @@ export interface Options {
    * to 2 seconds at a node that runs alone. When a host joins, it limits only handlers, and defaults to 2 seconds.
    */
   readonly handoverTimeout?: Duration.DurationInput | undefined
-  /** A handler that takes longer is interrupted, and counts as crashed. A type can override it. Defaults to no limit. */
+  /** A handler that takes longer is interrupted, and counts as crashed. A type can override it. Defaults to 30 seconds. */
   readonly stepTimeout?: Duration.DurationInput | undefined
-  /** An attempt of a job that takes longer is interrupted, and fails. `jobOptions` can override it. Defaults to no limit. */
+  /** An attempt of a job that takes longer is interrupted, and fails. `jobOptions` can override it. Defaults to 10 minutes. */
   readonly jobTimeout?: Duration.DurationInput | undefined
   /**
    * A part of a transaction may wait this long for its actor, and its handler may then take as long. Otherwise the transaction is
@@ -39,9 +39,9 @@ export interface Options {
   readonly transactionTimeout?: Duration.DurationInput | undefined
   /** A step, a job, a send or a stop that takes longer is logged. Defaults to 30 seconds. */
   readonly warnAfter?: Duration.DurationInput | undefined
-  /** A stored message becomes a dead letter when no host has known it for this time. By default it waits. */
+  /** A stored message becomes a dead letter when no host has known it for this time. Defaults to 1 day. */
   readonly deadLetterUnknownAfter?: Duration.DurationInput | undefined
-  /** Maximum number of idle actors that stay awake at this node. Defaults to 50,000. */
+  /** Maximum number of idle actors that stay awake at this node. Defaults to 15,000. */
   readonly maxAwakeActors?: number | undefined
   /** Maximum size of their encoded states and of the cached rows. The rows take at most half. Defaults to 32 MiB. */
   readonly maxAwakeBytes?: number | undefined
@@ -96,16 +96,16 @@ const durations = {
   lostAfter: 2_500,
   sleepAfter: 60_000,
   handoverTimeout: 2_000,
-  stepTimeout: Infinity,
-  jobTimeout: Infinity,
+  stepTimeout: 30_000,
+  jobTimeout: 600_000,
   transactionTimeout: 5_000,
   warnAfter: 30_000,
-  deadLetterUnknownAfter: Infinity,
+  deadLetterUnknownAfter: 86_400_000,
   sessionLifetime: 300_000
 }
 
 const counts = {
-  maxAwakeActors: 50_000,
+  maxAwakeActors: 15_000,
   maxAwakeBytes: 32 * 2 ** 20,
   mailboxCapacity: 10_000,
   outboxCapacity: 10_000,
