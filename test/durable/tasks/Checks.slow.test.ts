@@ -42,7 +42,7 @@ describe("a model check of a failing task", () => {
   const verdictOf = (code, options, claims) => {
     const Mail = Task.make("Mail", { payload: {}, retry: Schedule.recurs(5) })
     const clients = { shop: Task.add(Mail, {}, { serialKey: "ann" }) }
-    const limits = { allow: ["dead letters"], maxResends: 0, maxFaults: 0 }
+    const limits = { allow: ["dead letters", "inactivity"], maxResends: 0, maxFaults: 0 }
     const check = ActorCheck.make({ actors: [Mail.on(code, options)], clients, ...limits, ...claims })
     return Effect.map(ActorCheck.run(check), ({ verdict }) => verdict)
   }

@@ -203,11 +203,6 @@ describe("state", () => {
     Go,
     Work: () => permits.withPermits(1)(Effect.asVoid(table.get("x")))
   })
-  it("that a claim reads in vain is named", async () => {
-    const claims = { ...is("A", ""), ...always, empty: (view: ActorCheck.View) => view.entriesOf(table).length === 0 }
-    const { neverWritten } = await gives(check({ Go: () => "x" }, { always: claims }), "holds", "never written")
-    expect(neverWritten).toEqual([`Toy "A"`, "the table table"])
-  })
 })
 
 describe("work without an end", () => {

@@ -10,6 +10,7 @@ import { scaled, sized } from "../../scale.js"
 import { realEnding } from "./endings.js"
 import { applicationOfPlan, endingOf } from "./generator.js"
 import { mixedPlanOf } from "./mixedPlans.js"
+import { accepting } from "./toys.js"
 
 const realRuns = 5
 
@@ -18,7 +19,9 @@ const examine = async (seed: number) => {
   const application = applicationOfPlan(mixedPlanOf(seed))
   const seen = new Set<string>()
   const atEnd = { noted: (view) => seen.add(endingOf(application, view)).size > 0 }
-  const report = await Effect.runPromise(ActorCheck.run({ ...application, atEnd, maxFaults: 0, maxStates: 20_000 }))
+  const report = await Effect.runPromise(
+    ActorCheck.run(accepting({ ...application, atEnd, maxFaults: 0, maxStates: 20_000 }))
+  )
   const missing = new Set<string>()
   for (let run = 0; run < realRuns && report.verdict === "holds"; run++) {
     const ending = await Effect.runPromise(realEnding(application, "lone", 101 * seed + run))

@@ -5,6 +5,7 @@ import { ActorCheck } from "synod/lab"
 import { inSoak, scaled } from "../../scale.js"
 import { missingIn, realEnding } from "./endings.js"
 import { applicationOfPlan, endingOf, transactionPlanOf } from "./generator.js"
+import { accepting } from "./toys.js"
 import { walkerOf } from "./walks.js"
 
 const seeds = Array.from({ length: scaled(4, 4) }, (_, seed) => seed)
@@ -21,7 +22,7 @@ it.sequential.for(seeds)("the check has seen each real ending: application %i", 
   const application = applicationOfPlan(transactionPlanOf(seed))
   const seen = new Set<string>()
   const atEnd = { noted: (view) => seen.add(endingOf(application, view)).size > 0 }
-  const report = await Effect.runPromise(ActorCheck.run({ ...application, atEnd, maxFaults: 0 }))
+  const report = await Effect.runPromise(ActorCheck.run(accepting({ ...application, atEnd, maxFaults: 0 })))
   expect(report.verdict, report.text).toBe("holds")
   for (const run of [0, 1]) {
     expect([...seen]).toContain(await Effect.runPromise(realEnding(application, "lone", 101 * seed + run)))

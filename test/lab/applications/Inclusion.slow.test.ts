@@ -6,6 +6,7 @@ import { fromEnvironment, replayLine } from "synod/lab/testing/Vitest"
 import { isSoak, scaled } from "../../scale.js"
 import { missingIn, realEnding, troubles } from "./endings.js"
 import { applicationOf, applicationOfPlan, endingOf, planOf } from "./generator.js"
+import { accepting } from "./toys.js"
 
 const run = Effect.runPromise
 
@@ -42,7 +43,10 @@ law("symmetry changes no ending", { from: 1, seeds: scaled(1, 2) }, async (seed)
   const [reduced, whole] = await run(Effect.forEach([application.symmetry, []], (symmetry) => {
     const endings = new Set()
     const atEnd = { noted: (view) => endings.add(endingOf(application, view)).size > 0 }
-    return Effect.map(ActorCheck.run({ ...application, symmetry, atEnd }), (report) => ({ ...report, endings }))
+    return Effect.map(ActorCheck.run(accepting({ ...application, symmetry, atEnd })), (report) => ({
+      ...report,
+      endings
+    }))
   }))
   expect([reduced.verdict, whole.verdict]).toEqual(["holds", "holds"])
   expect(reduced.states, reduced.text).toBeLessThan(whole.states)

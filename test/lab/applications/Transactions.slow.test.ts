@@ -45,12 +45,6 @@ describe("the transactions of clients", () => {
     await gives(bank(clients, { always, sometimes }), "holds")
   })
 
-  it("are checked with several commits, which the report says", async () => {
-    const assumed = async (ann) => (await gives(bank({ ann }, { always }), "holds")).assumptions.join()
-    expect(await assumed(move("a", "b", 1))).toContain("the protocol with several commits")
-    expect(await assumed(ask("a", new Balance()))).not.toContain("transactions")
-  })
-
   it("give an audit one moment, in the order of its parts", () => {
     const audit = transaction([part(Wallet, "b", new Balance()), part(Wallet, "a", new Balance())])
     const bob = Effect.filterOrFail(audit, (seen) => ["10,10", "13,7"].includes(String(seen)), () => "half")

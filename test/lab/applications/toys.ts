@@ -87,19 +87,25 @@ export const is = (id: string, ...states: ReadonlyArray<string>) => ({
   claim: ({ stateOf }: ActorCheck.View) => states.includes(stateOf(Toy, id))
 })
 
-const run = <R>(options: ActorCheck.Options<R>) => Effect.runPromise(ActorCheck.run(options))
+/** Many tests show that something does not happen, or follow work without an end. */
+export const accepting = <R>(options: ActorCheck.Options<R>): ActorCheck.Options<R> => ({
+  ...options,
+  allow: [...options.allow ?? [], "inactivity", "fixed bounds"]
+})
 
 /** Expects a verdict, and parts of its text. */
-export const gives = async <R>(
+export const givesAsItIs = async <R>(
   options: ActorCheck.Options<R>,
   verdict: ActorCheck.Report["verdict"],
   ...parts: ReadonlyArray<string | RegExp>
 ) => {
-  const report = await run(options)
+  const report = await Effect.runPromise(ActorCheck.run(options))
   expect(report.verdict, report.text).toBe(verdict)
   for (const part of parts) expect(report.text).toMatch(part)
   return report
 }
+
+export const gives: typeof givesAsItIs = (options, ...rest) => givesAsItIs(accepting(options), ...rest)
 
 /** The check finds a bug, names `sign` in its story, and accepts the repair. */
 export const pair = (name: string, sign: string | RegExp, make: (hasBug: boolean) => ActorCheck.Options) =>

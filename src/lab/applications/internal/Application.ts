@@ -6,7 +6,7 @@ import type { Code, Type } from "../../../actor/declare/internal/types.js"
 import { attachmentOf, type Presentation } from "../../../durable/actors/internal/attachments.js"
 import { type ActorType, typeOf } from "../../../durable/actors/internal/schemas/ActorType.js"
 import { assertKnown } from "../../../durable/actors/internal/stores/options.js"
-import { type Options, type Problem, problems, type View } from "./types.js"
+import { type Doubt, doubts, type Options, type Problem, problems, type View } from "./types.js"
 
 const kinds = ["always", "atEnd", "eventually", "sometimes"] as const
 
@@ -26,7 +26,7 @@ export interface Application extends Readonly<typeof limits> {
   readonly engine: Pick<Type<never>, "name"> & Presentation | undefined
   readonly clients: Options<unknown>["clients"]
   readonly claims: ReadonlyArray<Claim>
-  readonly allow: ReadonlyArray<Problem | "variables">
+  readonly allow: ReadonlyArray<Problem | Doubt>
   /** Durations are in milliseconds. */
   readonly clock: "stored" | ReadonlyArray<number> | undefined
   /** The dates in the option `clock`, and the time before them at which each run begins. */
@@ -128,7 +128,7 @@ export const applicationOf = <R, P>(options: Options<R, P>): Application => {
   for (const { holds, name } of claims) demand(typeof holds === "function", `the claim "${name}" must be a function`)
   demand(new Set(claims.map(({ name }) => name)).size === claims.length, "two claims have the same name")
   demand(millisOf(timeout) > 0, "timeout must be a positive duration")
-  const allowed = [...problems, "variables"]
+  const allowed = [...problems, ...doubts]
   demand(Array.isArray(allow) && allow.every((one) => allowed.includes(one)), `allow can list ${allowed.join(", ")}`)
   const isFractions = Array.isArray(random) && random.length > 0 && random.every((one) => one >= 0 && one < 1)
   demand(

@@ -4,6 +4,7 @@ import { tagOf } from "../../../edition/Schemas.js"
 import { linesOf } from "../../story/text.js"
 import type { Application, Claim } from "./Application.js"
 import type { Exploration } from "./explore.js"
+import { inactivityOf, neverWrittenIn } from "./inactivity.js"
 import { readingsOf } from "./readings.js"
 import { type Cells, keyOf } from "./rules/cells.js"
 import { eachRunEnds } from "./search/Search.js"
@@ -11,7 +12,7 @@ import { recordsOf } from "./story.js"
 import { codeOfDate } from "./tasks/Cases.js"
 import { manyAttempts } from "./tasks/job.js"
 import { problems, type Report, type Verdict } from "./types.js"
-import { unwritten, viewOf } from "./view.js"
+import { viewOf } from "./view.js"
 
 const counted = (count: number, noun: string): string =>
   `${count.toLocaleString("en-US")} ${noun}${count === 1 ? "" : "s"}`
@@ -127,18 +128,15 @@ const boundsOf = (given: Application, { notes, worlds }: Exploration): ReadonlyA
 }
 
 const assumptionsOf = (given: Application, { worlds }: Exploration): ReadonlyArray<string> => {
-  const { findings: { hasTransactions, uses }, hasEndlessJobs } = worlds.runner
+  const { findings: { uses }, hasEndlessJobs } = worlds.runner
   return [
     given.allow.includes("variables") ?
       "no decision depends on a variable that changes, or that hides a clock or a source of chance" :
       "all state is in the actors and in tables, and none in variables or files",
     "the outside systems do only what their stubs do",
     "the order of the fibers inside one handler, job or client does not matter",
-    "the nodes run one release with default options, nothing is full, no key expires, and an operator only retries dead letters",
+    "the nodes run one release with default options, nothing is full, and an operator only retries dead letters",
     ...given.engine?.assumptions ?? [],
-    hasTransactions &&
-    "transactions use the protocol with several commits. With one commit, which is the usual protocol, a crash can also " +
-      "make the handlers of earlier parts run again",
     uses.clock.size > 0 &&
     (given.clock === "stored"
       ? `${
@@ -154,13 +152,12 @@ const assumptionsOf = (given: Application, { worlds }: Exploration): ReadonlyArr
   ].filter((text) => text !== false)
 }
 
-/** Returns where `holds` rests on the user's word or on chosen values, and why it may be empty. */
+/** Returns where `holds` rests on the user's word or on chosen values. */
 const caveatsOf = (
-  { allow, clients, clock, isClockGuessed, random }: Application,
+  { allow, clock, isClockGuessed, random }: Application,
   { worlds }: Exploration
 ): ReadonlyArray<string> => {
-  const { finished, uses, viewed } = worlds.runner.findings
-  const idle = unwritten(worlds.cells, viewed)
+  const { uses } = worlds.runner.findings
   return [
     uses.clock.size > 0 && (clock === "stored" && isClockGuessed
       ? "only if no decision depends on a time: the check has found none, but cannot prove it"
@@ -170,11 +167,21 @@ const caveatsOf = (
     typeof random === "object" && uses.random.size > 0 && `only for the fractions ${random.join(", ")} of \`random\``,
     random === "ids" && uses.ids.size > 0 &&
     "only if random numbers only become ids: you declare that with `random: \"ids\"`, and the check cannot prove it",
-    allow.includes("variables") && "only if no decision depends on a variable: you declare that with `allow`",
-    idle.length > 0 && `a claim reads what is never written: ${listed(idle)}`,
-    ...Object.keys(clients).map((name) => !finished.has(name) && `the client ${name} succeeds in no run`)
+    allow.includes("variables") && "only if no decision depends on a variable: you declare that with `allow`"
   ].filter((text) => text !== false)
 }
+
+/** What a search that has come to its end still leaves open, unless the user has accepted it with `allow`. */
+const doubtsOf = (given: Application, { worlds }: Exploration) =>
+  [
+    ...inactivityOf(given, worlds).map((one) => ({ ...one, allowance: "inactivity" } as const)),
+    ...[...worlds.runner.findings.bounds].map((bound) => ({
+      claim: undefined,
+      cause: `a fixed bound has cut the search short: ${bound}`,
+      remedy: "Let that work end after a few rounds",
+      allowance: "fixed bounds"
+    } as const))
+  ].map((one) => ({ ...one, isAllowed: given.allow.includes(one.allowance) }))
 
 const neverRanOf = ({ engine, types }: Application, ran: ReadonlySet<string>): ReadonlyArray<string> =>
   [...types].filter(([name]) => name !== engine?.name).flatMap(([name, { type: { declared } }]) =>
@@ -229,6 +236,8 @@ export const reportOf = (exploration: Exploration, mismatch?: string): Report =>
   const { counterexample, judge, search, walks, worlds, worlds: { runner: { application: given } } } = exploration
   const unexplored = [...mismatch === undefined ? [] : [mismatch], ...unexploredOf(given, exploration)]
   const isComplete = counterexample === undefined && unexplored.length === 0
+  const doubts = isComplete ? doubtsOf(given, exploration) : []
+  const open = doubts.filter(({ isAllowed }) => !isAllowed)
   const builtIn = [
     ...problems.filter((one) => !given.allow.includes(one)).map((one) => `no ${one}`),
     "no failed clients",
@@ -237,7 +246,8 @@ export const reportOf = (exploration: Exploration, mismatch?: string): Report =>
   const verdictOf = (name: string): Report["claims"][number] => {
     const found = mismatch === undefined ? counterexample?.violations.filter((one) => one.name === name) ?? [] : []
     const reason = found.flatMap((one) => one.reason ?? []).join("; ")
-    return { name, verdict: found.length > 0 ? "violated" : isComplete ? "holds" : "unknown", ...reason && { reason } }
+    const holds = isComplete && open.every(({ claim }) => claim !== undefined && claim !== name)
+    return { name, verdict: found.length > 0 ? "violated" : holds ? "holds" : "unknown", ...reason && { reason } }
   }
   const claims = [
     ...given.claims.map((claim): Report["claims"][number] =>
@@ -249,7 +259,7 @@ export const reportOf = (exploration: Exploration, mismatch?: string): Report =>
   ]
   const verdict: Verdict = claims.some((one) => one.verdict === "violated")
     ? "violated"
-    : isComplete
+    : isComplete && open.length === 0
     ? "holds"
     : "unknown"
   const { uses } = worlds.runner.findings
@@ -263,12 +273,18 @@ export const reportOf = (exploration: Exploration, mismatch?: string): Report =>
     ...walks && { walks },
     claims,
     story: storyOf(exploration),
-    unexplored,
+    unexplored: [
+      ...unexplored,
+      ...open.map(({ allowance, cause, remedy }) =>
+        `${cause}. ${remedy}, or accept that with \`allow: ["${allowance}"]\``
+      )
+    ],
     bounds: boundsOf(given, exploration),
     assumptions: assumptionsOf(given, exploration),
     neverRan: isComplete ? neverRanOf(given, worlds.runner.findings.ran) : [],
-    neverWritten: isComplete ? unwritten(worlds.cells, worlds.runner.findings.viewed) : [],
+    neverWritten: isComplete ? neverWrittenIn(worlds) : [],
     states: search.states
   }
-  return { ...report, text: textOf(report, isComplete ? caveatsOf(given, exploration) : []) }
+  const accepted = doubts.flatMap(({ cause, isAllowed }) => isAllowed ? cause : [])
+  return { ...report, text: textOf(report, isComplete ? [...caveatsOf(given, exploration), ...accepted] : []) }
 }

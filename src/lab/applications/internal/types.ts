@@ -73,6 +73,10 @@ export type Claims = Readonly<Record<string, (view: View) => boolean>>
 export const problems = ["dead letters", "deadlocks", "crashes"] as const
 export type Problem = typeof problems[number]
 
+/** What makes the verdict `unknown`, unless the user accepts it. */
+export const doubts = ["variables", "inactivity", "fixed bounds"] as const
+export type Doubt = typeof doubts[number]
+
 /** The layer of a workflow may need the engine, and the node for the calls of its activities. */
 type Services<R, P> = Layer.Layer<R, unknown, NoInfer<[P] extends [never] ? never : P | DurableActors>>
 
@@ -98,8 +102,11 @@ export interface Options<R = never, P = never> {
   readonly eventually?: Claims | undefined
   /** Claims that are true at some point of some run. They show that the check reaches what matters. */
   readonly sometimes?: Claims | undefined
-  /** What does not count as a failure. With `variables`, the code may change logs and caches that decide nothing. */
-  readonly allow?: ReadonlyArray<Problem | "variables"> | undefined
+  /**
+   * What does not count as a failure. With `variables`, the code may change logs and caches that decide nothing. With `inactivity`,
+   * a claim may read what no run reaches, and a client may always fail. With `fixed bounds`, the search may cut off work that piles up.
+   */
+  readonly allow?: ReadonlyArray<Problem | Doubt> | undefined
   /** Durations and dates to try besides those that the check finds, or `stored` to keep the clock still. A calendar needs dates. */
   readonly clock?: "stored" | ReadonlyArray<Duration.DurationInput | Date> | undefined
   /** Required if the code draws fractions: `ids` if they only become identifiers, or the values to try. */

@@ -53,6 +53,7 @@ export const viewOf = (application: Application, visible: ReadonlyArray<Visible>
     },
     idsOf: (given) => {
       const { name } = typeOf(given)
+      viewed?.add(`the ids of ${name}`)
       return all("actor").flatMap(({ actor, stored }) =>
         actor.type === name && stored.state !== undefined ? actor.id : []
       )
@@ -69,6 +70,7 @@ export const viewOf = (application: Application, visible: ReadonlyArray<Visible>
     eventsOf: (given, id) => {
       const type = typeOf(given, id ?? null)
       needEvents(application, type.name)
+      viewed?.add(keyOf({ type: type.name, id }))
       return all("events", keyOf({ type: type.name, id })).flat()
         .map((event) => type.read("event", unpack(type, ["", event]), undefined) as never)
     },
@@ -93,15 +95,12 @@ export const viewOf = (application: Application, visible: ReadonlyArray<Visible>
   return view
 }
 
-/** Returns those of the `viewed` actors and tables that have no cell. */
-export const unwritten = (cells: ReadonlyArray<Visible>, viewed: Iterable<string>): ReadonlyArray<string> => {
-  const written = new Set(
-    cells.map(({ kind, name, value }) =>
-      kind === "table" ? `the table ${(value as Cells["table"]).table}` : kind === "actor" && name
-    )
-  )
-  return [...viewed].filter((name) => !written.has(name))
-}
+/** Returns all that some run has written, under the names that a view adds to `viewed`. */
+export const writtenIn = (cells: ReadonlyArray<Visible>): ReadonlySet<string> =>
+  new Set(cells.flatMap(({ kind, name, value }) => {
+    if (kind === "table") return `the table ${(value as Cells["table"]).table}` // it has that kind
+    return kind === "actor" ? [name, `the ids of ${(value as Cells["actor"]).actor.type}`] : [] // it has that kind
+  }))
 
 /** Returns whether a claim is true, or why it has no such result. */
 export const truthOf = ({ holds }: Claim, view: View): boolean | string => {

@@ -25,6 +25,7 @@ import {
   storedNameOf,
   unpack
 } from "../tasks/Task.js"
+import { withHashes } from "../tasks/transactions.js"
 import type { LiveCall } from "./Holds.js"
 import { demand, LiveTask } from "./LiveTask.js"
 import { LiveTransactions } from "./LiveTransactions.js"
@@ -243,6 +244,8 @@ export class Director {
     }
     // the node holds back the reminder that removes the events of a deleted actor
     if (fault?._tag === "Lost") call.result = Exit.succeed(fault)
+    // the node keeps its answers
+    if (fault?._tag === "Expired") call.result = Exit.succeed(withHashes(fault, records.body.decode(call.body)))
     // the later events come with the next poll
     call.result = Exit.map(
       this.stage.until(`${task.place} gets no answer`, () => call.result),

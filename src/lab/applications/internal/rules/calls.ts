@@ -5,6 +5,7 @@ import { reuseOf } from "../../../../durable/actors/internal/keys/KeyTable.js"
 import type { Refusal } from "../../../../durable/actors/internal/rows/records.js"
 import { type Call, unpack } from "../tasks/Task.js"
 import { type Cells, keyOf, type Pending } from "./cells.js"
+import { expiryOf, introduceKey } from "./expiry.js"
 import type { Move } from "./Move.js"
 import { answer, beginStep, encoded, keyNameOf, requireIdle } from "./steps.js"
 import { detach, isBehind, messageOf, noteEffect, stallOf, textOfCall, waitsOf } from "./tasks.js"
@@ -21,7 +22,8 @@ const waitsFor = (move: Move, actor: string, task: string, seen = new Set<string
     waitsOf(move, step).some(([, wait]) => wait._tag === "Call" && waitsFor(move, keyOf(wait.call.to), task, seen)))
 }
 
-const repeated = (move: Move, { call, from }: Pending, first: Cells["key"]): string => {
+const repeated = (move: Move, pending: Pending, first: Cells["key"]): string => {
+  const { call, from } = pending
   const { isAsk, key, message, to } = call
   const { type } = move.application.types.get(to.type)!
   const digest = digestOf(type, messageOf(move, to, first.message))
@@ -30,9 +32,14 @@ const repeated = (move: Move, { call, from }: Pending, first: Cells["key"]): str
     : first.outcome === undefined && isAsk
     ? deadLetterOf(message[0])
     : undefined
-  const result = detail === undefined ? "gets the first answer" : `is refused: ${detail}`
+  const expiry = detail === undefined ? expiryOf(move, keyNameOf(pending)!, pending) : undefined
+  const result = detail !== undefined
+    ? `is refused: ${detail}`
+    : expiry
+    ? "finds its answer expired"
+    : "gets the first answer"
   move.note("call", from, `sends ${textOfCall(move, call)} with a used key, and ${result}`)
-  return detail === undefined ? first.outcome ?? encoded({ _tag: "Done" }) : refusal("KeyReused", detail)
+  return detail === undefined ? expiry ?? first.outcome ?? encoded({ _tag: "Done" }) : refusal("KeyReused", detail)
 }
 
 /**
@@ -57,6 +64,8 @@ export const deliverCall = (move: Move, name: string, pending: Pending): void =>
     answer(move, pending, outcome)
   }
   move.isOptional = (asker ?? outcomes) === undefined && isNotice !== true
+  const key = keyNameOf(pending)
+  if (key !== undefined) introduceKey(move, key, pending)
   const fault = asker && move.fault(faultsOf(move, name, call))
   if (fault !== undefined) {
     const isLost = fault === "Refused"
@@ -70,7 +79,6 @@ export const deliverCall = (move: Move, name: string, pending: Pending): void =>
     )
   }
   if (call.parts !== undefined) return transact(move, name, pending)
-  const key = keyNameOf(pending)
   const stall = stallOf(move, call.to)
   const first = key === undefined || isBehind(move, name) ? undefined : move.get("key", key)
   // a stored answer waits for a commit too, and a key stays locked until its own

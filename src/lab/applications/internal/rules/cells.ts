@@ -98,6 +98,8 @@ export interface Task extends Identified {
    */
   readonly stray?: "former owner" | "interrupted" | "abandoned" | undefined
   readonly request?: number | undefined
+  /** The keys of the application that this work has introduced. Their answers last for as long as it can run again. */
+  readonly ownKeys?: Readonly<Record<string, true>> | undefined
   /** The time before the last jump of the clock in a step. */
   readonly beforeJump?: number | undefined
 }
@@ -134,7 +136,12 @@ export interface Cells {
     readonly handled: ReadonlyArray<string>
   }
   /** The outcome is undefined for a dead letter. */
-  key: { readonly message: Packed; readonly parts?: Call["parts"]; readonly outcome: string | undefined }
+  key: {
+    readonly message: Packed
+    readonly parts?: Call["parts"]
+    readonly outcome: string | undefined
+    readonly isExpired?: true
+  }
   /** The oldest is the first. */
   letters: { readonly actor: Address; readonly all: ReadonlyArray<Letter> }
   /** The actors of a queried type that have taken a step. */

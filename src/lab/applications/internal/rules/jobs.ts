@@ -68,7 +68,7 @@ const reset = (move: Move, name: string, stray?: Task["stray"]): string | undefi
   const attempts = attemptsOf(move, input.actor)
   if (attempts.includes(name)) setAttempts(move, input.actor, attempts.filter((other) => other !== name))
   drop(move, name)
-  move.set("task", name, { input, identity, failures })
+  move.set("task", name, { input, identity, failures, ownKeys: job.ownKeys })
   // the calls of an attempt arrive without it
   if (stray === undefined || endOf(move, job) !== undefined || waits.some(([, { _tag }]) => _tag === "Call")) {
     return undefined
@@ -163,17 +163,19 @@ export const timeOut = (move: Move, name: string): void => {
   const { failures = 0, input } = jobOf(move, name)
   const { actor, job: [tag] } = input
   const options = move.application.types.get(actor.type)!.type.declared.jobOptions?.[tag]
-  const end = Duration.toMillis(options?.timeout ?? Infinity) === Infinity
+  const end = options?.timeout !== undefined && Duration.toMillis(options.timeout) === Infinity
     ? undefined
     : move.runner.run({ ...input, isTimedOut: true }, []).end
   if (end?._tag !== "Failed") return move.end("impossible")
   const isEndless = end.maxAttempts === Infinity
+  // without a timeout of its own, a job stands for work that ends, so one fault delays only one attempt
+  const mayAllFail = options?.timeout === undefined ? failures + 1 >= end.maxAttempts : !isEndless
   // a failover stands for one timeout, unless it would disturb more or the count of the attempts matters
   const isDistinct = showsFailover(move, actor) || end.maxAttempts <= fewAttempts ||
     attemptsOf(move, actor).some((other) => other !== name) || move.get("task", keyOf(actor)) !== undefined
   if (
     move.choose([
-      ...isEndless || stallOf(move, actor) !== undefined ? [] : ["all"],
+      ...mayAllFail && stallOf(move, actor) === undefined ? ["all"] : [],
       ...isDistinct && failures + 1 < end.maxAttempts ? ["one"] : []
     ]) === "one"
   ) {

@@ -133,10 +133,31 @@ export const decide = (move: Move, name: string, vote: Vote, effects: Effects, i
   start(move, before.from as Address, before) // an actor has started it
 }
 
+/**
+ * With one commit, a crash makes all parts run again. The model repeats only the part that the crash has met. That shows if a part
+ * changes an outside system after an earlier one has used one.
+ */
+const requireNoRepetition = (move: Move, name: string, step: Step): void => {
+  if (move.get("count", "faults") === undefined || !changesOutside(move, step)) return
+  const { answers, call } = move.get("transaction", name)!
+  const earlier = orderOf(call).slice(0, answers.length).map(({ to }) => move.get("lock", keyOf(to))!.step)
+    .find((one) => move.runner.hasOutputs(one.input, one.tape!) || one.tape!.some((entry) => typeof entry === "object"))
+  if (earlier === undefined) return
+  move.runner.findings.unexplored.add(
+    `${placeOf(earlier.input)} and ${placeOf(step.input)} use outside systems in one transaction, and a crash makes ` +
+      "both run again. Let jobs make those changes"
+  )
+}
+
+const changesOutside = ({ runner }: Move, { input, tape = [] }: Step): boolean =>
+  Array.from({ length: tape.length + 1 }, (_, length) => runner.run(input, tape.slice(0, length)).outputs).flat()
+    .some(({ _tag }) => _tag === "Write" || _tag === "Notice")
+
 export const endPart = (move: Move, step: Step, end: StepEnd, effects: Effects): void => {
   const [{ input: { actor }, source }, vote] = [step, end.vote!]
   if (source._tag !== "Part") throw new Error("only a part votes")
   const { isLast, transaction: name } = source
+  requireNoRepetition(move, name, step)
   const at = move.records.findLastIndex(({ _tag }) => _tag === "Step")
   const record = move.records[at]
   if (record?._tag === "Step") move.records[at] = { ...record, part: { attempt: "", isLast } }

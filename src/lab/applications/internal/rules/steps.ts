@@ -77,6 +77,7 @@ export const beginStep = (move: Move, actor: Address, source: Source, identity?:
     ),
     now: move.now
   }
+  move.runner.findings.reached.add(name)
   move.set("task", name, { input, source, identity })
   move.deed(name)
   settle(move, name, proceed(move, name))

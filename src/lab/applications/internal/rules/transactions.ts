@@ -2,6 +2,7 @@
 import { show } from "../../../story/text.js"
 import type { Address } from "../tasks/Task.js"
 import { type Cells, keyOf, type Pending, type Transaction } from "./cells.js"
+import { expiryOf } from "./expiry.js"
 import type { Move } from "./Move.js"
 import { canFinish, decide, finish, finishEarly, orderOf, refusalOf, unlock } from "./parts.js"
 import { answer, beginStep, effects, encoded, keyNameOf, requireIdle } from "./steps.js"
@@ -17,10 +18,15 @@ export const transact = (move: Move, name: string, pending: Pending): void => {
   move.set("call", name, undefined)
   if (stored !== undefined) {
     const refusal = refusalOf(move, call, stored.parts)
-    const result = refusal === undefined ? "gets the first answer" : "is refused, because that key has other parts"
+    const expiry = refusal === undefined ? expiryOf(move, key!, pending) : undefined
+    const result = refusal
+      ? "is refused, because that key has other parts"
+      : expiry
+      ? "finds its answer expired"
+      : "gets the first answer"
     move.note("call", from, `sends ${textOfCall(move, call)} with a used key, and ${result}`)
     move.events.push({ _tag: "Decline", call: name, pending, isCycle: false })
-    return answer(move, pending, refusal ?? stored.outcome)
+    return answer(move, pending, refusal ?? expiry ?? stored.outcome)
   }
   const first = running ?? { call, from, outcomes, callers: {}, answers: [], hasWrites: false }
   const cell = asker === undefined ? first : { ...first, callers: { ...first.callers, [name]: true as const } }

@@ -13,8 +13,10 @@ export class Findings {
   /** For each handler: the shortest timeout of a call to it, and its longest sleep. */
   readonly timeouts = new Map<string, number>()
   readonly sleeps = new Map<string, number>()
-  /** The actors and tables that claims have read. */
-  readonly viewed = new Set<string>()
+  /** What each claim has read, by its name. */
+  readonly viewed = new Map<string, Set<string>>()
+  /** The actors that have begun a step. */
+  readonly reached = new Set<string>()
   /** The places that use each source. */
   readonly uses = {
     clock: new Set<string>(),
@@ -24,8 +26,6 @@ export class Findings {
   }
   /** The tasks that have given a call a timeout of their own. */
   readonly impatient = new Set<string>()
-  /** Whether a part of a transaction has run. */
-  hasTransactions = false
   /** Whether the body of a workflow has asked for a name that it had used. */
   reusesNames = false
 

@@ -29,7 +29,7 @@ import { isOrderByChance, pageOf } from "./pages.js"
 import { storeOfQueries, unsupported } from "./queries.js"
 import type { Sandbox } from "./Sandbox.js"
 import { bytesOf, endOfKey, messagesOf, pack, type Wait } from "./Task.js"
-import { callOfBegin } from "./transactions.js"
+import { callOfBegin, withHashes } from "./transactions.js"
 
 /** In production the store limits a step. A check assumes that each one fits. */
 const settings = settingsOf({ maxStepBytes: 2 ** 30 })
@@ -176,11 +176,7 @@ export const nodeOf = (
       if (text === undefined) return yield* new OutcomeUnknown({ reason: "Deadline" })
       const outcome = records.outcome.decode(bytesOf(text))
       onOutcome(wait, outcome)
-      // the rules have compared the parts with those of the key's first transaction
-      if (outcome._tag === "Transacted" && request._tag === "Begin") {
-        return { ...outcome, fingerprints: request.fingerprints }
-      }
-      if (outcome._tag !== "Refused" || outcome.reason === "Unknown") return outcome
+      if (outcome._tag !== "Refused" || outcome.reason === "Unknown") return withHashes(outcome, request)
       return yield* new Refused({ reason: outcome.reason, detail: outcome.detail })
     })
   const store = part<ActorStoreService>({ partitions: 1, ...storeOfQueries(() => sandbox, types) })

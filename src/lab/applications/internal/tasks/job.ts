@@ -81,11 +81,12 @@ export interface JobParts {
 
 export const beginJob = (sandbox: Sandbox, input: JobInput, { epoch, limits, type }: JobParts): void => {
   const { actor, givenUp, isTimedOut, job } = input
-  const { tasks } = epoch.env
+  const { settings, tasks } = epoch.env
   const options = type.declared.jobOptions?.[job[0]]
   const row = { ...actor, key: "", job: unpack(type, job) }
   const attempted = { epoch, actorKey: actorKey(actor.type, actor.id), row, options, failures: undefined }
-  const timeout = options?.timeout === undefined ? Infinity : Duration.toMillis(options.timeout)
+  const timeout = Duration.toMillis(options?.timeout ?? settings.jobTimeout)
+  const option = options?.timeout === undefined ? "jobTimeout" : "timeout"
   let hasEnded = false
   const fail = (cause: Cause.Cause<unknown>): void => {
     const detail = textOf(cause)
@@ -101,7 +102,7 @@ export const beginJob = (sandbox: Sandbox, input: JobInput, { epoch, limits, typ
     )
   }
   const expire = () =>
-    fail(Cause.fail(new TimedOut({ message: `it has taken more than ${timeout} ms (timeout)`, isAbandoned: false })))
+    fail(Cause.fail(new TimedOut({ message: `it has taken more than ${timeout} ms (${option})`, isAbandoned: false })))
   if (isTimedOut === true) return expire()
   sandbox.onIdle = () => {
     if (hasEnded || sandbox.isWaiting || timeout === Infinity) return

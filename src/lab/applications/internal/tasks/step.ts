@@ -240,7 +240,6 @@ export const beginStep = (sandbox: Sandbox, input: StepInput, parts: StepParts):
   const services = { backlogged, features: [...features, observer], handovers, onResize, outbox }
   const actor = new Activation({ epoch, type, id, key: rowKeys.actorKey(type.name, id) }, code, services)
   const item = itemOf(actor, named, input, (kept) => key = kept)
-  sandbox.findings.hasTransactions ||= item?.transaction !== undefined
   actor.load()
   if (item === undefined) actor.wake()
   sandbox.interrupt = () => {

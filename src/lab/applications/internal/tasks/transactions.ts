@@ -1,5 +1,6 @@
 /** Translates between the transactions of production and those of the model, which have no hashes and no names of attempts. */
 import type { Features } from "../../../../durable/actors/internal/features.js"
+import { nameOfParts } from "../../../../durable/actors/internal/keys/marks.js"
 import type { Delivery, Epoch, Row } from "../../../../durable/actors/internal/partition/Epoch.js"
 import * as records from "../../../../durable/actors/internal/rows/records.js"
 import { actorKey } from "../../../../durable/actors/internal/rows/rowKeys.js"
@@ -22,6 +23,13 @@ export const callOfBegin = ({ isAnonymous, key: { isDerived, text }, parts }: re
   // the parts stand in for their digest, in which a symmetry could not exchange names
   const end = () => endOfKey(text, "transaction").replace(/=[\w-]+$/, () => `=${JSON.stringify(call.parts)}`)
   return { ...call, key: { text: isDerived ? end() : text, isDerived } }
+}
+
+/** The rules have compared the parts with those of the key's first transaction. This adds the hashes that say so. */
+export const withHashes = (outcome: records.Outcome, request: records.Body): records.Outcome => {
+  if (request._tag !== "Begin") return outcome
+  if (outcome._tag === "Expired") return { ...outcome, parts: nameOfParts(request) }
+  return outcome._tag === "Transacted" ? { ...outcome, fingerprints: request.fingerprints } : outcome
 }
 
 export const startedBy = (
