@@ -29,7 +29,7 @@ describe("timeouts and interruptions", () => {
     "stepTimeout",
     (hasBug) =>
       check(
-        { Go: () => choose("x"), ...hasBug && { stepTimeout: 500 } },
+        { Go: () => choose("x"), stepTimeout: hasBug ? 500 : Infinity },
         {
           clients: {
             ann: Effect.flatMap(DurableActor.ref(Toy, "a"), DurableActor.execute(go)).pipe(
@@ -56,7 +56,7 @@ describe("timeouts and interruptions", () => {
     { Go: () => Effect.onInterrupt(table.get("x"), () => table.add("undone", 1)) },
     {}
   )
-  unknown("a handler sleeps longer than its caller waits", "Toy.Go sleeps beyond", { Go: () => Effect.sleep(day) })
+  unknown("a handler sleeps longer than its caller waits", "Toy.Go sleeps beyond", { Go: () => Effect.sleep(20_000) })
   it("a loop does not return", async () => {
     const spin = Effect.sync(() => {
       for (;;);

@@ -341,7 +341,11 @@ describe("a handler", () => {
     "runs again after a failover",
     "loses its host",
     (hasBug) =>
-      check({ Go: (self) => hasBug ? mail() : self.run(work()), Work: (_, { key }) => mailOnce(key) }, oneMail)
+      check({
+        Go: (self) => hasBug ? mail() : self.run(work()),
+        Work: (_, { key }) => mailOnce(key),
+        stepTimeout: Infinity
+      }, oneMail)
   )
   it("that runs again does not repeat its calls", () =>
     gives(check({ Go: () => tell("b", put("1")) }, { atEnd: is("b", "1") }), "holds"))
@@ -453,7 +457,7 @@ describe("a failure that needs no claim", () => {
   pair("is a job that never ends", "waits forever", (hasBug) =>
     check({
       Go: (self) => self.run(work()),
-      job: { timeout: hasBug ? undefined : "1 second", onGiveUp: () => next },
+      job: { timeout: hasBug ? Infinity : "1 second", onGiveUp: () => next },
       Work: () => Effect.never
     }))
   pair(
