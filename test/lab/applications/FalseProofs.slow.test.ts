@@ -1,6 +1,6 @@
 /** Programs with a bug that a simpler model would hide. */
 /* oxlint-disable no-restricted-properties, house/no-wall-clock -- the check intercepts Date */
-import { describe, expect, it } from "@effect/vitest"
+import { describe, it } from "@effect/vitest"
 import { Cron, Effect, Queue, Schedule, Schema, Stream } from "effect"
 import { Actor, DurableActor } from "synod/durable"
 import { ActorCheck } from "synod/lab"

@@ -6,7 +6,7 @@ import process from "node:process"
 /** The numbers by which Linux names tmpfs and ramfs. */
 const typesInMemory = [0x01021994, 0x858458f6]
 
-/** Returns the first of these folders that is on a disk and writable. Throws if there is none. */
+/** Returns the first of these folders that is on a disk and writable. Throws if no folder is. */
 export const folderOnDisk = (folders: ReadonlyArray<string> = [tmpdir(), "/var/tmp"]): string => {
   const found = folders.find(isOnDisk)
   if (found !== undefined) return found
