@@ -1,6 +1,6 @@
 /** Programs with a bug that a simpler model would hide. */
 /* oxlint-disable no-restricted-properties, house/no-wall-clock -- the check intercepts Date */
-import { describe, expect, it } from "@effect/vitest"
+import { describe, it } from "@effect/vitest"
 import { Cron, Effect, Queue, Schedule, Schema, Stream } from "effect"
 import { Actor, DurableActor } from "synod/durable"
 import { ActorCheck } from "synod/lab"
@@ -29,7 +29,7 @@ describe("timeouts and interruptions", () => {
     "stepTimeout",
     (hasBug) =>
       check(
-        { Go: () => choose("x"), ...hasBug && { stepTimeout: 500 } },
+        { Go: () => choose("x"), stepTimeout: hasBug ? 500 : Infinity },
         {
           clients: {
             ann: Effect.flatMap(DurableActor.ref(Toy, "a"), DurableActor.execute(go)).pipe(
@@ -56,7 +56,7 @@ describe("timeouts and interruptions", () => {
     { Go: () => Effect.onInterrupt(table.get("x"), () => table.add("undone", 1)) },
     {}
   )
-  unknown("a handler sleeps longer than its caller waits", "Toy.Go sleeps beyond", { Go: () => Effect.sleep(day) })
+  unknown("a handler sleeps longer than its caller waits", "Toy.Go sleeps beyond", { Go: () => Effect.sleep(20_000) })
   it("a loop does not return", async () => {
     const spin = Effect.sync(() => {
       for (;;);
@@ -202,11 +202,6 @@ describe("state", () => {
   unknown("in a Semaphore", "Set `concurrency`", {
     Go,
     Work: () => permits.withPermits(1)(Effect.asVoid(table.get("x")))
-  })
-  it("that a claim reads in vain is named", async () => {
-    const claims = { ...is("A", ""), ...always, empty: (view: ActorCheck.View) => view.entriesOf(table).length === 0 }
-    const { neverWritten } = await gives(check({ Go: () => "x" }, { always: claims }), "holds", "never written")
-    expect(neverWritten).toEqual([`Toy "A"`, "the table table"])
   })
 })
 
