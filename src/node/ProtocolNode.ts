@@ -179,7 +179,7 @@ export const make = <P extends Vocabulary>(
       if (shared.isTerminated) return "stopped"
       if (shared.questions.size >= (options.maxRequests ?? 65_536)) return "overloaded"
       const question = new Question<P>(shared.asked++, request, onReply)
-      shared.questions.set(question.number, question)
+      shared.register(question)
       if (unsafeTell(ref, question) === "enqueued") return "accepted"
       shared.questions.delete(question.number)
       return "stopped"
@@ -202,7 +202,7 @@ export const make = <P extends Vocabulary>(
       unsafeDisks: () => shared.incarnation?.disks,
       unsafePosition: () => shared.incarnation?.sequenceNoted,
       stats: Effect.sync(() => statsOf(shared)),
-      crash: (defect) => Effect.sync(() => void unsafeTell(ref, new Crash(defect))),
+      crash: (defect) => Effect.sync(() => void unsafeTell(ref, Crash.onRequest(defect))),
       await: system.await(ref)
     }
   })

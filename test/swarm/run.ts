@@ -141,7 +141,9 @@ const runSeed = (seed: number, options: Options = {}): Effect.Effect<Outcome> =>
       seed,
       strategy: options.strategy ?? defaultStrategy,
       maxTurns: options.maxTurns ?? maxTurns,
-      preemption: observations.allows("preemption") ? 1 : 0
+      preemption: observations.allows("preemption") ? 1 : 0,
+      // each cluster judges the defects of its nodes
+      allowsDefect: (_: unknown, node: string | undefined) => node === undefined
     }
     const simulation = Deterministic.run(program, schedule)
     return Effect.map(

@@ -36,6 +36,7 @@ import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
 import type { Choice } from "../../core/Choice.js"
 import * as Choices from "../../core/Choice.js"
+import type { NodeId } from "../../core/NodeId.js"
 import * as Tapes from "../../core/Tape.js"
 import * as Html from "../explorer/Html.js"
 import { traceOf } from "./internal/lanes.js"
@@ -92,6 +93,13 @@ export interface Schedule {
    * @since 0.8.0
    */
   readonly internals?: boolean
+  /**
+   * A defect in the background fails the run, also the crash of a supervised actor, unless this function returns true
+   * for it. `node` is undefined outside of `Nodes`. A failed assertion is never allowed.
+   *
+   * @since 0.9.0
+   */
+  readonly allowsDefect?: ((defect: unknown, node: NodeId | undefined) => boolean) | undefined
 }
 
 /**
@@ -124,12 +132,13 @@ const setupOf = (options: RunOptions, choice: Choice): Setup => ({
   stallMillis: options.stall === undefined ? 0 : Math.ceil(Duration.toMillis(options.stall.upTo)),
   maxTurns: options.maxTurns,
   internals: options.internals,
+  allowsDefect: options.allowsDefect,
   isTold: options.trace === true
 })
 
 /**
  * Runs a program once and returns a report. It never fails: the failure of the program is in `exit`, and so is a
- * failed assertion in the background.
+ * failed assertion or an unexpected defect in the background.
  *
  * @example
  * ```ts
@@ -153,13 +162,13 @@ export const run = <A, E>(
     } catch (error) { // released programs may pass such options
       warn(`Deterministic.run has an invalid option: ${String(error)}`)
     }
-    return once(program, options)
+    return once(program, options, { returnsResult: true })
   })
 
 const once = <A, E>(
   program: Effect.Effect<A, E, Scope.Scope>,
   options: RunOptions,
-  observers?: Pick<Setup, "tally" | "warnings">
+  observers?: Pick<Setup, "returnsResult" | "tally" | "warnings">
 ) => perform(program, { ...setupOf(options, choiceOf(options)), ...observers })
 
 /**

@@ -93,15 +93,16 @@ const failureIn = (result: unknown): Cause.Cause<unknown> | undefined => {
   if (Exit.isExit(result)) return Exit.isFailure(result) ? result.cause : failureIn(result.value)
   if (isPendingEffect(result)) throw new RangeError("eventually: the result is an Effect: use flatMap instead of map")
   if (Either.isEither(result) && Either.isLeft(result)) return Cause.fail(Sides.left(result))
+  if (Option.isOption(result) && Option.isNone(result)) {
+    return Cause.fail("the result was None: to wait for that, map it with Option.isNone")
+  }
   return result === false ? Cause.fail("the result was false") : undefined
 }
 
 /**
  * Repeats an effect until it succeeds, and returns its value. Failures and defects, such as those of `expect`, lead to
- * another attempt. So do the values `false`, a `Left` and a failed `Exit`. Fails with `NoProgress` at the limit,
+ * another attempt. So do the values `false`, `None`, a `Left` and a failed `Exit`. Fails with `NoProgress` at the limit,
  * and interrupts an attempt that is still running. Dies if the value is a promise, or an Effect that has not run.
- *
- * `None` may be the right answer of a read, so it is returned. `it.sim` then prints a warning.
  *
  * @since 0.3.0
  * @category assertions
@@ -118,12 +119,6 @@ export const eventually = <A, E, R>(
     const attempt: Effect.Effect<A, never, R> = Effect.flatMap(Effect.exit(effect), (exit) => {
       const failure = failureIn(exit)
       const simulation = Globals.current()
-      const isAbsent = Exit.isSuccess(exit) && Option.isOption(exit.value) && Option.isNone(exit.value)
-      if (isAbsent && simulation instanceof Simulator) {
-        simulation.warn(
-          "eventually has ended with None: map it with Option.isSome or Option.isNone, whichever you expect"
-        )
-      }
       if (failure === undefined) return exit as Exit.Exit<A> // it is a success
       attempts++
       last = failure

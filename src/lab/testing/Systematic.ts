@@ -39,13 +39,14 @@ import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
 import { createHash } from "node:crypto"
 import * as Choice from "../../core/Choice.js"
+import type { NodeId } from "../../core/NodeId.js"
 import { Deliveries, formsOf, observeActors, type Turn } from "./internal/Deliveries.js"
 import { Narration } from "./internal/Narration.js"
 import { valid } from "./internal/nodes/validation.js"
 import { perform, searching } from "./internal/perform.js"
 import { lines, summary } from "./internal/story.js"
 import type { Entry } from "./internal/Transcript.js"
-import { warn, Warnings } from "./internal/Warnings.js"
+import { Warnings } from "./internal/Warnings.js"
 import { NonDeterminism } from "./SimulationError.js"
 
 /**
@@ -67,6 +68,12 @@ export interface Options {
    * @since 0.8.0
    */
   readonly internals?: boolean | undefined
+  /**
+   * Which defects the test expects, as in `Deterministic.Schedule`.
+   *
+   * @since 0.9.0
+   */
+  readonly allowsDefect?: ((defect: unknown, node: NodeId | undefined) => boolean) | undefined
 }
 
 /**
@@ -76,7 +83,7 @@ export interface Options {
  * @category models
  */
 export interface Coverage {
-  /** Whether every order was run. Otherwise `summary` names the reason, such as a bound. */
+  /** Whether every order was run. It is false in an `IncompleteSearch`, and `summary` then names the reason. */
   readonly isComplete: boolean
   /** All schedules with up to this number of delays were run. */
   readonly delays: number
@@ -115,6 +122,23 @@ export class FailingOrder extends Data.TaggedError("FailingOrder")<{
   }
 }
 
+/**
+ * No order has failed, but some were not run. So it is unknown whether the program is correct.
+ *
+ * @since 0.9.0
+ * @category errors
+ */
+export class IncompleteSearch extends Data.TaggedError("IncompleteSearch")<{
+  readonly coverage: Coverage
+  /** Whether `maxRuns` or `maxDelays` has excluded an order. */
+  readonly isBounded: boolean
+}> {
+  override get message(): string {
+    const remedy = this.isBounded ? ". Raise `maxRuns` or `maxDelays`, or make the program smaller" : ""
+    return `unknown: ${this.coverage.summary}${remedy}`
+  }
+}
+
 /** Says why no schedule can reach some orders of a run, if that is so. */
 const obstacleIn = ({ hasForeignSender, hasSlowLink }: Deliveries): string | undefined => {
   if (hasSlowLink) return "the delay of a link hides orders: remove it, or use it.sim"
@@ -134,8 +158,9 @@ const coverageOf = (counts: Omit<Coverage, "summary">, obstacle: string | undefi
 }
 
 /**
- * Runs a program under all orders of deliveries within the bounds. The program must create its state again in each run.
- * Some runs are abandoned without running finalizers. Dies with a `RangeError` if a bound is invalid.
+ * Runs a program under all orders of deliveries, and fails with `IncompleteSearch` if it cannot. The program must create
+ * its state again in each run. Some runs are abandoned without running finalizers. Dies with a `RangeError` if a bound
+ * is invalid.
  *
  * @since 0.3.0
  * @category running
@@ -143,12 +168,12 @@ const coverageOf = (counts: Omit<Coverage, "summary">, obstacle: string | undefi
 export const explore = <A, E>(
   program: Effect.Effect<A, E, Scope.Scope>,
   options: Options = {}
-): Effect.Effect<Coverage, FailingOrder | NonDeterminism> => {
-  const { internals, maxDelays = Number.POSITIVE_INFINITY, maxRuns = 20_000, maxTurns } = options
+): Effect.Effect<Coverage, FailingOrder | IncompleteSearch | NonDeterminism> => {
+  const { allowsDefect, internals, maxDelays = Number.POSITIVE_INFINITY, maxRuns = 20_000, maxTurns } = options
   const run = (delays: ReadonlyArray<Turn>, isTold: boolean, warnings?: Warnings) => {
     const order = new Deliveries(delays)
     const setup = { seed: 1, choice: Choice.benign, order, stallMillis: 0, maxTurns, isTold, internals, warnings }
-    return Effect.map(perform(program, setup), (report) => ({ ...report, order }))
+    return Effect.map(perform(program, { ...setup, allowsDefect }), (report) => ({ ...report, order }))
   }
   const search = Effect.gen(function*() {
     valid("explore", options)
@@ -189,9 +214,8 @@ export const explore = <A, E>(
       { isComplete, delays, orders: orders.size, deliveries, runs: schedules.length },
       obstacle
     )
-    if (!isComplete) warn(`${coverage.summary}${isBounded ? ". Raise `maxRuns` or `maxDelays`" : ""}`)
     yield* warnings.conclude
-    return coverage
+    return isComplete ? coverage : yield* new IncompleteSearch({ coverage, isBounded })
   })
   return Effect.acquireUseRelease(
     Effect.sync(observeActors),

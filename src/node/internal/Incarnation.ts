@@ -15,7 +15,7 @@ import type { Self } from "../../actor/Self.js"
 import { TransientMap } from "../../core/internal/TransientMap.js"
 import type { NodeId } from "../../core/NodeId.js"
 import * as Prng from "../../core/Prng.js"
-import type { RequestId, Vocabulary } from "../../core/Protocol.js"
+import type { Protocol, RequestId, Vocabulary } from "../../core/Protocol.js"
 import { requestId } from "../../core/Protocol.js"
 import * as Durations from "../../edition/time/Durations.js"
 import type { Endpoint, NetworkJoinError } from "../../network/Network.js"
@@ -71,6 +71,11 @@ export class Tick<P extends Vocabulary> {
 export class Crash {
   readonly _tag = "Crash"
   constructor(readonly defect: unknown) {}
+
+  /** The input of `ProtocolNode.crash`. A simulation replaces this method, to learn which crashes its test wants. */
+  static onRequest(defect: unknown): Crash {
+    return new Crash(defect)
+  }
 }
 
 /** @internal */
@@ -94,6 +99,15 @@ export class Shared<P extends Vocabulary> {
   backlog = 0
 
   constructor(readonly options: NodeOptions<P>, readonly problems: Problems) {}
+
+  /** Returns the protocol for a new lifetime. A simulation replaces this method, to tell the steps. */
+  protocol(): Protocol<P> {
+    return this.options.protocol
+  }
+
+  register(question: Question<P>): void {
+    this.questions.set(question.number, question)
+  }
 
   answer(question: Question<P>, reply: P["reply"] | undefined): void {
     if (this.questions.delete(question.number)) guarded(() => question.onReply(reply))
@@ -221,7 +235,7 @@ export class Incarnation<P extends Vocabulary> {
     this.bytes = journal.size()
     this.plan = new CheckpointPlan(options.checkpointBytes, options.codecs.sizeOf)
     this.driver = new Driver<P>({
-      protocol: options.protocol,
+      protocol: shared.protocol(),
       self: { id: options.node, nodes: options.nodes },
       durable,
       record: options.codecs.record,

@@ -24,7 +24,7 @@ const failures = {
 for (const [name, failure] of Object.entries(failures)) {
   it.sim(
     `a singleton has its background work once, after onWake has ended with ${name} for a while`,
-    { seeds: 2 },
+    { seeds: 2, allowsDefect: (defect) => /down|not an Int/.test(String(defect)) },
     Effect.gen(function*() {
       let [isDown, open, most] = [true, 0, 0]
       const resource = Effect.acquireRelease(

@@ -4,8 +4,8 @@ import { Deterministic, it, Nodes } from "synod/testing"
 import { describe, expect } from "vitest"
 import { Account, alone, ask, Balance, Deposit, NotEnough, tell, Transfer } from "./bank.js"
 
-const story = (name, types, body, options = {}) =>
-  it.sim(name, { seeds: 2 }, Effect.provide(Effect.gen(body), alone(types, options)))
+const story = (name, types, body, { crashes = false, ...options } = {}) =>
+  it.sim(name, { seeds: 2, allowsDefect: () => crashes }, Effect.provide(Effect.gen(body), alone(types, options)))
 const all = (stream) => Effect.map(Stream.runCollect(stream), Chunk.toArray)
 
 class Do
@@ -77,7 +77,7 @@ describe("a step", () => {
       expect([yield* read(Book), yield* read(Book, "y")]).toEqual([["first"], []])
       const events = DurableActor.events(yield* DurableActor.ref(Book, "x"), { after: 1 })
       expect(yield* Effect.flip(all(events))).toMatchObject({ _tag: "EventsLost", last: 0 })
-    }, { maxStepBytes: 8_000 })
+    }, { maxStepBytes: 8_000, crashes: true })
   }
 
   const Mutating = notebook({ go: everything }, {}, () => Effect.succeed(note("mailed")))
@@ -119,7 +119,7 @@ describe("a key", () => {
     yield* tell(Asking, "x", new Do({ what: "go" }))
     expect([crashes % 3, yield* ask(Account, "ann", new Balance())]).toEqual([0, 1])
     expect((yield* Effect.flip(run(Asking, "loop"))).message).toMatch(/wait for itself/)
-  })
+  }, { crashes: true })
 })
 
 describe("reminders", () => {
@@ -235,7 +235,7 @@ describe("dead letters", () => {
       ])
       expect(yield* all(DurableActors.deadLetters)).toEqual([])
     },
-    { maxJobAttempts: 3 }
+    { maxJobAttempts: 3, crashes: true }
   )
 })
 
@@ -264,7 +264,7 @@ describe("a call from a job or a handler", () => {
     yield* Stream.runForEach(DurableActors.deadLetters, ({ key }) => DurableActors.resend(key))
     yield* Effect.sleep(2_000)
     expect(yield* ask(Account, "ann", new Balance())).toBe(1)
-  })
+  }, { crashes: true })
 })
 
 describe("self", () => {
@@ -283,7 +283,7 @@ describe("self", () => {
   story("is told if its second run makes another call", [Account, Changing], function*() {
     yield* tell(Changing, "x", new Do({ what: "vary" }))
     expect((yield* all(DurableActors.deadLetters))[0].cause).toMatch(/an earlier run/)
-  })
+  }, { crashes: true })
 
   const Book = notebook({
     fork: (self, _, Book) =>
@@ -328,7 +328,7 @@ story("a job that returns a message of another actor becomes a dead letter", [As
   yield* run(Astray, "go")
   yield* Effect.sleep(500)
   expect((yield* all(DurableActors.deadLetters))[0].cause).toMatch(/Book has no message Balance/)
-}, { maxJobAttempts: 1 })
+}, { maxJobAttempts: 1, crashes: true })
 
 it("a declaration refuses what it would ignore", () => {
   const from = notebook({})

@@ -60,7 +60,7 @@ const locally = (test: Test): Program =>
 
 /** A cart on the node b, and its ref on the node a. */
 const twoNodes = Effect.gen(function*() {
-  const cluster = yield* Nodes.make({ allowsDefect: () => true })
+  const cluster = yield* Nodes.make()
   const start = (node: string) => cluster.start(node, ActorSystem.layer({ node, nodes: ["a", "b"] }))
   const a = yield* start("a")
   const b = yield* start("b")
@@ -75,7 +75,15 @@ const remotely = (test: Test): Program =>
 
 const failureOf = async (program: Program, options: Deterministic.CheckOptions = {}) => {
   const found = await Effect.runPromise(
-    Effect.flip(Deterministic.check(program, { seeds: 1, reduceFor: "1 minute", onFailure: () => {}, ...options }))
+    Effect.flip(
+      Deterministic.check(program, {
+        seeds: 1,
+        reduceFor: "1 minute",
+        onFailure: () => {},
+        allowsDefect: () => true,
+        ...options
+      })
+    )
   )
   if (found._tag !== "Counterexample") throw found
   const text = found.message.replace(/^ +\d+\. \[[\d.]+ s\] /gm, "").replace(/^ +/gm, "  ")
@@ -195,7 +203,7 @@ describe.each([["on one node", locally], ["on two nodes", remotely]])("the story
     )
     for (const seed of [1, 2, 3, 4, 5, 6]) {
       const run = (options: Deterministic.RunOptions) =>
-        Effect.runPromise(Deterministic.run(busy, { seed, ...options }))
+        Effect.runPromise(Deterministic.run(busy, { seed, allowsDefect: () => true, ...options }))
       const { hash, turns } = await run({})
       expect(await run({ trace: true, internals: seed > 4 })).toMatchObject({ hash, turns })
     }

@@ -117,6 +117,14 @@ it("eventually takes no failed or uncomputed value for a success", async () => {
   }
 })
 
+it("a search fails if the delay of a link has hidden orders", async () => {
+  const slow = Effect.flatMap(
+    pair({ links: { delay: { _tag: "Constant", millis: 1 } } }),
+    ({ a, send }) => a.run(send(1))
+  )
+  await expect(Effect.runPromise(Systematic.explore(slow))).rejects.toThrow(/^unknown: .*delay of a link/)
+})
+
 it("a crowded instant does not skip to a distant timeout", async () => {
   expect(await failureOf(Effect.timeout(Effect.repeatN(Effect.yieldNow(), 3_000), "1 second"))).toBe("passed")
 })
@@ -192,9 +200,7 @@ describe("a search that passes", { concurrent: false }, () => {
   }
 
   it.each(Object.entries<Program>({
-    "seed 1: a defect was logged as \"actor failed\": SyntaxError": inActor(() => JSON.parse("{")),
     "nobody has joined it: no port": Effect.flatMap(start(), (a) => a.run(Effect.forkScoped(Effect.fail("no port")))),
-    "ended with None": Nodes.eventually(Effect.succeedNone, { within: 10 }),
     "retried a defect": Effect.ignore(Nodes.eventually(Effect.die("bug"), { within: 10 })),
     "a layer was not built": start({}, Layer.effectDiscard(Effect.never)),
     "outside of `run`": Effect.flatMap(pair(), ({ send }) => send(1)),
@@ -203,13 +209,11 @@ describe("a search that passes", { concurrent: false }, () => {
     expect((await printedBy(Deterministic.check(thenWait(program), { seeds: 3 }))).split(text)).toHaveLength(2)
   })
 
-  it("warns of a result that is still to be computed", async () => {
+  it("is silent about a result that has been computed", async () => {
     const printedFor = (result: () => unknown) => printedBy(Deterministic.check(Effect.sync(result), { seeds: 1 }))
-    expect(await printedFor(checkLater)).toContain("returned a pending promise")
-    expect(await printedFor(() => check)).toContain("returned an Effect")
     const fiber = Effect.runFork(Effect.void)
     for (
-      const result of [fiber, Option.none(), Either.left(1), Effect.runSyncExit(check), Effect.runSync(Ref.make(1))]
+      const result of [fiber, Option.none(), Either.left(1), Effect.runSync(Ref.make(1))]
     ) {
       expect(await printedFor(() => result)).toBe("")
     }
@@ -232,19 +236,6 @@ describe("a search that passes", { concurrent: false }, () => {
       yield* cluster.nemesis({ duration: 5_000, faults: ["kill"] })
     })
     expect(await printedBy(Deterministic.check(program, { seeds: 3 }))).toBe("")
-  })
-
-  it("says that a bound or the delay of a link has hidden orders", async () => {
-    const twice = Effect.all([inActor(() => {}), inActor(() => {})], { concurrency: 2 })
-    await printedBy(Systematic.explore(twice, { maxRuns: 1 }), "Raise `maxRuns`")
-    const slow = Effect.flatMap(
-      pair({ links: { delay: { _tag: "Constant", millis: 1 } } }),
-      ({ a, send }) => a.run(send(1))
-    )
-    await printedBy(
-      Effect.map(Systematic.explore(slow), ({ isComplete }) => expect(isComplete).toBe(false)),
-      "delay of a link"
-    )
   })
 
   it("names an invalid option of run, and an error of onFailure", async () => {

@@ -42,6 +42,7 @@ const numbers = (length: number) => Array.from({ length }, (_, n) => n)
 const boom = (): never => {
   throw new Error("boom")
 }
+const allowsDefect = (defect: unknown) => defect instanceof Error && defect.message === "boom"
 
 /**
  * Two actors send messages to one that sometimes crashes. The order of arrival depends on the schedule. Logging is
@@ -110,7 +111,7 @@ describe(`laws of actors under ${schedules.seeds} schedules each`, () => {
 
   it.sim(
     "law 14: after a crash the restarted actor handles the remaining messages in order; law 16: a second crash loses only its own message",
-    schedules,
+    { ...schedules, allowsDefect },
     local(Effect.gen(function*() {
       const seen: Array<number> = []
       const worker = yield* ActorSystem.spawn(
@@ -133,7 +134,7 @@ describe(`laws of actors under ${schedules.seeds} schedules each`, () => {
 
   it.sim(
     "law 27: one watch causes one notification, whatever the order of watch, stop and crash",
-    schedules,
+    { ...schedules, allowsDefect },
     local(Effect.gen(function*() {
       const target = yield* ActorSystem.spawn(
         Actor.make("target", { messages: [Boom], initial: () => 0 }).on({ Boom: boom })
@@ -161,7 +162,7 @@ describe(`laws of actors under ${schedules.seeds} schedules each`, () => {
 
   it.sim(
     "law 34: each ask ends in time with one of the five outcomes, while its target crashes, restarts and stops",
-    schedules,
+    { ...schedules, allowsDefect },
     local(Effect.gen(function*() {
       const target = yield* ActorSystem.spawn(
         Actor.make("target", { messages: [Slow], initial: () => Effect.as(Effect.sleep(10), 0) }).on({
@@ -195,7 +196,7 @@ describe(`laws of actors under ${schedules.seeds} schedules each`, () => {
 
   it.sim(
     "law 44: the finalizers of a child run before those of its parent, and once, whichever of them stops or crashes",
-    schedules,
+    { ...schedules, allowsDefect },
     local(Effect.gen(function*() {
       const ended: Array<string> = []
       const noting = (name: string) =>
@@ -216,7 +217,7 @@ describe(`laws of actors under ${schedules.seeds} schedules each`, () => {
 
   it.sim(
     "law 5, law 7: each message is handled or becomes a dead letter, once, and none is handled after the notification of the termination",
-    schedules,
+    { ...schedules, allowsDefect },
     local(Effect.gen(function*() {
       const seen: Array<number> = []
       const target = yield* ActorSystem.spawn(
@@ -310,11 +311,11 @@ describe(`laws of actors under ${schedules.seeds} schedules each`, () => {
         const seeds = fromEnvironment({ seeds: scaled(200) }).seeds ?? 0
         const orders = new Set<string>()
         for (let seed = 1; seed <= seeds; seed++) {
-          const first = yield* Deterministic.run(rivals(false), { seed, trace: true })
-          expect(JSON.stringify(yield* Deterministic.run(rivals(false), { seed, trace: true }))).toBe(
+          const first = yield* Deterministic.run(rivals(false), { seed, allowsDefect, trace: true })
+          expect(JSON.stringify(yield* Deterministic.run(rivals(false), { seed, allowsDefect, trace: true }))).toBe(
             JSON.stringify(first)
           )
-          expect((yield* Deterministic.run(rivals(true), { seed })).exit).toEqual(first.exit)
+          expect((yield* Deterministic.run(rivals(true), { seed, allowsDefect })).exit).toEqual(first.exit)
           orders.add(JSON.stringify(first.exit))
         }
         expect(orders.size).toBeGreaterThan(5)

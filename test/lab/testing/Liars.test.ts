@@ -264,9 +264,13 @@ describe("a twin", () => {
 })
 
 describe("a defect", () => {
-  const throwsAtA = (makeLiar: (nodes: { a: Node; b: Node }) => Effect.Effect<unknown>, onPayment: () => void) =>
+  const throwsAtA = (
+    makeLiar: (nodes: { a: Node; b: Node }) => Effect.Effect<unknown>,
+    onPayment: () => void,
+    options?: Nodes.Options
+  ) =>
     failureOf(Effect.gen(function*() {
-      const cluster = yield* Nodes.make()
+      const cluster = yield* Nodes.make(options)
       const a = yield* cluster.start("a", till("a", onPayment))
       const b = yield* cluster.start("b", till("b"))
       yield* makeLiar({ a, b })
@@ -275,11 +279,14 @@ describe("a defect", () => {
     }))
   const crash = () => JSON.parse("{")
 
-  it("fails the run in an honest or a silent node, but not in a liar or a twin", async () => {
+  it("fails the run in an honest node, a liar and a twin, unless the test allows it", async () => {
     expect(await throwsAtA(({ b }) => b.lie("garble"), crash)).toContain("node a at")
     expect(await throwsAtA(({ a }) => a.lie("silent"), crash)).toContain("node a at")
-    expect(await throwsAtA(({ a }) => a.lie("garble"), crash)).toBe("passed")
-    expect(await throwsAtA(({ a }) => a.twin(), crash)).toBe("passed")
+    expect(await throwsAtA(({ a }) => a.lie("garble"), crash)).toContain("node a at")
+    expect(await throwsAtA(({ a }) => a.twin(), crash)).toMatch(/node a'? at/)
+    expect(await throwsAtA(({ a }) => a.lie("garble"), crash, { allowsDefect: (_, node) => node === "a" })).toBe(
+      "passed"
+    )
   })
 
   it("that is a failed assertion fails the run in a twin too", async () => {

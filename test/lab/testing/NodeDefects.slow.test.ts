@@ -112,8 +112,10 @@ describe("a defect inside a node", () => {
   })
 })
 
-it("a defect in a fiber of the test does not fail the run", () =>
-  simulate(Effect.all([Nodes.make(), Effect.fork(die), Effect.sleep(1)])))
+it("a defect in a fiber of the test fails the run, whatever a cluster allows", async () => {
+  const program = Effect.all([Nodes.make({ allowsDefect: () => true }), Effect.fork(die), Effect.sleep(1)])
+  expect(await failureOf(program)).toContain("nobody has joined it: money is lost")
+})
 
 describe("a failure names", () => {
   const withNode = <A, E>(use: (a: Nodes.Node<never>) => Effect.Effect<A, E, Scope.Scope>) =>

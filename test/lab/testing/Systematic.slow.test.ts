@@ -81,7 +81,9 @@ describe("a systematic search", () => {
 
   it("says what it has covered when a bound ends it", async () => {
     const explore = (options: Systematic.Options) =>
-      Effect.runPromise(Systematic.explore(gathering([2, 2], new Set(), "fibers"), options))
+      Effect.runPromise(Effect.flip(Systematic.explore(gathering([2, 2], new Set(), "fibers"), options))).then((
+        error
+      ) => error.coverage)
     expect((await explore({ maxDelays: 0 })).summary)
       .toBe("1 order of up to 4 deliveries in 1 run; incomplete, but all with up to 0 delays are among them")
     const one = await explore({ maxDelays: 1 })

@@ -164,12 +164,9 @@ describe("a systematic search", () => {
     expect(winners).toEqual(new Set(["a", "b"]))
   })
 
-  it("does not call itself complete if fibers of another runtime send", async () => {
-    const { isComplete, summary } = await search(({ ask }) =>
-      Effect.promise(() => Effect.runPromise(together(...names.map(ask))))
-    )
-    expect(isComplete).toBe(false)
-    expect(summary).toContain("Effect.runPromise")
+  it("fails as incomplete if fibers of another runtime send", async () => {
+    const foreign = search(({ ask }) => Effect.promise(() => Effect.runPromise(together(...names.map(ask)))))
+    await expect(foreign).rejects.toThrow(/^unknown: .*Effect.runPromise/)
   })
 
   it.runIf(Own.startsAtOnce)("lets a child that starts at once run before its parent", async () => {

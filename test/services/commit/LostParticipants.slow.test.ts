@@ -152,7 +152,7 @@ test.each(["prepare", "commit", "abort", "forget", "commitOnePhase"])(
       })
       const layer = TwoPhaseCommit.layer({ ...alone, participants: [one] })
       const story = grounded(Effect.provide(Effect.zipRight(Effect.ignore(run), rest), layer))
-      return Effect.runPromise(Deterministic.run(story, { seed: 1 }))
+      return Effect.runPromise(Deterministic.run(story, { seed: 1, allowsDefect: () => true }))
     }
     const { exit } = await simulate(() => expect(1).toBe(2))
     expect(exit._tag === "Failure" && Cause.pretty(exit.cause)).toContain("expected 1 to be 2")

@@ -13,9 +13,12 @@ import { createHash } from "node:crypto"
 import { syncBuiltinESMExports } from "node:module"
 import process from "node:process"
 import * as v8 from "node:v8" // Deno has no `promiseHooks`, and would fail at an import by name
+import type { Cell } from "../../../actor/internal/Cell.js"
+import { CellImpl } from "../../../actor/internal/CellImpl.js"
 import { Tasks } from "../../../durable/actors/internal/runtime/Tasks.js"
 import { nextMillisecond } from "../../../network/codec/schema/defaults.js"
 import { sockets } from "../../../network/internal/tcp/sockets.js"
+import { Crash } from "../../../node/internal/Incarnation.js"
 import { caught } from "../../../services/consensus/internal/replica/caught.js"
 import { nodeFileSystem } from "../../../storage/internal/FileSystem.js"
 import { fiberIds, generator, globalScope, hashes } from "./effectGlobals.js"
@@ -43,6 +46,10 @@ export interface World {
   readonly onReaction: (promise: object | undefined) => void
   /** Called when a fiber fails, or logs a cause with a message. */
   readonly onCause: (fiber: Fiber.RuntimeFiber<unknown, unknown>, cause: Cause.Cause<unknown>, message: unknown) => void
+  /** Called when a plain actor crashes, possibly twice. */
+  readonly onCrash?: (cell: Cell, cause: Cause.Cause<unknown>) => void
+  /** Called when `crash` of a node or a service runs. */
+  readonly onCrashRequest?: (defect: unknown) => void
   /** Called when a cause arises or arrives in a fiber, which may still handle it. */
   readonly onRaise: (cause: Cause.Cause<unknown>) => void
   /** Called with an error or a cause that the runtime handles itself. */
@@ -283,6 +290,24 @@ const watchedTasks = (real: Tasks["run"]): Tasks["run"] =>
     })
   }
 
+/** The log tells of a crash only when its actor restarts or has ended, which may be after the run. */
+const watchCrashes = (): ReadonlyArray<() => void> => [
+  replace<Cell["onExit"]>(CellImpl.prototype, "onExit", (real) =>
+    function(this: Cell, exit) {
+      if (exit._tag === "Failure") world?.onCrash?.(this, exit.cause)
+      real.call(this, exit)
+    }),
+  replace<Cell["resumesAfter"]>(CellImpl.prototype, "resumesAfter", (real) =>
+    function(this: Cell, cause) {
+      world?.onCrash?.(this, cause)
+      return real.call(this, cause)
+    }),
+  replace<typeof Crash.onRequest>(Crash, "onRequest", (real) => (defect) => {
+    world?.onCrashRequest?.(defect)
+    return real(defect)
+  })
+]
+
 /** Replaces the result of a getter during runs, and returns a function that restores it. */
 const replaceGetter = <A>(target: object, key: string, make: (real: A) => A): () => void => {
   const before = Object.getOwnPropertyDescriptor(target, key)
@@ -360,6 +385,7 @@ const replaceAll = (): ReadonlyArray<() => void> => {
       () => (error, place) => world?.onCaught(error, `${place} has thrown`)
     ),
     replace(Tasks.prototype, "run", watchedTasks),
+    ...watchCrashes(),
     replace(Promise, "race", race),
     borrowDate(),
     replaceGetter(Intl.DateTimeFormat.prototype, "format", formatting),

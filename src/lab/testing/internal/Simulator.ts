@@ -16,17 +16,28 @@ import * as Inspectable from "effect/Inspectable"
 import * as Logger from "effect/Logger"
 import type * as Scope from "effect/Scope"
 import { Dispatcher, eventLoop, type Turns } from "../../../actor/Dispatcher.js"
-import { actorOf } from "../../../actor/internal/actorFiber.js"
+import type { Cell } from "../../../actor/internal/Cell.js"
 import type { ReplaceableTurns } from "../../../actor/internal/DispatchLoop.js"
 import { Ring } from "../../../actor/internal/Ring.js"
 import type { Choice } from "../../../core/Choice.js"
+import type { NodeId } from "../../../core/NodeId.js"
 import * as Prng from "../../../core/Prng.js"
 import { Journal } from "../../../durable/actors/internal/journal/Journal.js"
 import * as Clocks from "../../../edition/Clocks.js"
 import * as Fibers from "../../../edition/Fibers.js"
 import { Deadlock, Escape, type SimulationError, TurnLimit } from "../SimulationError.js"
 import { Coordinators, isIndirect } from "./Coordinators.js"
-import { assertionIn, defectsOf, errorsOf, Failures, isAssertion } from "./Failures.js"
+import {
+  assertionIn,
+  defectsOf,
+  errorsOf,
+  type Failure,
+  Failures,
+  hasTag,
+  isAssertion,
+  isCutOff,
+  remedy
+} from "./Failures.js"
 import * as Globals from "./Globals.js"
 import { Jobs } from "./Jobs.js"
 import { ActorTasks } from "./mixed/ActorTasks.js"
@@ -38,7 +49,7 @@ import { currentProcess, type MachineClock, Process } from "./Process.js"
 import { collectRejections } from "./rejections.js"
 import { Roster } from "./Roster.js"
 import { type Driver, isDriven, isYield, refIn, start, watchFibers } from "./scheduling.js"
-import { explanation } from "./story.js"
+import { chainOf, explanation } from "./story.js"
 import type { FaultKind, Tally } from "./Tally.js"
 import { type Cancellable, Timers } from "./Timers.js"
 import { type Entry, Transcript } from "./Transcript.js"
@@ -57,6 +68,9 @@ export interface Setup {
   readonly isTold: boolean
   /** Whether the story of the trace also tells Synod's own actors, frames and turns. */
   readonly internals?: boolean | undefined
+  readonly allowsDefect?: ((defect: unknown, node: NodeId | undefined) => boolean) | undefined
+  /** Whether the caller gets the result of the program. Otherwise nobody would see that it is a failed `Exit`. */
+  readonly returnsResult?: boolean | undefined
   readonly warnings?: Warnings | undefined
   readonly tally?: Tally | undefined
 }
@@ -176,8 +190,10 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   private rounds = 0
   private reacting: Process | undefined = undefined
   private exit: Exit.Exit<A, E> | undefined = undefined
-  /** The first defect of a node. It precedes the result of the program, which may be its consequence. */
+  /** The first unexpected defect. It precedes the result of the program, which may be its consequence. */
   private defect: Cause.Cause<never> | undefined = undefined
+  /** The defects that the test has passed to `crash`. */
+  private readonly injected = new Set<unknown>()
   private readonly lastChecks: Array<() => void> = []
   private isOver = false
   private wokenBy: string | undefined = undefined
@@ -348,6 +364,18 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   /** Ends the run with a defect. */
   fail(defect: unknown): void {
     this.defect ??= Cause.die(defect)
+  }
+
+  /** Whether the test has caused a defect, or allows it. `ofCluster` is the option of the node's cluster. */
+  expects(defect: unknown, node: NodeId | undefined, ofCluster?: (defect: unknown, node: NodeId) => boolean): boolean {
+    if (isAssertion(defect)) return false
+    try {
+      return (node !== undefined && ofCluster?.(defect, node) === true) ||
+        this.setup.allowsDefect?.(defect, node) === true || chainOf(defect).some((link) => this.injected.has(link))
+    } catch (thrown) {
+      this.fail(thrown)
+      return false
+    }
   }
 
   readonly warn = (text: string): void => {
@@ -540,29 +568,44 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   readonly onCaught = (thrown: unknown, source: string): void => {
     for (const one of Cause.isCause(thrown) ? errorsOf(thrown) : [thrown]) {
       const error = assertionIn(one)
-      if (error !== undefined) this.failures.add({ error, source, millis: this.timers.now, isFinal: true }, false)
+      if (error !== undefined) this.failures.add({ error, source, millis: this.timers.now, isFinal: true })
     }
   }
   readonly onCause: Globals.World["onCause"] = (fiber, cause, message) => {
     const process = Fibers.refOf(fiber, currentProcess) ?? this.process
     const isDie = Cause.isDie(cause)
-    if (message === undefined ? !Cause.isInterruptedOnly(cause) : isDie && message !== unhandled) {
-      const actor = actorOf(fiber)
-      const isFinal = actor !== undefined || message !== undefined
-      const source = message !== undefined
-        ? `a defect was logged as "${textOf(message)}"`
-        : isFinal
-        ? "an actor has crashed"
-        : "a fiber has failed, and nobody has joined it"
-      // a node judges its own defects
-      const isPrinted = this.warnings !== undefined && (process === undefined || !isDie)
-      for (const error of errorsOf(cause)) {
-        this.failures.add({ error, source, millis: this.timers.now, isFinal }, isPrinted)
-      }
-    } else if (message !== undefined && message !== unhandled) this.onCaught(cause, "a failure was logged")
+    if (message === undefined) {
+      this.addFailures(cause, process, { source: "a fiber has failed, and nobody has joined it", isFinal: false })
+    } else if (isDie && message !== unhandled) {
+      this.addFailures(cause, process, { source: `a defect was logged as "${textOf(message)}"`, isFinal: true })
+    } else if (message !== unhandled) this.onCaught(cause, "a failure was logged")
     if (process === undefined || !isDie) return
     if (message === undefined) process.onDefect(cause, "a fiber has died", fiber)
     else process.onDefect(cause, `it has logged "${textOf(message)}"`)
+  }
+  readonly onCrash = ({ inherited, path }: Cell, cause: Cause.Cause<unknown>): void => {
+    const process = refIn(inherited, currentProcess) ?? this.process
+    this.addFailures(cause, process, { source: `the actor ${path} has crashed`, isFinal: true })
+  }
+  /** Applications and Synod's services call `crash` too. In a node, only the fiber of `run` belongs to the test. */
+  readonly onCrashRequest = (defect: unknown): void => {
+    const fiber = Fibers.current()
+    if (fiber === undefined || !isDriven(fiber, this)) return
+    if (Fibers.refOf(fiber, currentProcess) === undefined || this.awaited.has(fiber)) this.injected.add(defect)
+  }
+
+  private addFailures(
+    cause: Cause.Cause<unknown>,
+    process: Process | undefined,
+    origin: Pick<Failure, "isFinal" | "source">
+  ): void {
+    const defects = defectsOf(cause)
+    // a node judges its own defects
+    const ofDefects = process === undefined ? "defects" : undefined
+    const ofErrors = this.warnings === undefined ? undefined : "others"
+    for (const error of errorsOf(cause)) {
+      this.failures.add({ ...origin, error, millis: this.timers.now }, defects.includes(error) ? ofDefects : ofErrors)
+    }
   }
 
   // ---- the loop
@@ -724,7 +767,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
       // only a handler can read the error, and during the run it would change the order of events
       promise.catch((reason: unknown) => {
         for (const error of defectsOf(Cause.die(reason))) {
-          this.failures.add({ error, source, millis, isFinal: true }, false)
+          this.failures.add({ error, source, millis, isFinal: true })
         }
       })
     }
@@ -750,18 +793,32 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
       const message = `at ${first.millis} ms: ${first.source}: ${explanation(Cause.die(first.error))}`
       this.fail(Object.assign(new Error(message, { cause: first.error }), { name: "FailedAssertion" }))
     }
+    for (const { error, millis, source } of failures.defects.values()) {
+      // outside of nodes, a disk fails only if the test makes it
+      const isExplained = isCutOff(error) || chainOf(error).some((link) => hasTag(link, ["StorageFailed", "Escape"]))
+      if (this.defect !== undefined || isExplained || this.expects(error, undefined)) continue
+      const message = `at ${millis} ms: ${source}: ${explanation(Cause.die(error))}\n${remedy}`
+      this.fail(Object.assign(new Error(message, { cause: error }), { name: "UnexpectedDefect" }))
+    }
     for (const { error, source } of [...failures.others.values()].slice(0, maxDoubts)) {
       this.warn(`${source}: ${explanation(Cause.die(error))}`)
     }
-    const value = warnings !== undefined && this.exit?._tag === "Success" ? this.exit.value : undefined
-    if (isPendingEffect(value)) {
-      this.warn("the program has returned an Effect that nothing runs: use `yield*` or flatMap")
-    }
-    if (value instanceof Promise && creator in value && !(receivers in value)) {
-      this.warn("the program has returned a pending promise: wait for it with Effect.promise")
-    }
+    const flaw = this.exit?._tag === "Success" ? this.flawOf(this.exit.value) : undefined
+    if (flaw !== undefined) this.fail(new Error(`the program has returned ${flaw}`))
     for (const text of this.doubts) warnings?.add(seed, text)
     for (const [promise, since] of this.promises) if (since < this.timers.now) warnings?.follow(seed, promise)
+  }
+
+  /** Describes a result that shows that a part of the test has not run, or has failed. */
+  private flawOf(result: unknown): string | undefined {
+    if (isPendingEffect(result)) return "an Effect that has not run: use `yield*` or flatMap"
+    if (result instanceof Promise && creator in result && !(receivers in result)) {
+      return "a pending promise: wait for it with Effect.promise"
+    }
+    // `Effect.fail` is an Exit too
+    if (this.setup.returnsResult === true || !Exit.isExit(result) || Exit.isSuccess(result)) return undefined
+    return `a failure, and has not failed with it: ${explanation(result.cause)}\n` +
+      "Use `yield*` or flatMap. If the test expects this failure, assert that, and return nothing"
   }
 
   private finish(exit: Exit.Exit<A, E | SimulationError>): void {

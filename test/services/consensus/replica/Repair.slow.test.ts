@@ -172,8 +172,9 @@ const clusterOf = (algorithm: Algorithm, nodes: ReadonlyArray<string>, seed = 1)
     }
   })
 
+/** A damaged member restarts on purpose. */
 const simulated = <E>(program: Effect.Effect<void, E, Scope.Scope>, seed = 1) =>
-  Effect.map(Deterministic.run(program, { seed, maxTurns: 2_000_000 }), ({ exit }) => {
+  Effect.map(Deterministic.run(program, { seed, maxTurns: 2_000_000, allowsDefect: () => true }), ({ exit }) => {
     if (Exit.isFailure(exit)) assert.fail(`seed ${seed}: ${Cause.pretty(exit.cause)}`)
   })
 

@@ -19,7 +19,7 @@ const sum = (factor) =>
 for (const [closing, stopAfter] of [[3, 1], [10, 7], [30, 40]]) {
   it.sim(
     `its data stay refused if they take ${closing} seconds to close, and it is stopped after ${stopAfter}`,
-    { seeds: 1 },
+    { seeds: 1, allowsDefect: () => true },
     quiet(Effect.scoped(Effect.gen(function*() {
       const [{ ground }, isClosing] = [yield* memory, yield* Effect.makeLatch()]
       const slowly = Effect.addFinalizer(() => Effect.zipRight(isClosing.open, Effect.sleep(1_000 * closing)))

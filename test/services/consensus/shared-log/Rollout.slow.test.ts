@@ -70,7 +70,7 @@ const explore = (storesValues: boolean) =>
 
 it.sim(
   "a snapshot that is on its way while the later release starts erases nothing",
-  { seeds: 1 },
+  { seeds: 1, allowsDefect: () => true },
   quiet(Effect.scoped(Effect.gen(function*() {
     assert.deepStrictEqual(yield* startDuringSave(MemoryLog.make().connect("all")), [[7], [7]])
   })))
@@ -78,7 +78,7 @@ it.sim(
 
 it.sim(
   "a kill during a clean stop loses nothing that the node has shown",
-  { seeds: scaled(2) },
+  { seeds: scaled(2), allowsDefect: () => true },
   quiet(Effect.scoped(Effect.gen(function*() {
     const engine = MemoryLog.make({ seed: yield* below(1e9), faults: { delay: 4 } })
     const a = yield* start(engine.connect("a"), "a", earlier)
@@ -101,7 +101,7 @@ it.sim(
 
 it.sim(
   "every value that was shown outlasts any starts, saves, stops and kills",
-  { seeds: scaled(12) },
+  { seeds: scaled(12), allowsDefect: () => true },
   quiet(Effect.scoped(Effect.gen(function*() {
     const { engine, shown } = yield* explore(true)
     assert.includeMembers([...yield* (yield* start(engine.connect("z"), "z", later)).credits], [...shown])
@@ -110,7 +110,7 @@ it.sim(
 
 it.sim(
   "without values, one clean stop under load completes any rollback",
-  { seeds: scaled(2) },
+  { seeds: scaled(2), allowsDefect: () => true },
   quiet(Effect.scoped(Effect.gen(function*() {
     const { engine } = yield* explore(false)
     const y = yield* start(engine.connect("y"), "y", earlier)
@@ -125,7 +125,7 @@ it.sim(
 
 it.sim(
   "a held log is compacted while the later release runs, and refuses commands at its limit otherwise",
-  { seeds: 1 },
+  { seeds: 1, allowsDefect: () => true },
   quiet(Effect.scoped(Effect.gen(function*() {
     const engine = MemoryLog.make()
     let doomed = ""
@@ -158,7 +158,7 @@ it.sim(
 
 it.sim(
   "a held node names `removed`, and a node that cannot read the later snapshot does not start",
-  { seeds: 1 },
+  { seeds: 1, allowsDefect: () => true },
   quiet(Effect.scoped(Effect.gen(function*() {
     const engine = MemoryLog.make({ faults: { delay: 4 } })
     const a = yield* start(engine.connect("a"), "a", earlier)

@@ -3,9 +3,9 @@ import * as Cause from "effect/Cause"
 import type { NodeId } from "../../../../core/NodeId.js"
 import { PageLost } from "../../../../core/Pages.js"
 import { DiskRefused } from "../../../../node/internal/identity/policy.js"
-import { defectsOf, isAssertion } from "../Failures.js"
+import { defectsOf, hasTag, isAssertion, isCutOff, remedy } from "../Failures.js"
 import type { Simulation } from "../Simulator.js"
-import { chainOf, explanation, summary } from "../story.js"
+import { chainOf, explanation } from "../story.js"
 import type { Options } from "./types.js"
 
 class NodeDefect extends Error {
@@ -23,24 +23,15 @@ interface Suspect {
 const isObject = (value: unknown): value is object => typeof value === "object" && value !== null
 
 /** The errors of a broken disk, and those with which a replica answers them. */
-const tagsOfStorage = new Set<unknown>([
-  "StorageFailed",
-  "StorageCorrupt",
-  "RepairRestart",
-  "RecoveryFailed",
-  "NodeHalted"
-])
+const tagsOfStorage = ["StorageFailed", "StorageCorrupt", "RepairRestart", "RecoveryFailed", "NodeHalted"]
 
-const isOfStorage = (error: unknown): boolean =>
-  error instanceof PageLost || (isObject(error) && "_tag" in error && tagsOfStorage.has(error._tag))
+const isOfStorage = (error: unknown): boolean => error instanceof PageLost || hasTag(error, tagsOfStorage)
 
 export class Defects {
   /** Whether the disk has been made to fail, or is damaged, during the present process. */
   isDiskFaulty = false
   /** Whether the test has given the node a blank disk. */
   hasLostDisk = false
-  /** Whether the node has sent what its code has not, or shares its name. The answers may then break that code. */
-  isByzantine = false
   private suspects: Array<Suspect> = []
   /** A defect passes through many fibers, and is judged once. */
   private readonly judged = new WeakSet<object>()
@@ -60,8 +51,7 @@ export class Defects {
   /** `calls` are the calls of `run` that have not ended. */
   add(cause: Cause.Cause<unknown>, source: string, calls: Iterable<object> = []): void {
     for (const defect of defectsOf(cause)) {
-      // a durable actor ends a handler in this way that has ignored its interruption
-      if (isObject(defect) && "_tag" in defect && defect._tag === "synod/StepCutOff") continue
+      if (isCutOff(defect)) continue
       if (this.hasLostDisk && defect instanceof DiskRefused) continue
       if (this.isDiskFaulty && chainOf(defect).some(isOfStorage)) continue
       if (this.suspects.some((suspect) => Object.is(suspect.defect, defect))) continue
@@ -104,15 +94,9 @@ export class Defects {
       if (judged.has(defect)) return
       judged.add(defect)
     }
-    try {
-      if (!isAssertion(defect) && options.allowsDefect?.(defect, node) === true) return
-    } catch (thrown) {
-      return simulation.fail(thrown)
-    }
-    if (this.isByzantine && !isAssertion(defect) && suspect !== this.unseen) {
-      return simulation.warn(`the liar ${node} has a defect, which is allowed: ${summary(Cause.die(defect))}`)
-    }
-    const message = `node ${node} at ${millis} ms: ${source}: ${explanation(Cause.die(defect))}`
+    if (simulation.expects(defect, node, options.allowsDefect)) return
+    const text = `node ${node} at ${millis} ms: ${source}: ${explanation(Cause.die(defect))}`
+    const message = isAssertion(defect) ? text : `${text}\n${remedy}`
     simulation.fail(new NodeDefect(message, { cause: defect }))
   }
 }

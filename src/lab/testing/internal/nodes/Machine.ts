@@ -305,7 +305,6 @@ export class Machine {
   lie(lie: Lie): () => void {
     const end = this.surroundings.wires.liarAt(this.name).begin(lie)
     this.hasLied = true
-    this.defects.isByzantine ||= lie !== "silent"
     this.report("lie", `begins the lie "${lie}"`)
     return () => {
       if (end()) this.report("lie", `ends the lie "${lie}"`)
@@ -315,10 +314,7 @@ export class Machine {
   /** Called before the first start of a twin. `side` has the machines that it talks to. */
   becomeTwin(original: Machine, side: ReadonlyArray<NodeId>): void {
     this.disk.cloneFrom(original.disk) // the runtime would notice a blank disk under a known name, and hold back
-    for (const machine of [original, this]) {
-      machine.hasLied = true
-      machine.defects.isByzantine = true
-    }
+    original.hasLied = this.hasLied = true
     this.report("lie", `is a twin of ${this.id}, and talks to [${side.join(", ")}]`)
   }
 

@@ -41,8 +41,8 @@ export interface Options {
   /** Called synchronously for each event, before the node or the test continues. If it throws, the run fails. */
   readonly onEvent?: ((event: Event) => void) | undefined
   /**
-   * Called for each defect inside a node that does not reach the caller of `run`. The run fails unless this returns
-   * true. By default no defect is allowed. A failed assertion is never allowed.
+   * Called for each defect inside a node that does not reach the caller of `run`. The run fails unless this function,
+   * or that of the test, returns true. A failed assertion is never allowed.
    */
   readonly allowsDefect?: ((defect: unknown, node: NodeId) => boolean) | undefined
 }

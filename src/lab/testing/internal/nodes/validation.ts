@@ -78,12 +78,14 @@ const schemas = {
     internals: optional(Schema.Boolean),
     onFailure: optional(callback),
     onSuccess: optional(callback),
+    allowsDefect: optional(callback),
     maxTurns: optional(positive)
   }),
   "explore": Struct({
     maxDelays: optional(number("a number of at least 0", (count) => count >= 0)),
     maxRuns: optional(number("a number of at least 1", (count) => count >= 1)),
     internals: optional(Schema.Boolean),
+    allowsDefect: optional(callback),
     maxTurns: optional(positive)
   }),
   "Nodes.make": Struct({

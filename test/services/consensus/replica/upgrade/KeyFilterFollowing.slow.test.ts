@@ -40,10 +40,13 @@ const onSharedLog = (options = {}, logOptions = {}, alter = (_node, _name, log) 
     return { ...nodes, keysAt, log, problemsOf }
   })
 
+/** Members halt and restart on purpose, and the stories judge their problems. */
+const allowsDefect = () => true
+
 const story = (name, body, ...options) =>
   it.sim(
     name,
-    { seeds: 1 },
+    { seeds: 1, allowsDefect },
     quiet(Effect.scoped(Effect.flatMap(onSharedLog(...options), (nodes) => Effect.gen(() => body(nodes)))))
   )
 
@@ -154,7 +157,7 @@ story(
 
 it.sim(
   "an outvoted node warns, and its caller and its watcher get what the majority has decided",
-  { seeds: 2 },
+  { seeds: 2, allowsDefect },
   Effect.suspend(() => {
     const lines = []
     return Effect.provide(
@@ -400,7 +403,7 @@ for (
 ) {
   it.sim(
     `law: on ${name}, under any filters, cuts and deploys, all nodes have one history, and it has each answer that a caller got`,
-    { seeds, maxTurns: 1_500_000 },
+    { seeds, maxTurns: 1_500_000, allowsDefect },
     quiet(Effect.scoped(Effect.gen(function*() {
       const [[place, shape], members] = [
         yield* oneOf(shapes),

@@ -85,7 +85,11 @@ const refusalUnder = (life, machine) =>
 
 for (const [name, ground] of Object.entries(grounds)) {
   const test = (rule: string, body, seeds = 1) =>
-    it.sim(`on ${name}, ${rule}`, { seeds }, quiet(Effect.scoped(Effect.flatMap(ground, body))))
+    it.sim(
+      `on ${name}, ${rule}`,
+      { seeds, allowsDefect: () => true },
+      quiet(Effect.scoped(Effect.flatMap(ground, body)))
+    )
 
   test("a command that the filter has failed stays failed after a kill", (next) =>
     Effect.gen(function*() {
@@ -170,7 +174,7 @@ for (const [name, ground] of Object.entries(grounds)) {
 
 it.sim(
   "on PBFT, a narrower filter is refused after a kill, and the earlier release still has the key",
-  { seeds: 1 },
+  { seeds: 1, allowsDefect: () => true },
   quiet(Effect.scoped(Effect.gen(function*() {
     const { privateKey, publicKey } = Pbft.generateKeys()
     const next = yield* journaled(Pbft, {
@@ -202,7 +206,7 @@ for (
 ) {
   it.sim(
     `a stored key that a narrower filter ${place} would lose is refused at the start`,
-    { seeds: 1 },
+    { seeds: 1, allowsDefect: () => true },
     quiet(Effect.scoped(Effect.gen(function*() {
       const next = yield* grounds.Raft
       yield* during(next(), release(9, "Key", shape), (replica) => replica.propose("long"))
@@ -217,7 +221,7 @@ for (
 for (const [place, shape] of Object.entries(hidden).filter(([place]) => !place.includes("signature"))) {
   it.sim(
     `a narrower filter ${place} keeps a stored key through later commands and snapshots`,
-    { seeds: 1 },
+    { seeds: 1, allowsDefect: () => true },
     quiet(Effect.scoped(Effect.gen(function*() {
       const next = yield* grounds.Raft
       yield* during(
@@ -233,7 +237,7 @@ for (const [place, shape] of Object.entries(hidden).filter(([place]) => !place.i
 
 it.sim(
   "a field that the state lacks is no part of an outcome, so a command can get one",
-  { seeds: 1 },
+  { seeds: 1, allowsDefect: () => true },
   quiet(Effect.scoped(Effect.gen(function*() {
     const { Int, String: Text, Struct, TaggedStruct } = Schema
     const key = Text.pipe(Schema.filter((key) => key.length < 3, { identifier: "Key" }))

@@ -29,7 +29,7 @@ for (const algorithm of Object.keys(algorithms)) {
   for (const caller of names) {
     it.sim(
       `on ${algorithm}, one node with another filter follows the others, also if ${caller} takes the command`,
-      { seeds: 2 },
+      { seeds: 2, allowsDefect: () => true },
       quiet(Effect.forEach([1, 2, 3, 4], (commands) =>
         Effect.scoped(Effect.gen(function*() {
           const { at } = yield* mixed(narrow, commands)
@@ -44,7 +44,7 @@ for (const algorithm of Object.keys(algorithms)) {
   for (const [direction, chosen, keys] of [["back", narrow, ["a", "b"]], ["ahead", wide, ["a", "long", "b"]]]) {
     it.sim(
       `on ${algorithm}, two nodes that disagree while the third is down say so, and the deploy can go ${direction}`,
-      { seeds: 2 },
+      { seeds: 2, allowsDefect: () => true },
       quiet(Effect.scoped(Effect.gen(function*() {
         const { at, restart, stop } = yield* mixed(narrow, 1)
         yield* stop("c")
@@ -62,7 +62,7 @@ for (const algorithm of Object.keys(algorithms)) {
 
   it.sim(
     `on ${algorithm}, the last node with a filter serves beside those without one`,
-    { seeds: 1 },
+    { seeds: 1, allowsDefect: () => true },
     quiet(Effect.forEach([plain, hidden["in a transformation"]], (shape) =>
       Effect.scoped(Effect.gen(function*() {
         const { at, restart, start } = yield* trio
@@ -75,7 +75,7 @@ for (const algorithm of Object.keys(algorithms)) {
 
   it.sim(
     `on ${algorithm}, a call at a follower waits for no heartbeat`,
-    { seeds: 1 },
+    { seeds: 1, allowsDefect: () => true },
     quiet(Effect.scoped(Effect.gen(function*() {
       const { at } = yield* mixed(wide, 1)
       const began = yield* Clock.currentTimeMillis
@@ -86,7 +86,7 @@ for (const algorithm of Object.keys(algorithms)) {
 
   it.sim(
     `on ${algorithm}, the other nodes record a batch whose proposer has stopped, and go on`,
-    { seeds: 10 },
+    { seeds: 10, allowsDefect: () => true },
     quiet(Effect.scoped(Effect.gen(function*() {
       const { at, start, stop } = yield* trio
       yield* Effect.forEach(names, (node) => start(node, wide))
@@ -102,7 +102,7 @@ for (const algorithm of Object.keys(algorithms)) {
 
   it.sim(
     `on ${algorithm}, recording outcomes through losses and restarts keeps each answer true, and all calls end`,
-    { seeds: 5 },
+    { seeds: 5, allowsDefect: () => true },
     quiet(Effect.scoped(Effect.gen(function*() {
       const faults = FaultInjection.layer({ seed: yield* Random.nextIntBetween(1, 1e6), faults: { loss: 0.15 } })
       const ground = yield* Layer.build(
@@ -158,7 +158,11 @@ const raftTrio = Effect.gen(function*() {
 })
 
 const onRaft = (name, body) =>
-  it.sim(name, { seeds: 1 }, quiet(Effect.scoped(Effect.flatMap(raftTrio, (nodes) => Effect.gen(() => body(nodes))))))
+  it.sim(
+    name,
+    { seeds: 1, allowsDefect: () => true },
+    quiet(Effect.scoped(Effect.flatMap(raftTrio, (nodes) => Effect.gen(() => body(nodes)))))
+  )
 
 onRaft(
   "replicas with compatible Schemas agree on what a filter has removed",
@@ -268,7 +272,7 @@ const pbftCluster = Effect.gen(function*() {
 for (const caller of ["a", "d"]) {
   it.sim(
     `on PBFT, a member with another filter stops alone, also if ${caller} takes the command`,
-    { seeds: 1 },
+    { seeds: 1, allowsDefect: () => true },
     quiet(Effect.scoped(Effect.gen(function*() {
       const { at, halted, restart, start } = yield* pbftCluster
       yield* Effect.forEach(four, (node) => start(node, node === "d" ? narrow : wide))
@@ -283,7 +287,7 @@ for (const caller of ["a", "d"]) {
 
 it.sim(
   "on PBFT, a change of the filter on more than f members keeps each answer true",
-  { seeds: 4 },
+  { seeds: 4, allowsDefect: () => true },
   quiet(Effect.scoped(Effect.gen(function*() {
     const { at, halted, restart, start } = yield* pbftCluster
     const count = yield* Random.nextIntBetween(2, 4)
@@ -301,7 +305,7 @@ it.sim(
 
 it.sim(
   "a learner with another filter does not outvote the only voter",
-  { seeds: 1 },
+  { seeds: 1, allowsDefect: () => true },
   quiet(Effect.scoped(Effect.gen(function*() {
     const ground = yield* Layer.build(Layer.merge(Storage.layerMemory, Network.layerMemory({ serialise: true })))
     const layer = (options) => algorithms.Raft({ ...options, nodes: ["a"], joins: options.node !== "a" })

@@ -184,7 +184,7 @@ export const storyOn = (foundation) => (name, body, seeds = 1) => {
   })
   it.sim(
     `on ${foundation}, ${name}`,
-    { seeds },
+    { seeds, allowsDefect: () => true }, // members halt on purpose, and the stories judge their problems
     quiet(Effect.scoped(Effect.flatMap(Effect.suspend(make), (nodes) => Effect.gen(() => body(helped(nodes))))))
   )
 }
