@@ -12,6 +12,7 @@ import { isOwnChannel, withoutBytes } from "./actors/frames.js"
 import { observe } from "./actors/hooks.js"
 import { Observer } from "./actors/Observer.js"
 import type { Cargo } from "./actors/Post.js"
+import type { Letter } from "./actors/Protocols.js"
 import type { World } from "./Globals.js"
 import { messageText } from "./messageText.js"
 import { type Entry, isChange } from "./Transcript.js"
@@ -28,6 +29,7 @@ const maxFrames = 20_000
 interface Frame {
   readonly isShown: boolean
   readonly cargo: Cargo | undefined
+  readonly letter: Letter | undefined
   origin?: Mark
 }
 
@@ -72,7 +74,7 @@ export class Narration {
     narrations.set(trace, this)
   }
 
-  /** Returns undefined unless an actor of the user has done something in the run of this trace. */
+  /** Returns undefined unless an actor or a protocol of the user has done something in the run of this trace. */
   static of(trace: ReadonlyArray<Entry>): Narration | undefined {
     const narration = narrations.get(trace)
     return narration?.hasSteps === true ? narration : undefined
@@ -98,7 +100,8 @@ export class Narration {
     const isOfActors = channel === "actors" && typeof Reflect.get(Object(frame), "frame") === "object"
     const cargo = isOfActors ? observer.post.depart(from, to, frame as Envelope) : undefined
     const isShown = !isOwn || options.internals
-    if (isShown || cargo !== undefined) frames.set(trace.length, { isShown, cargo })
+    const letter = observer.protocols.depart(from, to, channel, frame)
+    if (isShown || (cargo ?? letter) !== undefined) frames.set(trace.length, { isShown, cargo, letter })
     if (frames.size > maxFrames) frames.delete(frames.keys().next().value!)
     return isOwn ? withoutBytes(messageText(frame)) : messageText(frame)
   }
@@ -135,6 +138,8 @@ export class Narration {
     const frame = this.frames.get(what === "send" ? this.trace.length : sent ?? -1)
     if (frame === undefined || node === undefined) return
     if (what === "loss" && frame.cargo !== undefined) this.observer.onLoss(frame.cargo)
+    if (what === "loss" && frame.letter !== undefined) this.observer.protocols.onLoss(frame.letter)
+    if (what === "receive" && frame.letter !== undefined) this.observer.protocols.onArrival(frame.letter)
     if (!frame.isShown) return
 
     const place = { lane: plain(nameOf(node)), node: plain(node, 60), role: "node" } as const

@@ -25,10 +25,22 @@ import * as Fibers from "../../../../edition/Fibers.js"
 import { Crash } from "../../../../node/internal/Incarnation.js"
 import type { Chronicle } from "../../../story/Chronicle.js"
 import type { Arrow, Call, Mark, PlainNote } from "../../../story/marks.js"
-import { changesBetween, plain, show, type Snapshot, snapshotOf } from "../../../story/values.js"
+import { plain, show, type Snapshot, snapshotOf } from "../../../story/values.js"
 import { Callers } from "./Callers.js"
 import { type Cargo, Post, type Send } from "./Post.js"
-import { answerOf, errorOf, losses, messageOf, type Place, placeOf, type Receiver } from "./words.js"
+import { Protocols } from "./Protocols.js"
+import {
+  answerOf,
+  changesOf,
+  errorOf,
+  losses,
+  maxDetails,
+  messageOf,
+  on,
+  type Place,
+  placeOf,
+  type Receiver
+} from "./words.js"
 
 /** A note whose details may still grow. */
 interface Line {
@@ -59,8 +71,6 @@ interface Step {
   readonly before: Snapshot | undefined
 }
 
-const maxDetails = 16
-
 /** What the details of a note may weigh in the chronicle. */
 const bytes = 500
 
@@ -74,8 +84,11 @@ const maxRemembered = 20_000
 export class Observer {
   /** Whether anything was sent to an actor of the user. */
   hasSteps = false
+  /** Whether the story has a crash, so that it needs no line of the log about one. */
+  hasCrashes = false
+  readonly protocols = new Protocols(this, () => this.here().node)
   readonly post = new Post()
-  /** The channels of the protocols that Synod's own actors run. */
+  /** The channels of protocols. Their frames are Synod's own, or are told with their steps. */
   readonly channels = new Set<string>()
   private readonly actors = new WeakMap<object, Actor>()
   private readonly callers = new Callers()
@@ -89,7 +102,6 @@ export class Observer {
   /** Counts the notes, and all else that the story tells. */
   private events = 0
   private parts = 0
-  private hasCrashes = false
 
   constructor(
     private readonly chronicle: Chronicle,
@@ -257,8 +269,11 @@ export class Observer {
   }
 
   private snapshot({ cell, isInternal }: Actor): Snapshot | undefined {
-    if (isInternal) return undefined
-    const snapshot = snapshotOf(cell.state, this.parts < maxParts ? stateParts.usual : stateParts.late)
+    return isInternal ? undefined : this.snapshotOf(cell.state)
+  }
+
+  snapshotOf(state: unknown): Snapshot {
+    const snapshot = snapshotOf(state, this.parts < maxParts ? stateParts.usual : stateParts.late)
     this.parts += snapshot.size
     return snapshot
   }
@@ -431,7 +446,7 @@ export class Observer {
     return cell && this.actors.get(cell)
   }
 
-  private caller(): Place {
+  caller(): Place {
     const { node } = this.here()
     return { lane: this.callers.nameOf(Fibers.current()), node: node && plain(node, 60), role: "caller" }
   }
@@ -492,18 +507,11 @@ const beforeEnd = (ask: Ask, hook: (exit: Exit.Exit<unknown, unknown>) => void):
   }
 }
 
-const changesOf = (before: Snapshot, after: Snapshot): ReadonlyArray<string> => [
-  ...changesBetween(before.tree, after.tree),
-  ...before.isWhole && after.isWhole ? [] : ["its state is too large to compare all of it"]
-]
-
 /** Whether the runtime has ended an ask to this actor. A handler may also fail with the error of an ask of its own. */
 const isUnanswered = (asked: Address, cause: Cause.Cause<unknown>): boolean => {
   const error = Cause.squash(cause)
   return (error instanceof ActorTerminated || error instanceof AskTimeout) && textOf(error.address) === textOf(asked)
 }
-
-const on = ({ node }: Place): string => node === undefined ? "" : `on ${node} `
 
 const originOf = (send: Send | undefined, { lane }: Place): string => {
   if (send === undefined) return ""

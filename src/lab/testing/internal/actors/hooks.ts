@@ -1,5 +1,5 @@
 /**
- * Reports what plain actors do to the observer of the present run. It replaces methods of the actor runtime while a run
+ * Reports what plain actors and protocols do to the observer of the present run. It replaces methods of the actor runtime while a run
  * with a trace lasts, so that other runs and production pay nothing. No hook adds an operation to a fiber.
  */
 import type * as Cause from "effect/Cause"
@@ -14,6 +14,8 @@ import type { Written } from "../../../../actor/internal/remote/messageCodec.js"
 import { RemoteRef } from "../../../../actor/internal/remote/RemoteRef.js"
 import { SystemImpl } from "../../../../actor/internal/SystemImpl.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
+import type { Vocabulary } from "../../../../core/Protocol.js"
+import { Incarnation, type Question, Shared } from "../../../../node/internal/Incarnation.js"
 import * as Globals from "../Globals.js"
 import type { Observer } from "./Observer.js"
 import type { Receiver } from "./words.js"
@@ -82,9 +84,32 @@ const install = Globals.shared(() => {
     before(system, "ended", (observer, _: SystemImpl, cell: Cell) => observer.onTerminated(cell)),
     ...watchSends(RemoteRef.prototype),
     before(Arrivals.prototype, "refuse", (observer, _: Arrivals, frame: Frame | Payload) => observer.onRefusal(frame)),
-    after(Arrivals.prototype, "decode", onDecoded)
+    after(Arrivals.prototype, "decode", onDecoded),
+    ...watchProtocols()
   ]
 })
+
+const watchProtocols = (): ReadonlyArray<() => void> => [
+  Globals.replace<Shared<Vocabulary>["protocol"]>(
+    Shared.prototype,
+    "protocol",
+    (real) =>
+      function(this: Shared<Vocabulary>) {
+        return current()?.protocols.watch(this.options) ?? real.call(this)
+      }
+  ),
+  before(
+    Shared.prototype,
+    "register",
+    ({ protocols }, { options }: Shared<Vocabulary>, question: Question<Vocabulary>) => {
+      protocols.onQuestion(options, question)
+    }
+  ),
+  before(Incarnation.prototype, "ask", ({ protocols }, _, question: Question<Vocabulary>) => protocols.onAsk(question)),
+  before(Shared.prototype, "answer", ({ protocols }, _, question: Question<Vocabulary>, reply: unknown) => {
+    protocols.onAnswer(question, reply)
+  })
+]
 
 const onDecoded = (
   observer: Observer,

@@ -6,7 +6,7 @@ import { streamMark } from "../../../../actor/internal/Envelope.js"
 import { RemoteRef } from "../../../../actor/internal/remote/RemoteRef.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
 import type { Mark } from "../../../story/marks.js"
-import { plain, show } from "../../../story/values.js"
+import { changesBetween, plain, show, type Snapshot } from "../../../story/values.js"
 import { currentProcess } from "../Process.js"
 import { refIn } from "../scheduling.js"
 
@@ -23,6 +23,16 @@ export const placeOf = (actor: Receiver): Place => {
   const name = plain(address.path.slice(1), 100)
   return { lane: node === undefined ? name : `${name} on ${node}`, node, role: "actor" }
 }
+
+export const on = ({ node }: Place): string => node === undefined ? "" : `on ${node} `
+
+/** The most details of one step. */
+export const maxDetails = 16
+
+export const changesOf = (before: Snapshot, after: Snapshot): ReadonlyArray<string> => [
+  ...changesBetween(before.tree, after.tree),
+  ...before.isWhole && after.isWhole ? [] : ["its state is too large to compare all of it"]
+]
 
 /** Returns undefined for an answer without a value, such as that of `Schema.Void`. */
 export const answerOf = (request: Tagged, value: unknown): string | undefined => {
