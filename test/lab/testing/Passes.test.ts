@@ -46,7 +46,7 @@ const verdictOf = (search: Effect.Effect<unknown, Error>): Promise<string> =>
 const checked = (program: Program, options?: Deterministic.CheckOptions) =>
   verdictOf(Deterministic.check(program, { seeds: 3, onFailure: () => {}, onSuccess: () => {}, ...options }))
 
-it("eventually waits while the result is None", async () => {
+it("eventually waits until an Option has a value", async () => {
   const late = Effect.map(Clock.currentTimeMillis, (now) => now < 200 ? Option.none() : Option.some("blue"))
   expect(await simulate(Nodes.eventually(late, { within: 1_000 }))).toEqual(Option.some("blue"))
   expect(await failureOf(Nodes.eventually(Effect.succeedNone, { within: 100 }))).toMatch(/no success.*Option.isNone/)
