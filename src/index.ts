@@ -48,7 +48,7 @@ export * as Gate from "./core/Gate.js"
 /** @since 0.1.0 */
 export * as Log from "./core/Log.js"
 /** @since 0.1.0 */
-export * as NodeId from "./core/NodeId.js"
+export * as NodeId from "./network/NodeId.js"
 /** @since 0.1.0 */
 export * as Numbers from "./core/Numbers.js"
 /** @since 0.6.0 */

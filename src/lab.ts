@@ -108,7 +108,7 @@ export * as TimeModel from "./lab/model/TimeModel.js"
 /** @since 0.2.0 */
 export * as Transitions from "./lab/model/Transitions.js"
 /** @since 0.2.0 */
-export * as Workload from "./lab/model/Workload.js"
+export * as Workload from "./lab/workloads/Workload.js"
 /** @since 0.2.0 */
 export * as Byzantine from "./lab/simulation/Byzantine.js"
 /** @since 0.2.0 */

@@ -1171,7 +1171,7 @@ export const bugs = [
   {
     name: "cancellation-spares-a-running-task",
     file: "src/durable/tasks/internal/Step.ts",
-    at: "const { _tag, job } = this.phaseOf(task)\n    «this.cancelJob(task)»",
+    at: "«this.cancelJob(task)»\n    if (slot !== undefined) yield* this.vacate(slot, isReporting ||",
     bug: "_tag === \"running\" || this.cancelJob(task)",
     scenario: "tasks",
     law: "a cancellation interrupts its task"

@@ -88,7 +88,8 @@ const measure = (word: string, given: Given) =>
   Effect.gen(function*() {
     const { code, exports, file, part = "default" } = yield* read(word, (name) => compile(name, false))
     // the file has its own copies of Synod and Effect, so only plain data and promises pass between the two
-    const found = exports[part] as Benchmark | null | undefined
+    const value = exports[part] as (Benchmark & { readonly benchmark?: Benchmark }) | null | undefined
+    const found = value?.benchmark ?? value // a ready workload has one
     if (found?._tag !== "Benchmark") {
       const form = part === "default" ? "export default" : `export const ${part} =`
       return yield* new BadInput({ message: `${file} has no benchmark: write ${form} Benchmark.make({ ... })` })
@@ -123,7 +124,8 @@ const writeModule = (code: string, part: string) =>
     const { folder } = yield* Effect.acquireRelease(Effect.sync(startReaper), ({ close }) => Effect.promise(close))
     const file = join(folder, "benchmark.mjs")
     writeFileSync(join(folder, "compiled.mjs"), code)
-    writeFileSync(file, `export { ${JSON.stringify(part)} as default } from "./compiled.mjs"`)
+    const imported = `import { ${JSON.stringify(part)} as value } from "./compiled.mjs"`
+    writeFileSync(file, `${imported}\nexport default value.benchmark ?? value`)
     return file
   })
 

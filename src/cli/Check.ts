@@ -1,4 +1,4 @@
-/** `synod check MODEL` visits every reachable state of a model, and checks its properties. */
+/** `synod check MODEL` checks the properties of a model, by an exhaustive search and by random runs. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import process from "node:process"
@@ -7,7 +7,6 @@ import { version } from "../core/internal/version.js"
 import * as Durations from "../edition/time/Durations.js"
 import { nextTurn } from "../edition/time/EventLoop.js"
 import type { Limits, Report } from "../lab/checker/Checker.js"
-import type * as Walks from "../lab/checker/Walks.js"
 import type { Sharing } from "../lab/checker/Workers.js"
 import * as Format from "../lab/explorer/Format.js"
 import type { Entry } from "../lab/model/Entry.js"
@@ -23,7 +22,6 @@ import { explore, refusing } from "./internal/check/search.js"
 import type { Subject } from "./internal/check/subject.js"
 import { checking, settingsOf } from "./internal/check/subject.js"
 import type { Work } from "./internal/check/threads.js"
-import * as CheckWalks from "./internal/check/walks.js"
 import type { Models } from "./internal/models/modelOptions.js"
 import { entryOf, model, parameters } from "./internal/models/modelOptions.js"
 import { checkOutput, writeText } from "./internal/output/outputs.js"
@@ -52,14 +50,21 @@ const options = {
   budget: integer("budget", { min: 1, max: 86_400_000 }).pipe(
     Options.optional,
     Options.withDescription(
-      "time limit in milliseconds; defaults to 60000 for a file of your own, and to no limit otherwise; undecided properties are reported as unknown"
+      "time limit in milliseconds; defaults to 60000 for a file of your own, and to no limit otherwise; random runs get half of it; undecided properties are reported as unknown"
     )
   ),
   workers: integer("workers", { min: 1, max: 64 }).pipe(
     Options.withDefault(1),
     Options.withDescription("number of threads; it does not change the result; defaults to 1")
   ),
-  ...CheckWalks.options,
+  walks: integer("walks", { min: 1, max: 1_000_000_000 }).pipe(
+    Options.withDefault(undefined),
+    Options.withDescription("take only this many random runs, which can find a violation and prove nothing")
+  ),
+  seed: integer("seed", { min: 0, max: Number.MAX_SAFE_INTEGER }).pipe(
+    Options.withDefault(1),
+    Options.withDescription("seed of the random runs; defaults to 1")
+  ),
   order: choice("order", ["breadth", "depth"]).pipe(
     Options.withDefault("breadth" as const),
     Options.withDescription("order of the search; breadth (default) finds the shortest traces")
@@ -83,8 +88,9 @@ const options = {
     )
   ),
   strict: Options.boolean("strict").pipe(
+    Options.map((isStrict) => isStrict || undefined),
     Options.withDescription(
-      "also fail if a claim assumes more than the declared fairness, or if something never happened"
+      "say unknown if a claim rests on a doubtful assumption, or if something never happened; the default, unless the model has `strict: false`"
     )
   ),
   checkpoint: Options.text("checkpoint").pipe(
@@ -111,16 +117,14 @@ const options = {
   json: Options.boolean("json").pipe(Options.withDescription("print one JSON object"))
 }
 
-/** Takes random walks instead of the search, until the time is up. */
-const walked = (
-  subject: Subject,
-  options: Walks.Options,
-  budgetMillis: number
-): Effect.Effect<Report<unknown>, BadInput> =>
-  Effect.flatMap(Durations.makeStopwatch, (now) => {
-    const end = now() + budgetMillis
-    return refusing(() => subject.walk({ ...options, isInterrupted: () => now() >= end }))
-  })
+/** Takes random runs instead of the search, until the time is up. */
+const walked = (subject: Subject, seed: number, walks: number, budgetMillis: number) =>
+  Effect.flatMap(Durations.makeStopwatch, (now) =>
+    refusing((): Report<unknown> => {
+      subject.run({ maxStates: 1 }) // refuses a model that cannot be checked
+      const report = subject.walk(seed, { walks, isInterrupted: () => now() >= budgetMillis })
+      return report.complete ? report : { ...report, end: "walks" }
+    }))
 
 /** Searches on several threads. */
 const shared = (
@@ -165,13 +169,16 @@ export const checkOf = (models: Models) =>
       const before = process.cpuUsage()
       const values = yield* refusing(() => valuesOf(entry, given.parameters, mutant))
       const request = { parameters: given.parameters, mutant }
-      const subject = yield* refusing(() => build(entry, request, checking(given)))
+      const subject = yield* refusing(() => build(entry, request, checking(settingsOf(given))))
       const limits: Limits = {
         maxStates: given.maxStates,
         maxDepth: Option.getOrUndefined(given.maxDepth),
         maxBytes: given.maxMemory
       }
-      const walks = yield* CheckWalks.walking(given)
+      const { seed, walks } = given
+      if (walks !== undefined && given.workers > 1) {
+        return yield* new BadInput({ message: "--workers: random runs are taken by one worker" })
+      }
       const trace = Option.map(given.trace, (file) => ({ option: "--trace", file }))
       if (Option.isSome(trace)) yield* checkOutput(trace.value) // before the check, which may take long
       // a model that is still being written may have no end
@@ -190,18 +197,20 @@ export const checkOf = (models: Models) =>
         return yield* new BadInput({ message: `${option}: needs a complete search by one worker` })
       }
       const watch = { budgetMillis, isQuiet: given.json }
-      const isFound = ({ properties }: Report<unknown>) => properties.some(({ verdict }) => verdict === "violated")
+      const hasBudget = Number.isFinite(budgetMillis)
+      const endsAtViolation = mutant !== undefined || (hasBudget && keeper === undefined)
+      const course = { endsAtViolation, seed: hasBudget && keeper === undefined ? seed : undefined }
       const report = yield* walks !== undefined
-        ? walked(subject, { ...limits, ...walks }, budgetMillis)
+        ? walked(subject, seed, walks, budgetMillis)
         : given.workers === 1
-        ? explore(subject, limits, watch, mutant === undefined ? () => false : isFound, keeper)
+        ? explore(subject, limits, watch, course, keeper)
         : shared(
           subject,
           { model: given.model, own: models.own?.code, ...request, settings: settingsOf(given) },
           given.workers,
           {
             ...limits,
-            untilViolated: mutant !== undefined
+            untilViolated: endsAtViolation
           },
           watch
         )
@@ -218,7 +227,7 @@ export const checkOf = (models: Models) =>
       if (Option.isSome(trace)) yield* writeText(trace.value, traceText(trace.value.file, subject, summary, report))
       if (given.json) printJson(summary)
       else people(summary, report, subject, unreached)
-      const open = openOf(report, given.strict)
+      const open = openOf(report)
       const thrown = report.failure === undefined ? [] : [`${report.failure.place} threw: ${report.failure.reason}`]
       if (open.length + thrown.length > 0) return yield* new CheckFailed({ message: [...thrown, ...open].join(", ") })
     }))

@@ -128,7 +128,7 @@ export const simulateOf = ({ entries, own }: Scenarios) =>
           liars: given.liars,
           strategy: given.strategy
         }
-        const isOpenEnded = given.seeds === undefined && isModel && given.strategy === "mixed"
+        const isOpenEnded = given.seeds === undefined && isModel && given.strategy !== "random"
         const to = isOpenEnded ? affordableSeeds(terms, scenario) : last
         const work = { ...terms, from, to }
         const requested = to - from + 1

@@ -19,19 +19,25 @@
  *
  * @since 0.5.0
  */
+import type * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
+import type { SpawnError } from "../actor/ActorError.js"
 import type { ActorSystem } from "../actor/ActorSystem.js"
-import type { NodeId } from "../core/NodeId.js"
-import type { Network, NetworkListenError } from "../network/Network.js"
+import { make as nodeId, type NodeId } from "../core/NodeId.js"
+import type { Vocabulary } from "../core/Protocol.js"
+import type { Network, NetworkJoinError, NetworkListenError } from "../network/Network.js"
+import type { RecoveryFailed } from "../node/NodeError.js"
+import * as ProtocolNode from "../node/ProtocolNode.js"
 import type { ReplicaOptions } from "../services/consensus/ReplicaOptions.js"
 import type { Consensus, StartError } from "../services/consensus/ReplicatedStateMachine.js"
 import type { LogError } from "../services/consensus/SharedLogError.js"
 import { BackupFailed } from "../services/internal/backup.js"
-import { ClusterNode, type Health } from "../services/internal/types.js"
+import { ClusterNode, type Health, type Placement } from "../services/internal/types.js"
 import type { Storage } from "../storage/Storage.js"
+import type { OpenError } from "../storage/StorageError.js"
 import * as Files from "./internal/backup/files.js"
 import { make } from "./internal/node.js"
 import { minLostAfter } from "./internal/settings/plan.js"
@@ -130,6 +136,58 @@ export const layer = <A = never, E = never, R = never>(
   }
   return Layer.provide(make(options), soleNode("ClusterNode"))
 }
+
+/**
+ * Runs a protocol of your own on this node, as a service. Its nodes are the configured members, which cannot change.
+ *
+ * @example
+ * ```ts
+ * import { Context, Layer, Schema } from "effect"
+ * import { ClusterNode, Codec, Protocol, type ProtocolNode } from "synod"
+ *
+ * type Count = Protocol.Types<{ state: number; message: string }>
+ * const protocol = Protocol.make<Count>({ name: "count", start: () => 0, onMessage: (count) => count + 1 })
+ *
+ * class Counter extends Context.Service<Counter, ProtocolNode.ProtocolNode<Count>>()("Counter") {}
+ * const codecs = { message: Codec.fromSchema(Schema.String) }
+ * const main = ClusterNode.layerProtocol(Counter, { protocol, codecs }).pipe(Layer.provide(ClusterNode.layer()))
+ * ```
+ *
+ * @since 0.9.0
+ * @category layers
+ */
+export const layerProtocol = <I, P extends Vocabulary>(
+  tag: Context.Tag<I, ProtocolNode.ProtocolNode<P>>,
+  options:
+    & Pick<ProtocolNode.NodeOptions<NoInfer<P>>, "maxRequests" | "measuresSilence" | "onEvent" | "protocol">
+    & { readonly codecs: ProtocolNode.Codecs<NoInfer<P>> }
+): Layer.Layer<I, ProtocolError, ActorSystem | ClusterNode | Network | Storage> => {
+  const { durable, name } = options.protocol
+  const codecs = ProtocolNode.completed(options.protocol, options.codecs)
+  const start = ({ cluster, node, nodes }: Placement) =>
+    ProtocolNode.make<P>({
+      ...options,
+      codecs,
+      cluster,
+      node: nodeId(node),
+      nodes: nodes.map(nodeId),
+      channel: `protocol/${name}`
+    })
+  const needs = {
+    name: `the protocol ${JSON.stringify(name)}`,
+    members: "fixed",
+    needsDisk: durable !== undefined
+  } as const
+  return Layer.scoped(tag, Effect.flatMap(ClusterNode, ({ host }) => host(needs, start)))
+}
+
+/**
+ * Why a protocol cannot start.
+ *
+ * @since 0.9.0
+ * @category errors
+ */
+export type ProtocolError = InvalidSettings | NetworkJoinError | OpenError | RecoveryFailed | SpawnError
 
 /**
  * The name of this node.

@@ -28,7 +28,7 @@ import type { Terminated } from "../actor/DeathWatch.js"
 import * as Mailbox from "../actor/Mailbox.js"
 import * as Supervision from "../actor/Supervision.js"
 import type { NodeId } from "../core/NodeId.js"
-import type { Vocabulary } from "../core/Protocol.js"
+import type { Protocol, Vocabulary } from "../core/Protocol.js"
 import * as Callers from "../edition/Callers.js"
 import type { Endpoint, Network, NetworkJoinError } from "../network/Network.js"
 import { Storage } from "../storage/Storage.js"
@@ -44,6 +44,33 @@ import { NodeHalted, RecoveryFailed, RequestLost, RequestRefused } from "./NodeE
 
 /** @since 0.1.0 */
 export type { NodeOptions } from "./internal/NodeOptions.js"
+
+/**
+ * How the values of a protocol become bytes. One that persists nothing needs only `message`.
+ *
+ * @since 0.9.0
+ * @category models
+ */
+export type Codecs<P extends Vocabulary> = [P["record"]] extends [never]
+  ? Pick<NodeOptions<P>["codecs"], "message"> & Partial<NodeOptions<P>["codecs"]>
+  : NodeOptions<P>["codecs"]
+
+/**
+ * Returns the codecs with those that a protocol without records may leave out. Throws a `RangeError` if it needs them.
+ *
+ * @internal
+ */
+export const completed = <P extends Vocabulary>(
+  { durable, name }: Protocol<P>,
+  given: Codecs<P>
+): NodeOptions<P>["codecs"] => {
+  const codecs: Pick<NodeOptions<P>["codecs"], "message"> & Partial<NodeOptions<P>["codecs"]> = given
+  if (durable !== undefined && (codecs.record === undefined || codecs.durable === undefined)) {
+    throw new RangeError(`${name} persists records, so its \`codecs\` need \`record\` and \`durable\``)
+  }
+  const nothing = { encode: () => {}, decode: () => undefined }
+  return { record: nothing, durable: nothing, ...codecs }
+}
 
 /**
  * Counters since the first start of the node, including restarts.

@@ -21,12 +21,13 @@ import { SystemSpace } from "./internal/space/SystemSpace.js"
 import { reducedActions, reducedSystem } from "./internal/symmetry/reduction.js"
 import type { SymmetricSpace } from "./internal/symmetry/SymmetricSpace.js"
 import type { Exploration, Limits, Settings } from "./internal/types.js"
+import { onlyByRuns } from "./internal/vacuity.js"
 import { validateActions, validateOptions, validSystem } from "./internal/validation.js"
 
 export { Refusal } from "./internal/Refusal.js"
 export type { Coverage } from "./internal/search/coverage.js"
 export type { End, Failure, Report, Step, Verdict } from "./internal/search/Report.js"
-import type { Report } from "./internal/search/Report.js"
+import type { Report, Verdict } from "./internal/search/Report.js"
 
 /** @since 0.1.0 */
 export type { Limits, Settings } from "./internal/types.js"
@@ -112,10 +113,11 @@ export const checkSystem = <P extends Vocabulary, H>(
  */
 export const start = <V extends { readonly [name: string]: unknown }>(
   model: ActionModel<V>,
-  settings: Settings = {}
+  options: Settings = {}
 ): Exploration<V> => {
   validateActions(model)
-  validateOptions(settings)
+  validateOptions(options)
+  const settings = { ...options, strict: options.strict ?? model.strict }
   return new Check(model, (audit) => {
     const plain = new ActionSpace(model, new Purity(settings.purity), audit)
     const { name, properties } = model
@@ -143,17 +145,26 @@ export const start = <V extends { readonly [name: string]: unknown }>(
  */
 export const startSystem = <P extends Vocabulary, H>(
   given: SystemModel<P, H>,
-  settings: Settings = {}
+  options: Settings = {}
 ): Exploration<System<P, H>> => {
   const model = validSystem(given)
-  validateOptions(settings)
+  validateOptions(options)
+  const settings = { ...options, strict: options.strict ?? model.strict }
+  const untested = (model.ending?.claims ?? []).map(({ name }): Verdict<System<P, H>> => ({
+    name,
+    kind: "eventually",
+    verdict: "unknown",
+    trace: undefined,
+    loop: undefined,
+    reason: onlyByRuns
+  }))
   return new Check(model, (audit) => {
     const plain = new SystemSpace(model, new Purity(settings.purity), audit)
     const { name, properties } = model
     return settings.symmetry === true
       ? new Reduced(reducedSystem(plain, model, settings), plain, name, properties, settings)
       : new Explored(plain, plain, name, properties, settings)
-  })
+  }, untested)
 }
 
 /** A search that visits one state of each orbit. */

@@ -200,13 +200,13 @@ const reader: Reader<Subjected> = {
     premises: noPremises,
     bound: model.boundary === undefined ? undefined : "a boundary",
     claims: namesOf(model),
-    explore: () => start(model)
+    explore: () => start(model, { isRow: true })
   }),
   system: (model) => ({
     premises: { ...noPremises, ...model.faults, time: model.time.kind },
     bound: boundOf(model),
     claims: namesOf(model),
-    explore: () => startSystem(model)
+    explore: () => startSystem(model, { isRow: true })
   })
 }
 

@@ -12,7 +12,7 @@ import * as Walks from "../checker/Walks.js"
 import type { ActionModel } from "../model/ActionModel.js"
 import type { Event } from "../model/Event.js"
 import { describe } from "../model/Event.js"
-import type { System, SystemModel } from "../model/SystemModel.js"
+import { type System, type SystemModel, withLastClients } from "../model/SystemModel.js"
 import * as Transitions from "../model/Transitions.js"
 import * as ActionTrace from "./ActionTrace.js"
 import { describe as describeChange, difference } from "./Difference.js"
@@ -94,7 +94,7 @@ export const longestPath = 1_000
 
 /** The bounds of the search for violations. */
 const maxStates = 200_000
-const walks = { walks: 2_000, maxSteps: 200, seed: 1 }
+const walks = { walks: 2_000, seed: 1 }
 
 /** A state space of either kind of model. */
 interface Space<S, E> {
@@ -132,8 +132,9 @@ interface Successor<S, E> {
  * @since 0.1.0
  * @category constructors
  */
-export const ofSystem = <P extends Vocabulary, H>(model: SystemModel<P, H>): Explorer =>
-  explorer<System<P, H>, Event<P>>({
+export const ofSystem = <P extends Vocabulary, H>(given: SystemModel<P, H>): Explorer => {
+  const model = withLastClients(given)
+  return explorer<System<P, H>, Event<P>>({
     name: model.name,
     initial: Transitions.initial(model),
     successors: (state) =>
@@ -146,9 +147,10 @@ export const ofSystem = <P extends Vocabulary, H>(model: SystemModel<P, H>): Exp
       })),
     claims: (before, event, state) => claimsOf(model.properties, before, { event, state }),
     trace: (found) => SystemTrace.make(model, found),
-    start: () => startSystem(model, { exhaustive: false }),
-    keyOf: (state) => SystemTrace.keyOf(model, state)
+    start: () => startSystem(given, { exhaustive: false }),
+    keyOf: (state) => SystemTrace.keyOf(model, { ...state, clients: state.clients.slice(0, given.clients.length) })
   })
+}
 
 /**
  * Creates the explorer of a model with variables and guarded actions.

@@ -64,10 +64,17 @@ export interface ActionModel<V extends { readonly [name: string]: unknown }> {
    */
   readonly symmetry?: ReadonlyArray<ReadonlyArray<string>> | undefined
   /**
-   * The fairness of actions. By default, a run continues as long as some action changes the state. With an empty list,
-   * a run may end anywhere.
+   * The fairness of actions. With an empty list, a run may end anywhere. Without a list, a run continues as long as some
+   * action changes the state. That would also force a fault, so a claim about whole runs is then at best `unknown`.
    */
   readonly fairness?: ReadonlyArray<FairActions> | undefined
+  /**
+   * With false, a claim `holds` although the search has relied on something doubtful, or has never taken some action.
+   * By default it is `unknown` then.
+   *
+   * @since 0.9.0
+   */
+  readonly strict?: boolean | undefined
 }
 
 /**

@@ -79,6 +79,9 @@ export const protocol = <P extends Vocabulary>(powers: Powers<P["message"]>): Pr
     readonly timer: typeof act
   }
   const { alphabet, inRounds = false, sends, targets } = powers
+  if (sends > 0 && (alphabet.length === 0 || targets.length === 0)) {
+    throw new RangeError("an adversary needs an `alphabet` and `targets`: without them it can only stay silent")
+  }
   const signatures = powers.signatures ?? (() => [])
   const wait = inRounds ? 1 : 0
   /** Sends one message, or one to each target, or nothing. */
@@ -108,7 +111,7 @@ export const protocol = <P extends Vocabulary>(powers: Powers<P["message"]>): Pr
     name: "adversary",
     start: (_, __, out) => {
       const known = { sent: 0, seen: [] }
-      if (sends <= 0 || alphabet.length === 0) return known
+      if (sends <= 0) return known
       if (inRounds) return lie(known, out)
       out.setTimer(act, wait)
       return known

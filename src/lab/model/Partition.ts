@@ -15,15 +15,15 @@ import { exactly } from "./internal/arity.js"
 export type Cut = ReadonlyMap<NodeId, ReadonlySet<NodeId>>
 
 /**
- * The possible partitions, one at a time, and their effect on messages across them. `delay` keeps the messages in
- * flight until the partition heals. `drop` loses the messages in flight at its start, and those sent during it.
+ * The possible partitions, one at a time, and their effect on messages across them. `drop`, the default, loses the
+ * messages in flight at its start, and those sent during it. `delay` keeps them in flight until the partition heals.
  *
  * @since 0.1.0
  * @category models
  */
 export interface Partitions {
   readonly cuts: ReadonlyArray<Cut>
-  readonly blocked: "delay" | "drop"
+  readonly blocked?: "delay" | "drop" | undefined
 }
 
 /**
@@ -37,7 +37,7 @@ export interface Partitions {
  *
  * const [a, b, c] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c")]
  * // for the `partitions` of a system model: only a can be isolated
- * const partitions: Partition.Partitions = { cuts: [Partition.between([a], [b, c])], blocked: "drop" }
+ * const partitions: Partition.Partitions = { cuts: [Partition.between([a], [b, c])] }
  * ```
  *
  * @since 0.1.0

@@ -8,7 +8,7 @@
  * @since 0.1.0
  */
 import type { NodeId } from "../../core/NodeId.js"
-import type { Protocol, Vocabulary } from "../../core/Protocol.js"
+import type { Protocol, RequestId, Vocabulary } from "../../core/Protocol.js"
 import type { Effect } from "../../core/Recorder.js"
 import type { SystemFairness } from "./Fairness.js"
 import { asksProgress } from "./internal/progress.js"
@@ -77,6 +77,16 @@ export interface Local<P extends Vocabulary> {
   readonly written?: ReadonlyArray<ReadonlyArray<P["record"]>> | undefined
   /** Under partial synchrony: the earliest and the latest tick at which each timer may fire, from now or from GST. */
   readonly deadlines?: ReadonlyArray<readonly [earliest: number, latest: number]> | undefined
+  /**
+   * In a model with clients: the id that the node gives its next request, and the ids of its unanswered ones. Each of
+   * these is paired with the id under which its client waits.
+   *
+   * @since 0.9.0
+   */
+  readonly requests?: {
+    readonly next: RequestId
+    readonly open: ReadonlyArray<readonly [own: RequestId, client: RequestId]>
+  } | undefined
 }
 
 /** @since 0.1.0 */
@@ -174,11 +184,11 @@ export interface SystemModel<P extends Vocabulary, H> {
   readonly network: NetworkModel
   readonly time: TimeModel
   /**
-   * `atomic`: what a step writes is durable at once, and `onDurable` runs in the same step. `delayed`: the end of a
-   * write is a separate event, and gated effects wait for it. It may report any prefix of the written frames, and a
-   * crash before it leaves any prefix on the disk.
+   * `delayed`, the default with asynchronous time: the end of a write is a separate event, and gated effects wait for
+   * it. It may report any prefix of the written frames, and a crash before it leaves any prefix on the disk. `atomic`:
+   * what a step writes is durable at once, and `onDurable` runs in the same step. That has fewer states.
    */
-  readonly durability: "atomic" | "delayed"
+  readonly durability?: "atomic" | "delayed" | undefined
   /** How often each fault may happen. `drops` applies to any network. With 0, a lossy one loses any number. */
   readonly faults: Used
   /**
@@ -211,6 +221,43 @@ export interface SystemModel<P extends Vocabulary, H> {
    * each other.
    */
   readonly symmetry?: NodeSymmetry | undefined
+  /**
+   * With false, a claim `holds` although the search has relied on something doubtful, such as a budget of timers, or has
+   * never met something that the model declares. By default it is `unknown` then.
+   *
+   * @since 0.9.0
+   */
+  readonly strict?: boolean | undefined
+  /**
+   * What is asked once the faults have ended. The ready workloads set it.
+   *
+   * @since 0.9.0
+   */
+  readonly ending?: Ending | undefined
+  /**
+   * Saves states as other checkers do: request ids are unique in the cluster, and a node's messages to itself are like
+   * all others. Running nodes can do more than that.
+   *
+   * @internal
+   */
+  readonly isCondensed?: boolean | undefined
+}
+
+/**
+ * The last requests of a run, and the claims about their answers. They need a time without faults in which messages are
+ * faster than timers. Random runs and simulations end with such a time, and the exhaustive search has none.
+ *
+ * @since 0.9.0
+ * @category models
+ */
+export interface Ending {
+  /** The attempts, each with its own clients. They are numbered after those of the model, and after each other. */
+  readonly attempts: ReadonlyArray<ReadonlyArray<Client<Vocabulary>>>
+  /** Each must be true after one of the attempts. `obstacle` returns why it is not. */
+  readonly claims: ReadonlyArray<{
+    readonly name: string
+    readonly obstacle: (history: unknown, running: ReadonlyArray<NodeId>) => string | undefined
+  }>
 }
 
 /**
@@ -242,10 +289,10 @@ export const noFaults: Used = {
 }
 
 /** The options with a default. */
-type Optional = "faults" | "time" | "durability" | "partitions" | "forgetful" | "clients"
+type Optional = "faults" | "time" | "partitions" | "forgetful" | "clients"
 
 /**
- * Creates a model. By default it is asynchronous, with atomic durability, without faults and clients, and with timers
+ * Creates a model. By default it is asynchronous, with delayed durability, without faults and clients, and with timers
  * that may fire any number of times. Throws a `RangeError` that names two incompatible options.
  *
  * @example
@@ -287,8 +334,7 @@ export const make = <P extends Vocabulary, H>(
   }
   const model: SystemModel<P, H> = {
     time: asynchronous,
-    durability: "atomic",
-    partitions: { cuts: [], blocked: "delay" },
+    partitions: { cuts: [] },
     forgetful: [],
     clients: [],
     ...options,
@@ -365,3 +411,24 @@ const conflicts = <P extends Vocabulary, H>(
  */
 export const protocolOf = <P extends Vocabulary, H>(model: SystemModel<P, H>, node: NodeId): Protocol<P> =>
   typeof model.protocol === "function" ? model.protocol(node) : model.protocol
+
+/**
+ * Whether the end of a write is a separate event.
+ *
+ * @since 0.9.0
+ * @category accessors
+ */
+export const isDelayed = <P extends Vocabulary, H>(
+  { durability, time }: Pick<SystemModel<P, H>, "durability" | "time">
+): boolean => durability === undefined ? time.kind === "asynchronous" : durability === "delayed"
+
+/**
+ * Returns the model with the clients of its `ending` after its own.
+ *
+ * @since 0.9.0
+ * @category accessors
+ */
+export const withLastClients = <P extends Vocabulary, H>(model: SystemModel<P, H>): SystemModel<P, H> =>
+  model.ending === undefined
+    ? model
+    : { ...model, clients: [...model.clients, ...model.ending.attempts.flat() as unknown as ReadonlyArray<Client<P>>] }

@@ -105,6 +105,11 @@ export interface FaultPlan {
   readonly burstDuplicate: number
   /** For each timer of a node: it fires up to 200 ms late each time. Only models get it, whose time allows this. */
   readonly lateTimer: number
+  /**
+   * Messages and timers take any time from 1 ms to 1 s, whatever the delays of the timers. Only asynchronous models get it. The
+   * rate is 0 or 1.
+   */
+  readonly anyOrder: number
   /** A message is lost if its sender crashes before it has arrived. */
   readonly lostInCrash: number
   /** The first pauses of clients are much shorter, so that their requests overlap. The rate is 0 or 1. */
@@ -152,6 +157,7 @@ export const none: FaultPlan = {
   burstDrop: 0,
   burstDuplicate: 0,
   lateTimer: 0,
+  anyOrder: 0,
   lostInCrash: 0,
   hurry: 0
 }
@@ -175,6 +181,8 @@ export const names = ["none", "crash", "network", "gray", "byzantine", "all", "d
 /**
  * The ways in which a seed chooses its faults. A name stands for one version: its seeds keep their runs.
  *
+ * - `wide`: as `mixed`. For a model, a third of the seeds deliver messages and fire timers in any order, and each node
+ *   numbers its own requests.
  * - `mixed`: most seeds let requests overlap, and add bursts of faults that follow the steps of the nodes. Some of them
  *   stay within the faults that their model declares. The others are those of `random`.
  * - `random`: faults follow the clock.
@@ -182,7 +190,7 @@ export const names = ["none", "crash", "network", "gray", "byzantine", "all", "d
  * @since 0.8.0
  * @category constants
  */
-export const strategies = ["mixed", "random"] as const
+export const strategies = ["wide", "mixed", "random"] as const
 
 /**
  * @since 0.8.0

@@ -19,7 +19,7 @@ import { hooksOf } from "../model/internal/Hooks.js"
 import type { Property } from "../model/Property.js"
 import { explanationOf } from "../model/Property.js"
 import type { Local, System, SystemModel } from "../model/SystemModel.js"
-import { noFaults, protocolOf } from "../model/SystemModel.js"
+import { isDelayed, noFaults, protocolOf, withLastClients } from "../model/SystemModel.js"
 import type { Ask, Client as ModelClient } from "../model/Workload.js"
 import type { Strategy } from "./Faults.js"
 import type { Assumption, Client, ClientApi, Member, Scenario, Session } from "./Scenario.js"
@@ -123,7 +123,7 @@ const watched = <P extends Vocabulary, H>(protocol: Protocol<P>, id: NodeId, run
     return next
   },
   onRequest: (state, request, input, out) => {
-    run.begin(run.calls.findIndex((call) => call?.id === request))
+    run.begin(run.calls.findIndex((call) => call?.id === request && call.node === id))
     return protocol.onRequest === undefined ? state : protocol.onRequest(state, request, input, out)
   }
 })
@@ -151,6 +151,7 @@ class Run<P extends Vocabulary, H> {
   /** The history before the present step, if that has only ignored a message. */
   beforeIgnored: { readonly history: H } | undefined
   answered = 0
+  isHealed = false
   /** By client. */
   readonly calls: Array<Call<P> | undefined> = []
   /** The replies of the current step. The history gets them after its messages and events, as in the checker. */
@@ -267,14 +268,17 @@ class Run<P extends Vocabulary, H> {
 
   session(): Session<P> {
     const { calls, model, open, properties } = this
-    const { history: hooks } = model
+    const { ending, history: hooks } = model
+    const attempts = ending?.attempts.flatMap((clients, attempt) => clients.map(() => attempt)) ?? []
     const onSend = ({ durable, id: from, isLiar }: Member<P>, to: NodeId, message: P["message"]): void => {
       if (isLiar === true) return
       const envelope = { from, to, message }
       this.history = hooksOf(hooks).onSendFrom(this.history, envelope, durable)
     }
     return {
-      clients: model.clients.map((client, i) => (api: ClientApi<P>) => new Asker(api, client, i, this)),
+      clients: withLastClients(model).clients.map((client, i) => (api: ClientApi<P>) =>
+        new Asker(api, client, i, this, attempts[i - model.clients.length])
+      ),
       operations: () => this.answered,
       onStart: (keeps, strategy, isFaultless) => {
         this.keeps = keeps
@@ -290,8 +294,9 @@ class Run<P extends Vocabulary, H> {
       onRequest: (node, id, request, client) => {
         if (!this.isLiar(node)) calls[client] = { node, id, request, hasBegun: false }
       },
-      onReply: (_, id, reply) => {
-        this.replies.push({ client: calls.findIndex((call) => call?.id === id), reply })
+      onHeal: () => this.isHealed = true,
+      onReply: (node, id, reply) => {
+        this.replies.push({ client: calls.findIndex((call) => call?.id === id && call.node === node), reply })
       },
       always: (members, changed, before) => {
         this.judged = undefined
@@ -302,7 +307,7 @@ class Run<P extends Vocabulary, H> {
       afterStep: (members, isWriting) => {
         this.liars ??= members.filter(({ isLiar }) => isLiar).map(({ id }) => id)
         this.tellReplies(members)
-        this.isBehind = isWriting && model.durability !== "delayed"
+        this.isBehind = isWriting && !isDelayed(model)
         const { beforeIgnored } = this
         this.beforeIgnored = undefined
         if (this.judged !== undefined && this.judged.history === this.history) return undefined
@@ -322,7 +327,12 @@ class Run<P extends Vocabulary, H> {
             members
           )
         }))
-        return broken === undefined ? left : [broken, ...left]
+        const running = members.filter(({ state }) => state !== undefined).map(({ id }) => id)
+        const unmet = (ending?.claims ?? []).flatMap(({ name, obstacle }) => {
+          const detail = obstacle(this.history, running)
+          return detail === undefined ? [] : { property: name, detail: this.detailOf(detail, members) }
+        })
+        return [...broken === undefined ? [] : [broken], ...left, ...unmet]
       }
     }
   }
@@ -462,12 +472,17 @@ class Asker<P extends Vocabulary, H> implements Client<P> {
   private state: unknown
   private ask: Ask<P> | undefined
   private hasPaused = false
+  /** The pauses in the first half of the calm, and in the second. */
+  private calmPauses = 0
+  private closingPauses = 0
 
   constructor(
     private readonly api: ClientApi<P>,
     private readonly client: ModelClient<P>,
     private readonly index: number,
-    private readonly run: Run<P, H>
+    private readonly run: Run<P, H>,
+    /** For a client of the model's `ending`: the number of its attempt. */
+    private readonly attempt: number | undefined
   ) {
     this.state = client.initial
   }
@@ -475,8 +490,11 @@ class Asker<P extends Vocabulary, H> implements Client<P> {
   onWake(): void {
     const { api, client } = this
     const asks = client.asks(this.state)
-    if (asks.length === 0 || api.isClosing()) return
-    if (!this.hasPaused) {
+    if (asks.length === 0) return
+    if (this.attempt === undefined) {
+      if (api.isClosing() || (this.run.isHealed && this.run.model.ending !== undefined)) return
+    } else if (!this.isDue(this.attempt)) return api.sleep(longestPause)
+    if (!this.hasPaused && this.attempt === undefined) {
       this.hasPaused = true
       return api.sleep(1 + api.choose(longestPause, "pause"))
     }
@@ -486,6 +504,13 @@ class Asker<P extends Vocabulary, H> implements Client<P> {
     const ask = possible[api.choose(possible.length, "ask")]!
     this.ask = ask
     api.ask(ask.node, ask.request, this.run.isLiar(ask.node) ? 1 : patience)
+  }
+
+  /** The first attempt begins soon after the faults, the second in the middle of the calm, and the third before its end. */
+  private isDue(attempt: number): boolean {
+    if (!this.run.isHealed) return false
+    if (!this.api.isClosing()) return ++this.calmPauses > 1 && attempt === 0
+    return attempt < 2 || ++this.closingPauses > this.calmPauses / 2
   }
 
   onReply(reply: P["reply"] | undefined): void {

@@ -189,7 +189,7 @@ export type Parameters = { readonly [name: string]: number | string }
 export interface Declared extends
   Pick<
     SystemModel<Vocabulary, unknown>,
-    "faults" | "network" | "partitions" | "inFlightAtCrash" | "durability" | "time"
+    "faults" | "network" | "partitions" | "inFlightAtCrash" | "durability" | "time" | "ending"
   >
 {
   /** The nodes that run `Adversary.protocol`. */

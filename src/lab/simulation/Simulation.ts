@@ -242,14 +242,14 @@ export type Course = Pick<
  * @category constructors
  */
 export const courseOf = (options: Options, hasLiars = false, declared?: Declared): Course => {
-  const { calm, duration, faults, liars, seed, strategy = "mixed" } = options
+  const { calm, duration, faults, liars, seed, strategy = "wide" } = options
   const named = Faults.ofKind(faults, hasLiars || liars !== undefined)
   const choice = Choices.random(seed)
   const drawn = options.plan === undefined
     ? Faults.redraw(named, choice.fork("swarm"))
     : { ...Faults.none, ...options.plan }
-  const { keeps, plan } = strategy === "mixed" && options.plan === undefined
-    ? mix({ faults, named, declared }, drawn, choice.fork("mixed"))
+  const { keeps, plan } = strategy !== "random" && options.plan === undefined
+    ? mix({ faults, named, declared, isWide: strategy === "wide" }, drawn, choice.fork("mixed"))
     : { plan: drawn, keeps: [] }
   return {
     seed,
@@ -259,7 +259,8 @@ export const courseOf = (options: Options, hasLiars = false, declared?: Declared
     eventBudget: options.eventBudget ?? 100_000 + 100 * (duration + calm),
     ...(liars === undefined ? {} : { liars }),
     strategy,
-    keeps: faults === "declared" ? assumptions : keeps,
+    // no protocol makes progress under any faults, so a workload gets only those that it declares
+    keeps: faults === "declared" || (faults === "all" && declared?.ending !== undefined) ? assumptions : keeps,
     plan
   }
 }

@@ -7,12 +7,15 @@ import { it as effectIt } from "@effect/vitest"
 import type * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { shellWord } from "../../cluster/input/shellWord.js"
+import type { Vocabulary } from "../../core/Protocol.js"
 import type * as ActorCheck from "../applications/ActorCheck.js"
 import { checkAsPromise } from "../applications/internal/check.js"
 import type { WithServices } from "../applications/internal/types.js"
+import type { Ready } from "../workloads/Workload.js"
 import type * as Deterministic from "./Deterministic.js"
 import { defaultStrategy } from "./internal/Order.js"
 import { simulate, writePage } from "./internal/simulate.js"
+import { onNodes } from "./internal/workload.js"
 
 /**
  * @since 0.1.0
@@ -39,6 +42,9 @@ export interface SimOptions extends Deterministic.CheckOptions {
 export interface Sim {
   <A, E>(name: string, program: Effect.Effect<A, E, Scope.Scope>): void
   <A, E>(name: string, options: SimOptions, program: Effect.Effect<A, E, Scope.Scope>): void
+  /** Runs a ready workload on simulated nodes. */
+  <P extends Vocabulary>(name: string, workload: Ready<P>): void
+  <P extends Vocabulary>(name: string, options: SimOptions, workload: Ready<P>): void
 }
 
 /**
@@ -119,8 +125,12 @@ const alone = { timeout: 0, concurrent: false, sequential: true }
 
 type Program = Effect.Effect<unknown, unknown, Scope.Scope>
 
-const sim: Sim = (name: string, ...rest: [Program] | [SimOptions, Program]) => {
-  const [options, program] = rest.length === 1 ? [{}, ...rest] : rest
+const sim: Sim = <P extends Vocabulary>(
+  name: string,
+  ...rest: [Program | Ready<P>] | [SimOptions, Program | Ready<P>]
+) => {
+  const [options, subject] = rest.length === 1 ? [{}, ...rest] : rest
+  const program = "protocol" in subject ? onNodes(subject) : subject
   // the timeout of vitest is off, because it would replace the report of a failure that is being reduced
   effectIt(name, { ...alone }, async ({ annotate, task }) => {
     const { page = pagesOf(task), ...given } = fromEnvironment(options)

@@ -7,6 +7,7 @@
  *
  * @internal
  */
+import { encode } from "../../core/Canonical.js"
 import { Heap } from "../../core/Heap.js"
 
 interface Slot<T> {
@@ -96,5 +97,4 @@ export class TimerQueue<T> {
 }
 
 /** @internal */
-export const timerKey = (timer: unknown): unknown =>
-  typeof timer === "object" && timer !== null ? JSON.stringify(timer) : timer
+export const timerKey = (timer: unknown): unknown => typeof timer === "object" && timer !== null ? encode(timer) : timer

@@ -1,13 +1,12 @@
 /** The report of `synod check`: for people, and as a file of traces. */
 import type { Coverage, Report } from "../../../lab/checker/Checker.js"
-import { declared } from "../../../lab/checker/internal/space/premises.js"
+import type * as Walks from "../../../lab/checker/Walks.js"
 import * as Format from "../../../lab/explorer/Format.js"
 import { toText } from "../../../lab/explorer/Text.js"
 import type { Trace } from "../../../lab/explorer/Trace.js"
 import { printLine } from "../../Output.js"
 import type { Unreached } from "./branches.js"
 import { neverLine, sentence, type Subject } from "./subject.js"
-import * as CheckWalks from "./walks.js"
 
 // Traces of the checker as JSON, for programs.
 
@@ -56,9 +55,20 @@ export const traceText = (file: string, subject: Subject, summary: object, repor
   return trace === undefined ? "" : format(trace)
 }
 
+const walksOf = (report: Report<unknown> | Walks.WalkReport<unknown>): Walks.Coverage | undefined =>
+  "walks" in report ? report.walks : undefined
+
+const walksLine = ({ isFailed, seed, steps, undecided, walks }: Walks.Coverage): string =>
+  `${walks} random runs with ${steps} steps (seed ${seed})` +
+  (isFailed
+    ? `. The last one has failed; --walks ${walks} --seed ${seed} repeats it`
+    : undecided > 0
+    ? `. ${undecided} ended without the claimed progress, which may yet come; \`synod simulate\` judges such runs`
+    : ". None has failed")
+
 /** Returns the counts and verdicts of a report as JSON. */
 export const countsOf = (report: Report<unknown>, unreached: ReadonlyArray<Unreached>) => {
-  const walks = CheckWalks.coverageOf(report)
+  const walks = walksOf(report)
   const { coverage } = report
   return {
     distinctStates: report.distinctStates,
@@ -94,13 +104,8 @@ export const countsOf = (report: Report<unknown>, unreached: ReadonlyArray<Unrea
 }
 
 /** Returns the verdicts that make the command fail. */
-export const openOf = ({ neverHappened, properties }: Report<unknown>, isStrict: boolean): ReadonlyArray<string> => [
-  ...properties.flatMap(({ assumptions = [], name, verdict }) => {
-    if (verdict !== "holds") return `${name}: ${verdict}`
-    return isStrict && assumptions.some((one) => one !== declared) ? `${name}: has assumptions` : []
-  }),
-  ...isStrict && neverHappened !== undefined ? [neverLine(neverHappened)] : []
-]
+export const openOf = ({ properties }: Report<unknown>): ReadonlyArray<string> =>
+  properties.flatMap(({ name, verdict }) => verdict === "holds" ? [] : `${name}: ${verdict}`)
 
 /** Returns what a search covered, as lines. */
 const coverageLines = (
@@ -139,6 +144,7 @@ const reasons: { readonly [end in Report<unknown>["end"]]: string } = {
   memory: "--max-memory was reached",
   interrupted: "the search was stopped",
   failed: "a function of the model threw",
+  violated: "a claim is violated",
   walks: "these are random walks"
 }
 
@@ -164,9 +170,9 @@ export const people = (
   if (report.orderSeenBy !== undefined) {
     printLine(`The order of Sets, Maps and records is part of each state, because ${report.orderSeenBy} depends on it`)
   }
-  const coverage = CheckWalks.coverageOf(report)
+  const walks = walksOf(report)
   const isFound = report.properties.some(({ verdict }) => verdict === "violated")
-  if (limits.has(report.end) && coverage === undefined && !isFound) {
+  if (limits.has(report.end) && !isFound) {
     printLine(
       `After ${(elapsedMillis / 1_000).toFixed(1)} s, ${report.frontier} ${
         report.frontier === 1 ? "state waits" : "states wait"
@@ -174,7 +180,7 @@ export const people = (
         "fewer requests, timers or messages, or a boundary. A large one needs more time (--budget) or memory (--max-memory)"
     )
   }
-  if (coverage !== undefined) { for (const line of CheckWalks.lines(coverage)) printLine(line) }
+  if (walks !== undefined) printLine(walksLine(walks))
   if (report.properties.length === 0) printLine("The model has no properties, so no claim was checked")
   for (const [at, property] of report.properties.entries()) {
     const trace = property.verdict === "violated" ? subject.view(at) : undefined

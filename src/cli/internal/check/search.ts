@@ -1,8 +1,9 @@
-/** Runs the search of `synod check` in parts, between which signals are handled and the state is kept in a file. */
+/** Runs the search of `synod check` in parts, between which it takes random runs, handles signals and saves its state. */
 import * as Effect from "effect/Effect"
 import * as Durations from "../../../edition/time/Durations.js"
 import type { Limits, Report } from "../../../lab/checker/Checker.js"
 import { Refusal } from "../../../lab/checker/Checker.js"
+import { onlyByRuns } from "../../../lab/checker/internal/vacuity.js"
 import type { CheckFailed } from "../../Errors.js"
 import { BadInput } from "../../Errors.js"
 import { printNote } from "../../Output.js"
@@ -23,6 +24,22 @@ export interface Watch {
  */
 const firstTurnMillis = 250
 const longestTurnMillis = 16_000
+
+/** The same maximum if a violation ends the search, so that it is told soon. */
+const longestSharedMillis = 2_000
+
+/** A small model is searched completely within this time, and then each of its claims gets a verdict. */
+const headStartMillis = 1_500
+
+/** When a search ends, and whether it shares its time. */
+export interface Course {
+  readonly endsAtViolation: boolean
+  /** The seed of the random runs that get half of the time. Without it, there are none. */
+  readonly seed: number | undefined
+}
+
+const isViolated = ({ failure, properties }: Report<unknown>): boolean =>
+  failure !== undefined || properties.some(({ verdict }) => verdict === "violated")
 
 /** Where the state of a search is kept, and what is checked, and how. */
 export interface Keeper {
@@ -55,7 +72,7 @@ export const explore = (
   subject: Subject,
   limits: Limits,
   { budgetMillis, isQuiet }: Watch,
-  isDone: (report: Report<unknown>) => boolean,
+  { endsAtViolation, seed }: Course,
   keeper: Keeper | undefined
 ): Effect.Effect<Report<unknown>, BadInput | CheckFailed> =>
   Effect.gen(function*() {
@@ -81,22 +98,37 @@ export const explore = (
       }
     }
     yield* Effect.forkScoped(Effect.map(stopSignal, () => isStopped = true))
-    for (let turn = firstTurnMillis;; turn = Math.min(2 * turn, longestTurnMillis)) {
-      const turnEnd = Math.min(end, now() + turn)
-      const report = yield* refusing(() =>
-        subject.run({
-          ...limits,
-          isInterrupted: () => {
-            line.look()
-            return now() >= turnEnd
-          }
-        })
-      )
+    const until = (millis: number) => {
+      const turnEnd = Math.min(end, now() + millis)
+      return () => {
+        line.look()
+        return now() >= turnEnd
+      }
+    }
+    const longest = endsAtViolation ? longestSharedMillis : longestTurnMillis
+    let searched: Report<unknown> | undefined
+    let walkedMillis = 0
+    for (let turn = firstTurnMillis;; turn = Math.min(2 * turn, longest)) {
+      if (searched === undefined || searched.end === "interrupted") {
+        searched = yield* refusing(() => subject.run({ ...limits, isInterrupted: until(turn) }))
+      }
+      const isEarly = searched.end === "interrupted" && now() < Math.min(headStartMillis, budgetMillis / 2)
+      // only random runs test the last requests of a workload, and a search that is out of memory leaves its time to them
+      const hasUntested = searched.properties.some(({ reason }) => reason === onlyByRuns)
+      const needsRuns = seed !== undefined && !isViolated(searched)
+        && (searched.end === "interrupted" || searched.end === "memory" || (searched.complete && hasUntested))
+      const began = now()
+      const share = searched.end === "interrupted" ? began - 2 * walkedMillis : turn
+      const report = needsRuns && !isEarly
+        ? yield* refusing(() => subject.walk(seed, { isInterrupted: until(share) }))
+        : searched
+      walkedMillis += now() - began
       yield* Effect.sleep(0) // one turn of the event loop, in which signals are handled
-      if (report.end !== "interrupted" || isDone(report) || isStopped || now() >= end) {
+      const isFound = endsAtViolation && isViolated(report) && !isEarly
+      if (isFound || isStopped || now() >= end || (searched.end !== "interrupted" && !needsRuns)) {
         line.done()
         if (stops.has(report.end)) yield* keep
-        return report
+        return isFound && report.end === "interrupted" ? { ...report, end: "violated" as const } : report
       }
       if (now() >= next) {
         yield* keep

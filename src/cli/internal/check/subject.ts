@@ -12,6 +12,7 @@ import type { Found, Trace } from "../../../lab/explorer/Trace.js"
 import type { Reader } from "../../../lab/model/Entry.js"
 import type { Property } from "../../../lab/model/Property.js"
 import { predicates } from "../../../lab/model/Property.js"
+import { withLastClients } from "../../../lab/model/SystemModel.js"
 import type { Predicate } from "./branches.js"
 
 /** A model that is being checked, with any type of states. */
@@ -21,7 +22,8 @@ export interface Subject {
   /** Returns the state of the search, for `load` in another process. */
   readonly save: () => Checkpoint
   readonly load: (checkpoint: Checkpoint) => void
-  readonly walk: (options: Walks.Options) => Report<unknown>
+  /** Takes random runs, or continues them. Returns the last report with what they have found. */
+  readonly walk: (seed: number, limits: Parameters<Walks.Walking<unknown>["run"]>[0]) => Walks.WalkReport<unknown>
   readonly share: (others: ReadonlyArray<() => Port>, sharing: Sharing) => Running<unknown>
   /** Returns the trace for a property in the last report, for display, or undefined if it has none. */
   readonly view: (property: number) => Trace | undefined
@@ -36,12 +38,17 @@ const subject = <S, R>(
   make: (found: Found<S>) => Trace
 ): Subject => {
   let last: Report<S> | undefined
+  let walking: Walks.Walking<S> | undefined
   return {
     progress: () => exploration.progress(),
     run: (limits) => last = exploration.run(limits),
     save: () => Checkpoints.save(exploration),
     load: (checkpoint) => Checkpoints.load(exploration, checkpoint),
-    walk: (options) => last = Walks.run(exploration, options),
+    walk: (seed, limits) => {
+      walking ??= Walks.start(exploration, seed)
+      walking.run(limits)
+      return last = walking.addTo(last!)
+    },
     share: (others, sharing) => {
       const running = CheckWorkers.explore(exploration, others, sharing)
       return { ...running, report: running.report.then((report) => last = report) }
@@ -67,7 +74,9 @@ const subject = <S, R>(
 export const sentence = (
   { assumptions, caveat, kind, name, reason, verdict }: Report<unknown>["properties"][number]
 ): string =>
-  `${kind} ${name}: ${verdict}${reason === undefined ? "" : `: ${reason}`}${assuming(assumptions)}` +
+  `${kind} ${name}: ${verdict}${reason === undefined ? "" : `: ${reason}`}${
+    verdict === "holds" ? assuming(assumptions) : ""
+  }` +
   (caveat === undefined ? "" : `, but ${caveat}`)
 
 /** Returns the words that follow "holds". */
@@ -81,14 +90,19 @@ export const neverLine = (names: ReadonlyArray<string>): string =>
 /** Returns what to do with either kind of model. */
 export const checking = (settings: Settings): Reader<Subject> => ({
   actions: (model) => subject(start(model, settings), model.properties, (found) => ActionTrace.make(model, found)),
-  system: (model) => subject(startSystem(model, settings), model.properties, (found) => SystemTrace.make(model, found))
+  system: (model) =>
+    subject(startSystem(model, settings), model.properties, (found) => {
+      const isWalk = (found.steps[0]?.state.clients.length ?? 0) > model.clients.length
+      return SystemTrace.make(isWalk ? withLastClients(model) : model, found)
+    })
 })
 
 /** Returns the options that the search in another thread needs, as plain data. */
-export const settingsOf = ({ coverage, exact, lean, order, symmetry }: Settings): Settings => ({
+export const settingsOf = ({ coverage, exact, lean, order, strict, symmetry }: Settings): Settings => ({
   coverage,
   exact,
   lean,
   order,
+  strict,
   symmetry
 })

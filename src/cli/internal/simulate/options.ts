@@ -1,5 +1,6 @@
 /** The options that all simulations share. */
 import * as Effect from "effect/Effect"
+import { strategies } from "../../../lab/simulation/Faults.js"
 import { BadInput } from "../../Errors.js"
 import * as Options from "../arguments/inputs.js"
 import { choice, integer } from "../arguments/options.js"
@@ -9,9 +10,9 @@ export const workersOption = integer("workers", { min: 1, max: 64 }).pipe(
   Options.withDescription("number of threads, 1 to 64; it does not change the result; defaults to 1")
 )
 
-export const strategyOption = choice("strategy", ["mixed", "random"]).pipe(
-  Options.withDefault("mixed" as const),
-  Options.withDescription("how a seed chooses its faults; defaults to mixed, which has random as one of its strategies")
+export const strategyOption = choice("strategy", strategies).pipe(
+  Options.withDefault("wide" as const),
+  Options.withDescription("how a seed chooses its faults; defaults to wide, which includes the others")
 )
 
 export const coverageOption = Options.boolean("coverage").pipe(

@@ -4,7 +4,7 @@ import type * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import type { Protocol, Vocabulary } from "../../../core/Protocol.js"
 import type { Network } from "../../../network/Network.js"
-import type { NodeOptions } from "../../../node/ProtocolNode.js"
+import type { Codecs } from "../../../node/ProtocolNode.js"
 import type { Storage } from "../../../storage/Storage.js"
 
 /** A number of operations in flight, or a rate of arrivals per second. At a rate, latency counts from the planned arrival. */
@@ -56,11 +56,14 @@ interface WithProtocol<P extends Vocabulary> {
   /** The request of operation number `n`. The nodes that are up take turns. */
   readonly request: (n: number) => P["request"]
   /** Defaults to codecs for plain data. */
-  readonly codecs?: NodeOptions<P>["codecs"] | undefined
+  readonly codecs?: Codecs<P> | undefined
 }
 
 /** A benchmark of a protocol. An operation is a request, and its result is the reply. */
-export interface OfProtocol<P extends Vocabulary> extends WithProtocol<P>, Common<P["reply"]> {}
+export interface OfProtocol<P extends Vocabulary> extends WithProtocol<P>, Common<P["reply"]> {
+  /** Whether a reply says that the node has not done the operation. It then counts as an error. */
+  readonly isRefusal?: ((reply: P["reply"], n: number) => boolean) | undefined
+}
 
 /**
  * A benchmark of a protocol without replies. An operation is complete when each node that is up has emitted an event

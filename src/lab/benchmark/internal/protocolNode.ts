@@ -24,6 +24,7 @@ export const ofProtocol = (
 ): Pick<Variant, "event" | "layerOf" | "operation"> => {
   const { codecs = { message: plainData, record: plainData, durable: plainData }, protocol, request } = definition
   const operationOf = "operationOf" in definition ? definition.operationOf : undefined
+  const isRefusal = "isRefusal" in definition ? definition.isRefusal : undefined
   const start = (name: string) =>
     Effect.gen(function*() {
       const events = new Events()
@@ -32,7 +33,7 @@ export const ofProtocol = (
         node: NodeId.make(name),
         nodes: nodes.map((one) => NodeId.make(one)),
         cluster: "benchmark",
-        codecs,
+        codecs: ProtocolNode.completed(protocol, codecs),
         onEvent: (event) => events.add(operationOf?.(event), event)
       })
       return { node, events }
@@ -41,7 +42,12 @@ export const ofProtocol = (
     // a variant has forgotten which services its layer provides
     layerOf: (name) =>
       Layer.provide(Layer.scoped(Hosted, start(name)), ActorSystem.layerLocal()) as ReturnType<Variant["layerOf"]>,
-    operation: (n) => Effect.flatMap(Hosted, ({ node }) => node.request(request(n))),
+    operation: (n) =>
+      Effect.flatMap(
+        Effect.flatMap(Hosted, ({ node }) => node.request(request(n))),
+        (reply) =>
+          isRefusal?.(reply, n) === true ? Effect.fail(new Error("the node has refused")) : Effect.succeed(reply)
+      ),
     event: operationOf && ((n) => Effect.flatMap(Hosted, ({ events }) => events.take(n)))
   }
 }

@@ -14,7 +14,7 @@ export type Given = OfLayer<unknown, unknown> & OfBroadcast<Vocabulary>
 const common = ["nodes", "check", "load", "duration", "timeout", "faults"]
 const fields = {
   layer: ["layer", "operation", "caller", ...common],
-  protocol: ["protocol", "request", "operationOf", "codecs", ...common]
+  protocol: ["protocol", "request", "operationOf", "isRefusal", "codecs", ...common]
 }
 const faultKinds = ["kill", "pause", "cut", "delay"]
 const maxNodes = 100

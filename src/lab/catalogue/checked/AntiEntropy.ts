@@ -13,8 +13,8 @@ import { systemEntry, whole } from "../../model/Entry.js"
 import { ofSystems } from "../../model/Fairness.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import * as Partition from "../../model/Partition.js"
-import { make } from "../../model/SystemModel.js"
 import * as Workload from "../../model/Workload.js"
+import { makeSystem } from "../internal/models.js"
 import * as Broadcast from "../packs/Broadcast.js"
 import * as Observer from "../packs/Observer.js"
 import { atoms } from "../published/Quorums.js"
@@ -53,7 +53,7 @@ export const antiEntropyEntry: Entry = systemEntry(
       ...protocol,
       onMessage: (state, from, { items }, out) => protocol.onMessage(state, from, { items }, out)
     }
-    return make<Words, Observer.Told<Broadcast.Deed<string>>>({
+    return makeSystem<Words, Observer.Told<Broadcast.Deed<string>>>({
       name: "anti-entropy",
       nodes,
       protocol: mutant === undefined ? protocol : mutant === "append-blindly" ? credulous(protocol) : silent,

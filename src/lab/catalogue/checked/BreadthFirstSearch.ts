@@ -22,8 +22,8 @@ import { whole, word } from "../../model/Entry.js"
 import { ofSystems } from "../../model/Fairness.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import type { System, SystemModel, TimerCount } from "../../model/SystemModel.js"
-import { make } from "../../model/SystemModel.js"
 import * as Workload from "../../model/Workload.js"
+import { makeSystem } from "../internal/models.js"
 import type { Bug } from "./BreadthFirstSearchBugs.js"
 import { bugs, searchOf } from "./BreadthFirstSearchBugs.js"
 
@@ -73,7 +73,7 @@ export const breadthFirstSearch = (
   const plain: Protocol<Words> = protocol(config)
   const answerOf = ({ clients }: State): Answer => clients[0]!.state as Answer // the client below
   const lossy = drops > 0
-  return make<Words, Rounds>({
+  return makeSystem<Words, Rounds>({
     name: "breadth-first search",
     nodes,
     protocol: bug?.wrap?.(plain) ?? plain,

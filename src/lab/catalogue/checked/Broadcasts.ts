@@ -17,9 +17,9 @@ import type { Entry, ValuesOf } from "../../model/Entry.js"
 import { whole } from "../../model/Entry.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import type { SystemModel } from "../../model/SystemModel.js"
-import { make } from "../../model/SystemModel.js"
 import * as TimeModels from "../../model/TimeModel.js"
 import * as Workload from "../../model/Workload.js"
+import { makeSystem } from "../internal/models.js"
 import * as Broadcast from "../packs/Broadcast.js"
 import * as Observer from "../packs/Observer.js"
 import { atoms } from "../published/Quorums.js"
@@ -45,7 +45,7 @@ const broadcasting = <S, M>(
   { crashes, messages, name, nodes: count, promises, speakers }: Options
 ): SystemModel<Speaks<string, S, M>, Observer.Told<Broadcast.Deed<string>>> => {
   const nodes = atoms("n", count).map(NodeIds.make)
-  return make<Speaks<string, S, M>, Observer.Told<Broadcast.Deed<string>>>({
+  return makeSystem<Speaks<string, S, M>, Observer.Told<Broadcast.Deed<string>>>({
     name,
     nodes,
     protocol,

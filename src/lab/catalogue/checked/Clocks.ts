@@ -20,8 +20,8 @@ import type { Entry } from "../../model/Entry.js"
 import { actionEntry, systemEntry, whole } from "../../model/Entry.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import type { HistoryModel, SystemModel, SystemProperty } from "../../model/SystemModel.js"
-import { make } from "../../model/SystemModel.js"
 import * as Workload from "../../model/Workload.js"
+import { makeSystem } from "../internal/models.js"
 import { atoms } from "../published/Quorums.js"
 
 /** A node that is asked sends its name to all others. Every event is emitted. */
@@ -106,7 +106,7 @@ const clocked =
         )
       }
     })
-    return make<Words<Chat, T>, Past<T>>({
+    return makeSystem<Words<Chat, T>, Past<T>>({
       name,
       nodes,
       protocol: stamped(chat, mutant === undefined ? clock : { ...clock, hear: (time) => time }),

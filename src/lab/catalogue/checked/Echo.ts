@@ -8,8 +8,8 @@ import type { Entry } from "../../model/Entry.js"
 import { systemEntry, whole, word } from "../../model/Entry.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import type { System } from "../../model/SystemModel.js"
-import { make } from "../../model/SystemModel.js"
 import * as Workload from "../../model/Workload.js"
+import { makeSystem } from "../internal/models.js"
 import * as Observer from "../packs/Observer.js"
 import { atoms } from "../published/Quorums.js"
 
@@ -55,7 +55,7 @@ export const echoEntry: Entry = systemEntry(
       for (const _ of nodes) if (at !== nodes[0] && at !== undefined) at = Observer.by(history, at)[0]
       return at === nodes[0]
     }
-    return make<Words, Observer.Told<NodeId>>({
+    return makeSystem<Words, Observer.Told<NodeId>>({
       name: "echo-wave",
       nodes,
       protocol: mutant === undefined ? protocol : hasty(protocol),

@@ -14,9 +14,10 @@ import type { Entry } from "../../model/Entry.js"
 import { systemEntry, whole, word } from "../../model/Entry.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import type { SystemModel } from "../../model/SystemModel.js"
-import { make, noHistory } from "../../model/SystemModel.js"
+import { noHistory } from "../../model/SystemModel.js"
 import * as TimeModels from "../../model/TimeModel.js"
 import * as Workload from "../../model/Workload.js"
+import { makeSystem } from "../internal/models.js"
 import * as Leader from "../packs/Leader.js"
 import * as Observer from "../packs/Observer.js"
 import { atoms } from "../published/Quorums.js"
@@ -45,7 +46,7 @@ const onRing = <S extends Seat, M>(
 ): SystemModel<Words<S, M>, Observer.Told<NodeId>> => {
   const all = rings(ids(count))
   const nodes = all[ring % all.length]!
-  return make<Words<S, M>, Observer.Told<NodeId>>({
+  return makeSystem<Words<S, M>, Observer.Told<NodeId>>({
     name: protocol.name,
     nodes,
     protocol,
@@ -148,7 +149,7 @@ const bully = systemEntry(
     const nodes = ids(count)
     const protocol = Bully.protocol({ interval: 1 })
     const isSynchronous = time === "rounds"
-    return make<Bully.Words, undefined>({
+    return makeSystem<Bully.Words, undefined>({
       name: "bully",
       nodes,
       protocol: mutant === undefined ? protocol : mutant === "wait-for-ever" ? patient(protocol) : hasty(protocol),

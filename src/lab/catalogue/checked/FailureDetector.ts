@@ -12,9 +12,10 @@ import type { Entry } from "../../model/Entry.js"
 import { systemEntry, whole, word } from "../../model/Entry.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import type { System, SystemModel } from "../../model/SystemModel.js"
-import { make, noHistory } from "../../model/SystemModel.js"
+import { noHistory } from "../../model/SystemModel.js"
 import type { TimeModel } from "../../model/TimeModel.js"
 import { asynchronous, partiallySynchronous, synchronous } from "../../model/TimeModel.js"
+import { makeSystem } from "../internal/models.js"
 import * as FailureDetector from "../packs/FailureDetector.js"
 import * as Observer from "../packs/Observer.js"
 import { bugs } from "./DetectorBugs.js"
@@ -50,7 +51,7 @@ export const detectors = (
     sequences: 3,
     patience: most === undefined ? fixed : Patience.growing(fixed, most, 1)
   }
-  return make<Words, undefined>({
+  return makeSystem<Words, undefined>({
     name: "heartbeat detector",
     nodes,
     protocol: mutant === undefined ? protocol(config) : bugs[mutant].plant(config).protocol,

@@ -10,9 +10,9 @@
 import type { Command, Owner, Result, State } from "../../../protocols/lock/index.js"
 import { exclusive, grantsOf, initial } from "../../../protocols/lock/index.js"
 import type { Action, ActionModel } from "../../model/ActionModel.js"
-import { make } from "../../model/ActionModel.js"
 import { actionEntry, whole } from "../../model/Entry.js"
 import { each } from "../../model/Fairness.js"
+import { makeActions } from "../internal/models.js"
 import * as Lock from "../packs/Lock.js"
 import type { Mutant } from "./LockBugs.js"
 import { machineOf, mutants } from "./LockBugs.js"
@@ -73,7 +73,7 @@ export const build = (bounds: Bounds, mutant?: Mutant) => {
     (state, node) => machine(state, { _tag: "Open", node, lease: 1 })[0],
     initial
   )
-  const model = make<Variables>({
+  const model = makeActions<Variables>({
     name: "lock",
     initial: [{
       lock: opened,

@@ -8,8 +8,8 @@
 import { admits, type Fence, fenceOf, raised } from "../../../core/internal/fence.js"
 import { apply, exclusive, initial, type State } from "../../../protocols/lock/index.js"
 import type { Action, ActionModel } from "../../model/ActionModel.js"
-import { make } from "../../model/ActionModel.js"
 import { actionEntry, whole } from "../../model/Entry.js"
+import { makeActions } from "../internal/models.js"
 
 interface Client {
   readonly at: "outside" | "granted" | "has read" | "has sent" | "left"
@@ -41,7 +41,7 @@ export type Mutant = keyof typeof mutants
 export const lockFence = (clients: number, mutant?: Mutant): ActionModel<Variables> => {
   const ids = Array.from({ length: clients }, (_, i) => i + 1)
   const outside: Client = { at: "outside", fence: undefined, read: 0, isInFlight: false }
-  return make<Variables>({
+  return makeActions<Variables>({
     name: "lock-fence",
     initial: [{
       locks: ids.reduce((state, id) => apply(state, { _tag: "Open", node: String(id), lease: 0 })[0], initial),

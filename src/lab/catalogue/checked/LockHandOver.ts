@@ -14,9 +14,9 @@
 import type { Command, Owner, State } from "../../../protocols/lock/index.js"
 import { apply, exclusive, grantsOf, initial, successorOf } from "../../../protocols/lock/index.js"
 import type { Action, ActionModel } from "../../model/ActionModel.js"
-import { make } from "../../model/ActionModel.js"
 import { actionEntry, whole } from "../../model/Entry.js"
 import { each } from "../../model/Fairness.js"
+import { makeActions } from "../internal/models.js"
 import * as Lock from "../packs/Lock.js"
 import type { Slot } from "./LockClients.js"
 import { LockClients, put, slotOf } from "./LockClients.js"
@@ -101,7 +101,7 @@ export const lockHandOver = (bounds: Bounds, mutant?: Mutant): ActionModel<Varia
     reads: clients.reads,
     step: (v) => v.late === undefined ? [] : [{ ...clients.commit(v, v.late).after, late: undefined }]
   }
-  return make<Variables>({
+  return makeActions<Variables>({
     name: "lock-hand-over",
     initial: [{
       lock: all.reduce((state, client) => apply(state, { _tag: "Open", node: `n${client}`, lease: 1 })[0], initial),

@@ -10,8 +10,8 @@
  * Source: C. Gray and D. Cheriton, "Leases", SOSP 1989; M. Burrows, "The Chubby lock service", OSDI 2006, section 2.8.
  */
 import type { Action, ActionModel } from "../../model/ActionModel.js"
-import { make } from "../../model/ActionModel.js"
 import { actionEntry, whole } from "../../model/Entry.js"
+import { makeActions } from "../internal/models.js"
 
 interface Keeper {
   /** Its epoch, or 0 if it never led. It may have been replaced without knowing it. */
@@ -54,7 +54,7 @@ const keepers = [1, 2] as const
  * both in ticks.
  */
 export const lockLease = (lease: number, ticks: number, mutant?: Mutant): ActionModel<Variables> => {
-  return make<Variables>({
+  return makeActions<Variables>({
     name: "lock-lease",
     initial: [{
       now: 0,

@@ -31,8 +31,8 @@ import type { Administration } from "../../../protocols/replication/Types.js"
 import type { NetworkModel } from "../../model/NetworkModel.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import type { SystemModel, SystemProperty, Used } from "../../model/SystemModel.js"
-import { make } from "../../model/SystemModel.js"
 import * as Workload from "../../model/Workload.js"
+import { makeSystem } from "../internal/models.js"
 import * as Invariants from "../invariants/multi-paxos/Invariants.js"
 import type { Plant, Words } from "./MultiPaxosBugs.js"
 import { areOfTheirIndex } from "./Snapshots.js"
@@ -133,7 +133,7 @@ export const multiPaxos = (options: Options): SystemModel<Words, Seen> => {
     start: ({ id }, durable, out) => whole.start({ id, nodes: known }, durable, out)
   }
   const wrapped = plant.wrap?.(protocol) ?? protocol
-  return make<Words, Seen>({
+  return makeSystem<Words, Seen>({
     name: "multi-paxos",
     nodes,
     protocol: start.length === 0 ? wrapped : (id) => begun(wrapped, start, nodes.indexOf(id), lost),

@@ -13,8 +13,8 @@ import { ofSystems } from "../../model/Fairness.js"
 import type { NetworkModel } from "../../model/NetworkModel.js"
 import type { Claims } from "../../model/Pack.js"
 import type { HistoryModel, Local, System, SystemModel, Used } from "../../model/SystemModel.js"
-import { make } from "../../model/SystemModel.js"
 import * as Workload from "../../model/Workload.js"
+import { makeSystem } from "../internal/models.js"
 import * as Lock from "../packs/Lock.js"
 import * as Observer from "../packs/Observer.js"
 
@@ -104,7 +104,7 @@ export const exclusion = <S, M, T, R, D>(
       return contenders.filter((node) => isWaiting(state, node)).toSorted((a, b) => times.get(a)! - times.get(b)!)
     })
   })
-  return make<Speaks<S, M, T, R, D>, Tokens>({
+  return makeSystem<Speaks<S, M, T, R, D>, Tokens>({
     name,
     nodes,
     protocol,

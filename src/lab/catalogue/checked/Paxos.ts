@@ -27,8 +27,8 @@ import type { Entry, Parameter, Values, ValuesOf } from "../../model/Entry.js"
 import { whole, word } from "../../model/Entry.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import type { SystemModel, SystemProperty, Used } from "../../model/SystemModel.js"
-import { make } from "../../model/SystemModel.js"
 import * as Workload from "../../model/Workload.js"
+import { makeSystem } from "../internal/models.js"
 import type { Cast } from "../invariants/paxos/Invariants.js"
 import * as Invariants from "../invariants/paxos/Invariants.js"
 
@@ -81,7 +81,7 @@ export const paxos = (options: Options): SystemModel<Words, Cast> => {
   const { durability = "atomic", faults = {}, plant = {}, proposers, retries = 0, values = 1 } = options
   const nodes = Array.from({ length: options.nodes }, (_, i) => NodeIds.make(`n${i + 1}`))
   const protocol = Paxos.protocol<string>({ nodes, rules: { ...published, ...plant.rules } })
-  return make<Words, Cast>({
+  return makeSystem<Words, Cast>({
     name: "single-decree-paxos",
     nodes,
     protocol: plant.wrap?.(protocol) ?? protocol,

@@ -19,9 +19,9 @@ import { ofSystems } from "../../model/Fairness.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import type { Claims } from "../../model/Pack.js"
 import type { System, SystemModel, Used } from "../../model/SystemModel.js"
-import { make } from "../../model/SystemModel.js"
 import { partiallySynchronous } from "../../model/TimeModel.js"
 import * as Workload from "../../model/Workload.js"
+import { makeSystem } from "../internal/models.js"
 import * as AtomicCommit from "../packs/AtomicCommit.js"
 import * as Observer from "../packs/Observer.js"
 import * as Commits from "./Commits.js"
@@ -76,7 +76,7 @@ export const paxosCommit = (options: Options): SystemModel<Words, Commits.Seen> 
     properties: claims(options.participants)
   }
   if (isTimed) {
-    return make<Words, Commits.Seen>({
+    return makeSystem<Words, Commits.Seen>({
       ...base,
       protocol: willing(protocol, participants),
       network: NetworkModels.ordered(),
@@ -94,7 +94,7 @@ export const paxosCommit = (options: Options): SystemModel<Words, Commits.Seen> 
   const isBounded = takeovers !== undefined
   const isReduced = isSuspected && f > 0
   const channels = isReduced ? NetworkModels.ordered : NetworkModels.unordered
-  return make<Words, Commits.Seen>({
+  return makeSystem<Words, Commits.Seen>({
     ...base,
     protocol: isReduced ? willing(protocol, participants) : protocol,
     network: isBounded ? channels({ lossy: (faults?.drops ?? 0) > 0 }) : NetworkModels.set(),

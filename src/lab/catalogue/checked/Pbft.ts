@@ -32,7 +32,8 @@ import type { Entry } from "../../model/Entry.js"
 import { systemEntry, whole, word } from "../../model/Entry.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import type { SystemModel } from "../../model/SystemModel.js"
-import { make, noHistory } from "../../model/SystemModel.js"
+import { noHistory } from "../../model/SystemModel.js"
+import { makeSystem } from "../internal/models.js"
 import * as Invariants from "../invariants/pbft/Invariants.js"
 import type { Plant, Words } from "./PbftBugs.js"
 import { mutantsOf, planted } from "./PbftBugs.js"
@@ -70,7 +71,7 @@ export const pbft = ({ liar: who, nodes: count, plant, says, timeouts }: Options
   const votes = (view: number) => votesOf(configOf(liar), liar, order, view)
   const next = () => [...votes(1), leavingOf(configOf(liar), liar, [])]
   const words = says === "nothing" ? [] : [...votes(0), ...(timeouts > 0 ? next() : [])]
-  return make<Words, undefined>({
+  return makeSystem<Words, undefined>({
     name: "pbft",
     nodes,
     protocol: (node) => node === liar ? saying(words, correct) : minding(Pbft.protocol(configOf(node)), order),

@@ -33,7 +33,8 @@ import type { Entry } from "../../model/Entry.js"
 import { systemEntry, whole } from "../../model/Entry.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import type { SystemModel } from "../../model/SystemModel.js"
-import { make, noHistory } from "../../model/SystemModel.js"
+import { noHistory } from "../../model/SystemModel.js"
+import { makeSystem } from "../internal/models.js"
 import type { Cluster } from "./Pbft.js"
 import type { Plant, Words } from "./PbftBugs.js"
 import { mutantsOf, planted } from "./PbftBugs.js"
@@ -81,7 +82,7 @@ export const pbftCheckpoints = ({ crashes, plant }: Options): SystemModel<Words,
   const records = executing(configOf(first))
   const truth = hashOf(stateAfter(configOf(first), records))
   const checkpoints = (locals: Locals) => locals.nodes.slice(0, 3).map(({ state }) => state?.durable)
-  return make<Words, undefined>({
+  return makeSystem<Words, undefined>({
     name: "pbft-checkpoints",
     nodes,
     protocol: (node) =>

@@ -32,7 +32,8 @@ import type { Entry } from "../../model/Entry.js"
 import { systemEntry, whole } from "../../model/Entry.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import type { SystemModel } from "../../model/SystemModel.js"
-import { make, noHistory } from "../../model/SystemModel.js"
+import { noHistory } from "../../model/SystemModel.js"
+import { makeSystem } from "../internal/models.js"
 import type { Cluster } from "./Pbft.js"
 import { batchesOf, claims, clusterOf, leavingOf, orderOf, signed } from "./Pbft.js"
 import type { Plant, Words } from "./PbftBugs.js"
@@ -75,7 +76,7 @@ export const pbftViews = ({ plant, timeouts }: Options): SystemModel<StagedWords
   const rules = plant?.rules ?? published
   const configOf = (node: NodeId) => clusterOf(nodes, node, rules)
   const order = orderOf(configOf(liar), liar)
-  return make<StagedWords, undefined>({
+  return makeSystem<StagedWords, undefined>({
     name: "pbft-views",
     nodes,
     protocol: (node) => node === liar ? telling(configOf, order) : beginning(node, configOf, order),

@@ -44,8 +44,8 @@ import type { Administration } from "../../../protocols/replication/Types.js"
 import type { NetworkModel } from "../../model/NetworkModel.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import type { Local, SystemModel, SystemProperty, Used } from "../../model/SystemModel.js"
-import { make } from "../../model/SystemModel.js"
 import * as Workload from "../../model/Workload.js"
+import { makeSystem } from "../internal/models.js"
 import { LeaderHasAllAckedValues, ReadIndexFresh } from "../invariants/raft/ClientInvariants.js"
 import * as Invariants from "../invariants/raft/Invariants.js"
 import { LeaseExclusive } from "../invariants/raft/MembershipInvariants.js"
@@ -178,7 +178,7 @@ export const raft = (options: Options): SystemModel<Words, Seen> => {
   }
   const wrapped = plant?.wrap?.(protocol) ?? protocol
   const lastTerm = start.term + elections
-  return make<Words, Seen>({
+  return makeSystem<Words, Seen>({
     name: "raft",
     nodes,
     protocol: start === empty ? wrapped : (id) => begun(wrapped, start, nodes, id),

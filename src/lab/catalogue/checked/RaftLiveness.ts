@@ -15,8 +15,9 @@ import type { Entry } from "../../model/Entry.js"
 import { systemEntry, whole, word } from "../../model/Entry.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import type { Local, SystemModel, SystemProperty } from "../../model/SystemModel.js"
-import { make, noHistory } from "../../model/SystemModel.js"
+import { noHistory } from "../../model/SystemModel.js"
 import { partiallySynchronous } from "../../model/TimeModel.js"
+import { makeSystem } from "../internal/models.js"
 import type { Start, Words } from "./Raft.js"
 import { raft } from "./Raft.js"
 import type { Plant } from "./RaftBugs.js"
@@ -40,7 +41,7 @@ const tick = 60
 const liveness = (options: Options): SystemModel<Words, undefined> => {
   const { channel, elections, isLossy, isStable, nodes, plant, proposals, start } = options
   const base = raft({ nodes, elections, proposals, start, plant, durability: "atomic" })
-  return make<Words, undefined>({
+  return makeSystem<Words, undefined>({
     name: "raft-liveness",
     nodes: base.nodes,
     protocol: base.protocol,

@@ -15,7 +15,7 @@ import { whole } from "../../model/Entry.js"
 import { ofSystems } from "../../model/Fairness.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import type { System, SystemModel } from "../../model/SystemModel.js"
-import { make } from "../../model/SystemModel.js"
+import { makeSystem } from "../internal/models.js"
 import * as Observer from "../packs/Observer.js"
 
 /** The state is how much was heard, which is what a disk keeps of it. */
@@ -86,7 +86,7 @@ const model = <P extends Speaks>(
   const receivers = nodes.slice(1)
   const heard = ({ history }: State, node: string): ReadonlyArray<number> => Observer.by(history, node)
   const hasAll = (state: State): boolean => receivers.every((node) => heard(state, node).length === messages)
-  return make<P, Observer.Told<number>>({
+  return makeSystem<P, Observer.Told<number>>({
     name: "reliable link",
     nodes,
     protocol,

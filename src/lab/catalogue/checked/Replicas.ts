@@ -17,8 +17,9 @@ import type { Entry, ValuesOf } from "../../model/Entry.js"
 import { systemEntry, whole } from "../../model/Entry.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import type { SystemModel } from "../../model/SystemModel.js"
-import { make, noHistory } from "../../model/SystemModel.js"
+import { noHistory } from "../../model/SystemModel.js"
 import * as Workload from "../../model/Workload.js"
+import { makeSystem } from "../internal/models.js"
 import { atoms } from "../published/Quorums.js"
 
 const parameters = {
@@ -45,7 +46,7 @@ const replicas = <S, C>(
   const own = nodes.map((_, at) => changes[at] ?? [])
   /** A message that says nothing new stays where it is, forever. */
   const knows = (value: S, message: S): boolean => encode(options.lattice.join(value, message)) === encode(value)
-  return make<Words<S, C>, undefined>({
+  return makeSystem<Words<S, C>, undefined>({
     name,
     nodes,
     protocol,

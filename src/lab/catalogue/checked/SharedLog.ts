@@ -20,8 +20,8 @@ import type { Entry } from "../../model/Entry.js"
 import { systemEntry, whole } from "../../model/Entry.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import type { SystemModel, SystemProperty } from "../../model/SystemModel.js"
-import { make } from "../../model/SystemModel.js"
 import * as Workload from "../../model/Workload.js"
+import { makeSystem } from "../internal/models.js"
 
 /**
  * Replicas of the key-value store and their log.
@@ -80,7 +80,7 @@ interface Seen {
 export const sharedLog = (options: Options): SystemModel<Words, Seen> => {
   const members = Array.from({ length: options.nodes }, (_, i) => NodeIds.make(`n${i + 1}`))
   const config = SharedLog.config({ machine, log, rules: { ...SharedLog.published, ...options.rules } })
-  return make<Words, Seen>({
+  return makeSystem<Words, Seen>({
     name: "shared-log",
     nodes: [...members, log],
     protocol: together(config, SharedLog.protocol(config), false),

@@ -12,7 +12,7 @@ import { systemEntry, word } from "../../model/Entry.js"
 import type { NetworkModel } from "../../model/NetworkModel.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import type { SystemModel } from "../../model/SystemModel.js"
-import { make } from "../../model/SystemModel.js"
+import { makeSystem } from "../internal/models.js"
 import type { Told } from "../packs/Observer.js"
 import * as Observer from "../packs/Observer.js"
 
@@ -56,7 +56,7 @@ export const conserving = <P extends Vocabulary>(
   totalOf: (told: ReadonlyArray<number>) => number | undefined
 ): SystemModel<P, Told<number>> => {
   const known = (history: Told<number>) => totalOf(nodes.flatMap((node) => Observer.by(history, node)))
-  return make<P, Told<number>>({
+  return makeSystem<P, Told<number>>({
     name: protocol.name,
     nodes,
     protocol,

@@ -16,8 +16,8 @@ import type { Entry, Parameter } from "../../model/Entry.js"
 import { systemEntry, whole, word } from "../../model/Entry.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import type { System, SystemModel } from "../../model/SystemModel.js"
-import { make } from "../../model/SystemModel.js"
 import * as Workload from "../../model/Workload.js"
+import { makeSystem } from "../internal/models.js"
 import type { Mutant } from "./SortBugs.js"
 import { mutants, partsOf, planted } from "./SortBugs.js"
 
@@ -56,7 +56,7 @@ export const sort = (options: Options): SystemModel<Miniature.Words, Seen> => {
   const sorted = input.toSorted(ascending)
   const isSorted = ({ history }: State): boolean => sorted.every((key, i) => history.output[i] === key)
   const protocol = planted(Sort.protocol<number>({ order: ascending, patience: 1, attempts: 4 }), mutant)
-  return make<Miniature.Words, Seen>({
+  return makeSystem<Miniature.Words, Seen>({
     name: "sort",
     nodes,
     protocol: Miniature.withNumbers(protocol, () => input, partsOf(mutant)),

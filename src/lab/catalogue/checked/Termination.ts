@@ -12,8 +12,8 @@ import type { Entry } from "../../model/Entry.js"
 import { systemEntry, whole } from "../../model/Entry.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import type { System } from "../../model/SystemModel.js"
-import { make } from "../../model/SystemModel.js"
 import * as Workload from "../../model/Workload.js"
+import { makeSystem } from "../internal/models.js"
 import * as Observer from "../packs/Observer.js"
 import * as TerminationDetection from "../packs/TerminationDetection.js"
 import { atoms } from "../published/Quorums.js"
@@ -96,7 +96,7 @@ const diffusing = systemEntry(
   ({ nodes: count, steps }, mutant) => {
     const nodes = atoms("n", count).map(NodeIds.make)
     const protocol = DijkstraScholten.detecting(asked)
-    return make<Diffusing, Told>({
+    return makeSystem<Diffusing, Told>({
       name: "dijkstra-scholten",
       nodes,
       protocol: mutant === undefined ? protocol : owingNobody(protocol),
@@ -131,7 +131,7 @@ const safra = systemEntry(
         return mutant === "stay-white" ? { ...after, isBlack: false } : { ...after, balance: 0 }
       }
     }
-    return make<Circling, Told>({
+    return makeSystem<Circling, Told>({
       name: "safra",
       nodes,
       protocol: mutant === undefined ? protocol : planted,

@@ -22,8 +22,8 @@ import { ofSystems } from "../../model/Fairness.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import type { Claims } from "../../model/Pack.js"
 import type { HistoryModel, System, SystemModel, Used } from "../../model/SystemModel.js"
-import { make } from "../../model/SystemModel.js"
 import * as Workload from "../../model/Workload.js"
+import { makeSystem } from "../internal/models.js"
 import * as AtomicCommit from "../packs/AtomicCommit.js"
 import * as Observer from "../packs/Observer.js"
 import type { Words } from "./DecisionLog.js"
@@ -160,7 +160,7 @@ export const twoPhaseCommit = (options: Options): SystemModel<Words, Told> & Cla
     state.nodes[nodes.findIndex((one) => one === node)]!.durable.commit
   const isUp = Observer.isUp(nodes)
   const vote = (state: System<Words, Told>, node: string): Vote | undefined => votesOf(state.history, node).at(-1)
-  const model = make<Words, Told>({
+  const model = makeSystem<Words, Told>({
     name: "two-phase commit",
     nodes,
     protocol: (node) => node === logNode ? recording : readers.includes(node) ? reading : writing,

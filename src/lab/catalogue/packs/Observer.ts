@@ -160,6 +160,8 @@ export const showing = <P extends Vocabulary & { readonly event: never }, H, E>(
   network: model.network,
   time: model.time,
   durability: model.durability,
+  strict: model.strict,
+  isCondensed: model.isCondensed,
   faults: model.faults,
   partitions: model.partitions,
   forgetful: model.forgetful,

@@ -8,9 +8,9 @@
  * explored. Counts, as TLC: 240 states of 1,392 generated at depth 10 for 2 values and queues of 2.
  */
 import type { ActionModel } from "../../model/ActionModel.js"
-import { make } from "../../model/ActionModel.js"
 import { actionEntry, whole } from "../../model/Entry.js"
 import { each } from "../../model/Fairness.js"
+import { makeActions } from "../internal/models.js"
 import { atoms } from "./Quorums.js"
 
 type Bit = 0 | 1
@@ -42,7 +42,7 @@ const other = (bit: Bit): Bit => bit === 0 ? 1 : 0
 export const alternatingBit = ({ mutant, queue, values }: Options): ActionModel<Variables> => {
   const data = atoms("d", values)
   const bits: ReadonlyArray<Bit> = [0, 1]
-  return make<Variables>({
+  return makeActions<Variables>({
     name: "alternating-bit",
     initial: bits.flatMap((bit) =>
       data.flatMap((sent) =>

@@ -8,9 +8,10 @@
  * the reliable broadcast; 54,944 of 218,352 at depth 21 for 3 and the simple one.
  */
 import type { Action, ActionModel, Property } from "../../model/ActionModel.js"
-import { assign, make } from "../../model/ActionModel.js"
+import { assign } from "../../model/ActionModel.js"
 import { actionEntry, whole, word } from "../../model/Entry.js"
 import { together } from "../../model/Fairness.js"
+import { makeActions } from "../internal/models.js"
 import { atoms } from "./Quorums.js"
 
 type Decision = "commit" | "abort"
@@ -64,7 +65,7 @@ export const atomicCommitment = (
   const { all, slots } = programs
   const progress = coordinating(programs)
   const own = all.map((p) => programs.of(p))
-  return make<Variables>({
+  return makeActions<Variables>({
     name: "atomic-commitment",
     initial: ballots(participants).map((votes): Variables => ({
       ...Object.fromEntries(

@@ -9,9 +9,9 @@
  * depth 10 for 3 nodes.
  */
 import type { ActionModel } from "../../model/ActionModel.js"
-import { make } from "../../model/ActionModel.js"
 import { actionEntry, whole } from "../../model/Entry.js"
 import { together } from "../../model/Fairness.js"
+import { makeActions } from "../internal/models.js"
 import { upTo } from "./Quorums.js"
 
 interface Node {
@@ -54,7 +54,7 @@ export const changRoberts = (nodes: number, mutant?: Mutant): ActionModel<Variab
     return mutant === "forward-larger" ? { ...consumed, ...send(after, n, id) } : consumed
   }
   const slots = all.map((n) => `node.${n}` as const)
-  return make<Variables>({
+  return makeActions<Variables>({
     name: "chang-roberts",
     initial: subsetsOf(all).map((initiators) =>
       Object.fromEntries(all.flatMap((n) => {

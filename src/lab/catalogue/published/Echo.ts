@@ -8,8 +8,9 @@
  * heard from all neighbours. Counts, as TLC: 75 states of 116 generated at depth 16 for 3 nodes.
  */
 import type { Action, ActionModel, Assignment } from "../../model/ActionModel.js"
-import { assign, make } from "../../model/ActionModel.js"
+import { assign } from "../../model/ActionModel.js"
 import { actionEntry, whole } from "../../model/Entry.js"
+import { makeActions } from "../internal/models.js"
 import { atoms } from "./Quorums.js"
 
 interface Node {
@@ -39,7 +40,7 @@ export const echo = (nodes: number, mutant?: Mutant): ActionModel<Variables> => 
   const initiator = all[0]!
   const slots = all.map((n) => `node.${n}` as const)
   const isDone = (v: Variables): boolean => slots.every((n) => v[n]!.at === "done")
-  return make<Variables>({
+  return makeActions<Variables>({
     name: "echo",
     initial: [Object.fromEntries(all.flatMap((n) => [
       [`node.${n}`, { at: "new", parent: undefined, children: new Set<string>(), received: 0 }],

@@ -9,9 +9,9 @@
  * Each reason for which a node may pass the token is an instance.
  */
 import type { ActionModel, Assignment } from "../../model/ActionModel.js"
-import { make } from "../../model/ActionModel.js"
 import { actionEntry, whole } from "../../model/Entry.js"
 import { together } from "../../model/Fairness.js"
+import { makeActions } from "../internal/models.js"
 import { upTo } from "./Quorums.js"
 
 type Color = "white" | "black"
@@ -49,7 +49,7 @@ export const ewd840 = (nodes: number, mutant?: Mutant): ActionModel<Variables> =
     return v.token.at === 0 && v.token.color === "white" && zero.color === "white" && !zero.isActive
   }
   const isTerminated = (v: Variables): boolean => slots.every((n) => !v[n]!.isActive)
-  return make<Variables>({
+  return makeActions<Variables>({
     name: "ewd840",
     initial: choices(
       all,
@@ -142,7 +142,7 @@ export const syncTerminationDetection = (nodes: number, mutant?: DetectionMutant
   const all = upTo(nodes - 1)
   const slots = all.map((n) => `node.${n}` as const)
   const isTerminated = (v: DetectionVariables): boolean => slots.every((n) => !v[n]!)
-  return make<DetectionVariables>({
+  return makeActions<DetectionVariables>({
     name: "sync-termination-detection",
     initial: choices(all, [true, false]).flatMap((states) => {
       const active = Object.fromEntries(states.map((isActive, n) => [`node.${n}`, isActive]))

@@ -13,8 +13,9 @@
  * and 3 are fast. A decision is an instance for each quorum and each of its votes.
  */
 import type { Action, ActionModel } from "../../model/ActionModel.js"
-import { assign, make } from "../../model/ActionModel.js"
+import { assign } from "../../model/ActionModel.js"
 import { actionEntry, whole } from "../../model/Entry.js"
+import { makeActions } from "../internal/models.js"
 import { atoms, subsets, upTo } from "./Quorums.js"
 
 /** The highest ballot in which a replica takes part, and its last vote. */
@@ -236,7 +237,7 @@ const build = (
   const decisions = actions.filter((action) => action.name.startsWith("Decide"))
   const decidable = (v: Variables): ReadonlySet<unknown> =>
     new Set(decisions.flatMap((action) => action.step(v).map(({ decision }) => decision)))
-  return make<Variables>({
+  return makeActions<Variables>({
     name,
     initial: [{
       ...Object.fromEntries(ballots.flatMap((ballot) => [

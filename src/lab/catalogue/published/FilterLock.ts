@@ -8,8 +8,9 @@
  * processes, 7,101 for 3 and 1,020,980 for 4.
  */
 import type { Action, ActionModel } from "../../model/ActionModel.js"
-import { assign, make } from "../../model/ActionModel.js"
+import { assign } from "../../model/ActionModel.js"
 import { actionEntry, whole } from "../../model/Entry.js"
+import { makeActions } from "../internal/models.js"
 import { upTo } from "./Quorums.js"
 
 interface Place {
@@ -105,7 +106,7 @@ export const filterLock = (nodes: number, mutant?: Mutant): ActionModel<Variable
     ]
   })
   const inside = (v: Variables): number => slots.filter((p) => v[p]).length
-  return make<Variables>({
+  return makeActions<Variables>({
     name: "filter-lock",
     initial: [{
       ...Object.fromEntries(

@@ -7,8 +7,8 @@
  * without a lock; 17, 61, 257 and 1,301 for 2 to 5 threads with one.
  */
 import type { ActionModel, Property } from "../../model/ActionModel.js"
-import { make } from "../../model/ActionModel.js"
 import { actionEntry, whole } from "../../model/Entry.js"
+import { makeActions } from "../internal/models.js"
 import { atoms } from "./Quorums.js"
 
 interface Thread {
@@ -62,7 +62,7 @@ const build = (
     reads: slots,
     holds: (v) => count(v, ({ at }) => at >= 1 && at < 4) <= 1
   }
-  return make<Variables>({
+  return makeActions<Variables>({
     name,
     initial: [{ counter: 0, isLocked: false, ...Object.fromEntries(slots.map((t) => [t, { local: 0, at: 0 }])) }],
     actions: slots.flatMap((t) => {

@@ -5,8 +5,8 @@
  * + 10 y = 14 is x, x, y.
  */
 import type { ActionModel } from "../../model/ActionModel.js"
-import { make } from "../../model/ActionModel.js"
 import { actionEntry, whole } from "../../model/Entry.js"
+import { makeActions } from "../internal/models.js"
 
 export type Variables = { readonly x: number; readonly y: number }
 
@@ -19,7 +19,7 @@ export interface Options {
 
 /** Builds the model. */
 export const linearEquation = ({ a, b, c, modulus }: Options): ActionModel<Variables> =>
-  make<Variables>({
+  makeActions<Variables>({
     name: "linear-equation",
     initial: [{ x: 0, y: 0 }],
     actions: [

@@ -12,8 +12,9 @@
  * depth 28.
  */
 import type { Action, ActionModel, Assignment } from "../../model/ActionModel.js"
-import { assign, make } from "../../model/ActionModel.js"
+import { assign } from "../../model/ActionModel.js"
 import { actionEntry, whole } from "../../model/Entry.js"
+import { makeActions } from "../internal/models.js"
 import { atoms, upTo } from "./Quorums.js"
 
 /** The vote for a slot. Ballot 0 without a command means no vote. */
@@ -119,7 +120,7 @@ export const multiPaxosSmr = (options: Options): ActionModel<Variables> => {
     slots: slots.map(() => empty)
   }
   const doneSlots = replicas.map((r) => `done.${r}` as const)
-  return make<Variables>({
+  return makeActions<Variables>({
     name: "multi-paxos-smr",
     initial: [{
       ...Object.fromEntries(replicas.flatMap((r) => [[`replica.${r}`, replica], [`done.${r}`, false]])),

@@ -7,9 +7,9 @@
  * states of 77 generated at depth 11. Each of the two reasons for which a process enters is an instance.
  */
 import type { ActionModel, Assignment } from "../../model/ActionModel.js"
-import { make } from "../../model/ActionModel.js"
 import { actionEntry, whole } from "../../model/Entry.js"
 import { together } from "../../model/Fairness.js"
+import { makeActions } from "../internal/models.js"
 
 const labels = ["a0", "a1", "a2", "a3", "cs", "a4"] as const
 type Label = (typeof labels)[number]
@@ -66,7 +66,7 @@ export const peterson = (mutant?: Mutant): ActionModel<Variables> => {
     ]
   })
   const isInside = ({ at }: Process): boolean => at === "cs" || at === "a4"
-  return make<Variables>({
+  return makeActions<Variables>({
     name: "peterson",
     initial: [{
       ...Object.fromEntries(names.map((name) => [`process.${name}`, { at: "a0", wants: false }])),

@@ -12,7 +12,7 @@ import { whole, word } from "../../model/Entry.js"
 import type { NetworkModel } from "../../model/NetworkModel.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import type { Envelope, HistoryModel, Local, SystemModel, SystemProperty } from "../../model/SystemModel.js"
-import { make } from "../../model/SystemModel.js"
+import { makeSystem } from "../internal/models.js"
 
 /** The messages between clients and servers. `Internal` is a message between servers. */
 export type RegisterMessage<M> =
@@ -150,7 +150,7 @@ export const registerSystem = <S, M>(
   const serving = nodes.slice(0, servers)
   const server = serverOf(serving)
   const client = registerClient<S, M>(servers, 1)
-  return make<RegisterTypes<S, M>, RegisterHistory>({
+  return makeSystem<RegisterTypes<S, M>, RegisterHistory>({
     name,
     nodes,
     protocol: (node) => serving.includes(node) ? server : client,

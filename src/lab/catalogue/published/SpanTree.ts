@@ -7,8 +7,8 @@
  * reports 6) for the 5 nodes and 7 edges of TLC's model and a cardinality of 6.
  */
 import type { ActionModel } from "../../model/ActionModel.js"
-import { make } from "../../model/ActionModel.js"
 import { actionEntry, whole } from "../../model/Entry.js"
+import { makeActions } from "../internal/models.js"
 
 interface Node {
   readonly mother: number
@@ -46,7 +46,7 @@ export const spanTree = ({ edges, maxCardinality, mutant, nodes }: Options): Act
   const neighbours = (n: number): ReadonlyArray<number> => edges.flatMap(([a, b]) => a === n ? [b] : b === n ? [a] : [])
   const isStill = (v: Variables): boolean =>
     all.every((n) => neighbours(n).every((m) => v[`node.${m}`]!.distance + 1 >= v[`node.${n}`]!.distance))
-  return make<Variables>({
+  return makeActions<Variables>({
     name: "span-tree",
     initial: [Object.fromEntries(all.map((n) => [`node.${n}`, { mother: n, distance: n === 1 ? 0 : maxCardinality }]))],
     actions: all.flatMap((n) =>

@@ -12,8 +12,9 @@
  * allow a value are two instances of an action.
  */
 import type { Action, ActionModel } from "../../model/ActionModel.js"
-import { assign, make } from "../../model/ActionModel.js"
+import { assign } from "../../model/ActionModel.js"
 import { actionEntry, whole } from "../../model/Entry.js"
+import { makeActions } from "../internal/models.js"
 import { atoms, minimalMajorities, upTo } from "./Quorums.js"
 
 interface Vote {
@@ -109,7 +110,7 @@ export const synod = ({ acceptors, maxBallot, mutant, values }: Options): Action
     allValues.filter((value) =>
       ballots.some((ballot) => quorums.some((quorum) => quorum.every((a) => v[`2b.${ballot}.${a}`] === value)))
     )
-  return make<Variables>({
+  return makeActions<Variables>({
     name: "synod",
     initial: [Object.fromEntries([
       ...ballots.flatMap((ballot) => [

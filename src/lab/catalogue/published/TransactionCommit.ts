@@ -6,8 +6,8 @@
  * TLC: 34 states of 94 generated at depth 7 for 3 managers.
  */
 import type { ActionModel } from "../../model/ActionModel.js"
-import { make } from "../../model/ActionModel.js"
 import { actionEntry, whole } from "../../model/Entry.js"
+import { makeActions } from "../internal/models.js"
 import { atoms } from "./Quorums.js"
 
 type Manager = "working" | "prepared" | "committed" | "aborted"
@@ -27,7 +27,7 @@ export const transactionCommit = (resourceManagers: number, mutant?: Mutant): Ac
   const reads = all.map((rm) => `rm.${rm}` as const)
   const some = (v: Variables, state: Manager): boolean => reads.some((rm) => v[rm] === state)
   const canCommit = (v: Variables): boolean => mutant === "commit-alone" || (!some(v, "working") && !some(v, "aborted"))
-  return make<Variables>({
+  return makeActions<Variables>({
     name: "transaction-commit",
     initial: [Object.fromEntries(reads.map((rm) => [rm, "working"]))],
     actions: reads.flatMap((rm) => [

@@ -8,8 +8,9 @@
  * 1,146 generated at depth 11 for 3 managers.
  */
 import type { Action, ActionModel, Assignment } from "../../model/ActionModel.js"
-import { assign, make } from "../../model/ActionModel.js"
+import { assign } from "../../model/ActionModel.js"
 import { actionEntry, whole } from "../../model/Entry.js"
+import { makeActions } from "../internal/models.js"
 import { atoms } from "./Quorums.js"
 
 type Manager = "working" | "prepared" | "committed" | "aborted"
@@ -96,7 +97,7 @@ export const twoPhaseCommit = (resourceManagers: number, mutant?: Mutant): Actio
   }
   const reads = all.map((rm) => `rm.${rm}` as const)
   const every = (v: Variables, state: Manager): boolean => reads.every((rm) => v[rm] === state)
-  return make<Variables>({
+  return makeActions<Variables>({
     name: "two-phase-commit",
     initial: [{
       ...Object.fromEntries(all.flatMap((rm) => [[`rm.${rm}`, "working"], [`said.${rm}`, false]])),

@@ -14,8 +14,8 @@
  */
 import { encode } from "../../../core/Canonical.js"
 import type { ActionModel } from "../../model/ActionModel.js"
-import { make } from "../../model/ActionModel.js"
 import { actionEntry, whole } from "../../model/Entry.js"
+import { makeActions } from "../internal/models.js"
 import { atoms } from "./Quorums.js"
 import type { Context, Options, Sent, Server, Variables } from "./VanlightlyRaftActions.js"
 import { isMajority, mutants, pairActions, serverActions } from "./VanlightlyRaftActions.js"
@@ -39,7 +39,7 @@ export const vanlightlyRaft = (options: Options): ActionModel<Variables> => {
     matchIndex: zero(0),
     awaited: new Set()
   }
-  return make<Variables>({
+  return makeActions<Variables>({
     name: "vanlightly-raft",
     initial: [{
       ...Object.fromEntries(slots.map((s) => [s, first])),

@@ -10,8 +10,8 @@
  * 15). Each quorum that shows safety is an instance. In VoteProof so is each lower ballot on which the proof depends.
  */
 import type { ActionModel } from "../../model/ActionModel.js"
-import { make } from "../../model/ActionModel.js"
 import { actionEntry, whole } from "../../model/Entry.js"
+import { makeActions } from "../internal/models.js"
 import { atoms, majorities, minimalMajorities, upTo } from "./Quorums.js"
 
 interface Acceptor {
@@ -115,7 +115,7 @@ const build = (
     allValues.filter((value) =>
       ballots.some((ballot) => quorums.some((quorum) => quorum.every((a) => votedIn(v, a, ballot) === value)))
     )
-  return make<Variables>({
+  return makeActions<Variables>({
     name,
     initial: [Object.fromEntries(slots.map((a) => [a, { maxBallot: -1, votes: ballots.map(() => undefined) }]))],
     actions: slots.flatMap((a) =>

@@ -15,11 +15,12 @@ import * as Pbft from "../../../protocols/pbft/Pbft.js"
 import { published } from "../../../protocols/pbft/Rules.js"
 import * as NetworkModel from "../../model/NetworkModel.js"
 import type { SystemModel } from "../../model/SystemModel.js"
-import { make, noHistory } from "../../model/SystemModel.js"
+import { noHistory } from "../../model/SystemModel.js"
 import { run } from "../../simulation/Simulation.js"
 import { batchesOf, claims, orderOf, pbft, signed } from "../checked/Pbft.js"
 import type { Words } from "../checked/PbftBugs.js"
 import { planted } from "../checked/PbftBugs.js"
+import { makeSystem } from "../internal/models.js"
 import { make as cluster } from "../scenarios/PbftKeyValue.js"
 import { agreement as seedAgreement } from "./seed/Byzantine.js"
 import type { Outcome, Row } from "./Witness.js"
@@ -98,7 +99,7 @@ const twoStories = (isVerified: boolean): SystemModel<Telling, undefined> => {
           : protocol.onMessage(state, from, message, out)
     }
   }
-  return make<Telling, undefined>({
+  return makeSystem<Telling, undefined>({
     name: "pbft",
     nodes,
     // the model needs only an encoding of a node's state

@@ -14,9 +14,9 @@ import type { Powers } from "../../model/Adversary.js"
 import * as Adversary from "../../model/Adversary.js"
 import * as NetworkModel from "../../model/NetworkModel.js"
 import type { System, SystemModel } from "../../model/SystemModel.js"
-import { make } from "../../model/SystemModel.js"
 import type { TimeModel } from "../../model/TimeModel.js"
 import { asynchronous, synchronous } from "../../model/TimeModel.js"
+import { makeSystem } from "../internal/models.js"
 import * as Consensus from "../packs/Consensus.js"
 import type { Told } from "../packs/Observer.js"
 import * as Observer from "../packs/Observer.js"
@@ -37,7 +37,7 @@ const betrayed = <P extends Vocabulary & { readonly event: number }>(of: {
   const { liar, nodes } = of
   const honest = nodes.filter((node) => node !== liar)
   const adversary = Adversary.protocol<P>({ ...of.powers, targets: honest, inRounds: of.time.kind === "synchronous" })
-  return make<P, Told<number>>({
+  return makeSystem<P, Told<number>>({
     name: of.name,
     nodes,
     protocol: (id) => id === liar ? adversary : of.protocol,

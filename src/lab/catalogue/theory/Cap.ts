@@ -19,9 +19,9 @@ import { ofSystems } from "../../model/Fairness.js"
 import * as NetworkModel from "../../model/NetworkModel.js"
 import { between } from "../../model/Partition.js"
 import type { System, SystemModel } from "../../model/SystemModel.js"
-import { make } from "../../model/SystemModel.js"
 import * as Transitions from "../../model/Transitions.js"
 import * as Workload from "../../model/Workload.js"
+import { makeSystem } from "../internal/models.js"
 import { measure, seeds } from "./RegisterRuns.js"
 import type { Outcome, Row } from "./Witness.js"
 import { decided, measured, system } from "./Witness.js"
@@ -44,7 +44,7 @@ export const cluster = <P extends Vocabulary & { readonly request: Request; read
   protocol: Protocol<P>,
   isCut: boolean
 ): SystemModel<P, History> =>
-  make<P, History>({
+  makeSystem<P, History>({
     name: protocol.name,
     nodes: [a, b, c],
     protocol,

@@ -11,11 +11,12 @@ import * as TxIds from "../../../protocols/two-phase-commit/TxId.js"
 import * as NetworkModel from "../../model/NetworkModel.js"
 import { between } from "../../model/Partition.js"
 import type { Envelope, SystemModel } from "../../model/SystemModel.js"
-import { make, protocolOf } from "../../model/SystemModel.js"
+import { protocolOf } from "../../model/SystemModel.js"
 import * as Transitions from "../../model/Transitions.js"
 import * as Commits from "../checked/Commits.js"
 import { paxosCommit } from "../checked/PaxosCommit.js"
 import { twoPhaseCommit } from "../checked/TwoPhaseCommit.js"
+import { makeSystem } from "../internal/models.js"
 import { threePhaseCommit } from "./seed/ThreePhaseCommit.js"
 import { statesOf } from "./States.js"
 import type { Outcome, Row } from "./Witness.js"
@@ -44,7 +45,7 @@ const commits = <P extends Speaking, H>(
   model: SystemModel<P, H>,
   timers: { readonly [timer: string]: number }
 ): ReadonlyArray<string> => {
-  const said = make<P, ReadonlyArray<string>>({
+  const said = makeSystem<P, ReadonlyArray<string>>({
     name: model.name,
     nodes: model.nodes,
     protocol: (node) => protocolOf(model, node),

@@ -12,8 +12,8 @@ import * as NodeIds from "../../../core/NodeId.js"
 import type { NodeContext, Outbox, Protocol, Types, Vocabulary } from "../../../core/Protocol.js"
 import * as NetworkModel from "../../model/NetworkModel.js"
 import type { System, SystemModel, Used } from "../../model/SystemModel.js"
-import { make } from "../../model/SystemModel.js"
 import type { TimeModel } from "../../model/TimeModel.js"
+import { makeSystem } from "../internal/models.js"
 import * as Consensus from "../packs/Consensus.js"
 import type { Told } from "../packs/Observer.js"
 import * as Observer from "../packs/Observer.js"
@@ -104,7 +104,7 @@ export const consensus = <P extends Vocabulary & { readonly event: number }>(of:
   readonly faults?: Partial<Used> | undefined
 }): SystemModel<P, Told<number>> => {
   const nodes = of.proposals.map((_, i) => NodeIds.make(`n${i + 1}`))
-  return make<P, Told<number>>({
+  return makeSystem<P, Told<number>>({
     name: of.name,
     nodes,
     protocol: (id) => of.protocol(nodes.indexOf(id)),

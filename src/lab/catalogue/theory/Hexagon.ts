@@ -16,9 +16,9 @@ import * as NodeIds from "../../../core/NodeId.js"
 import type { Outbox, Protocol, Vocabulary } from "../../../core/Protocol.js"
 import { floodSet } from "../../../protocols/flood-set/FloodSet.js"
 import * as NetworkModel from "../../model/NetworkModel.js"
-import { make } from "../../model/SystemModel.js"
 import { synchronous } from "../../model/TimeModel.js"
 import * as Transitions from "../../model/Transitions.js"
+import { makeSystem } from "../internal/models.js"
 import type { Told } from "../packs/Observer.js"
 import * as Observer from "../packs/Observer.js"
 import type { Outcome } from "./Witness.js"
@@ -76,7 +76,7 @@ const decisions = <P extends Deciding>(
   proposals: ReadonlyArray<number>,
   protocolOf: (proposal: number) => Protocol<P>
 ): ReadonlyArray<number | undefined> => {
-  const model = make<P, Told<number>>({
+  const model = makeSystem<P, Told<number>>({
     name: "ring",
     nodes: ring,
     protocol: (copy) => copied(ring, copy, protocolOf(proposals[ring.indexOf(copy)]!)),

@@ -7,9 +7,9 @@
 import type { State } from "../../../protocols/lock/index.js"
 import { apply, exclusive, initial, tokenOf } from "../../../protocols/lock/index.js"
 import type { ActionModel } from "../../model/ActionModel.js"
-import { make } from "../../model/ActionModel.js"
 import { lock } from "../checked/Lock.js"
 import type { Mutant } from "../checked/LockBugs.js"
+import { makeActions } from "../internal/models.js"
 import type { Rules } from "./seed/Lock.js"
 import { asWritten, corrected, lock as seedLock } from "./seed/Lock.js"
 import type { Row, Witness } from "./Witness.js"
@@ -42,7 +42,7 @@ const increments = (isFenced: boolean): ActionModel<Counter> => {
   const holders = [1, 2] as const
   const reads = ["lock", "value", "written", "highest", "holder.1", "holder.2"] as const
   const about = (session: number) => ({ session, holder: "a", seq: 1, floor: 1 })
-  return make<Counter>({
+  return makeActions<Counter>({
     name: "increments under a lease",
     initial: [{
       lock: holders.reduce((state, id) => apply(state, { _tag: "Open", node: `n${id}`, lease: 1 })[0], initial),

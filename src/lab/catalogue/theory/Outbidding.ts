@@ -13,9 +13,9 @@
  * @since 0.1.0
  */
 import type { ActionModel } from "../../model/ActionModel.js"
-import { make } from "../../model/ActionModel.js"
 import type { FairActions } from "../../model/Fairness.js"
 import { each } from "../../model/Fairness.js"
+import { makeActions } from "../internal/models.js"
 
 interface Vote {
   readonly ballot: number
@@ -229,7 +229,7 @@ export const outbidding = (
     ...steps.map(({ name }) => name),
     ...(stability === "sure" ? ["stabilise"] : [])
   ])
-  return make<World>({
+  return makeActions<World>({
     name: "outbidding",
     initial: [{
       proposers: map(proposals, (value): Proposer => ({

@@ -12,9 +12,10 @@ import type { NetworkModel } from "../../model/NetworkModel.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import { between } from "../../model/Partition.js"
 import type { SystemModel } from "../../model/SystemModel.js"
-import { make, noHistory } from "../../model/SystemModel.js"
+import { noHistory } from "../../model/SystemModel.js"
 import type { TimeModel } from "../../model/TimeModel.js"
 import * as Transitions from "../../model/Transitions.js"
+import { makeSystem } from "../internal/models.js"
 import type { Words } from "./Exchange.js"
 import { exchange } from "./Exchange.js"
 import type { Outcome } from "./Witness.js"
@@ -60,7 +61,7 @@ type Numbered = Types<{ state: { readonly heard: ReadonlyArray<number> }; messag
  * @category constructors
  */
 export const speech = (network: NetworkModel): SystemModel<Numbered, undefined> =>
-  make<Numbered, undefined>({
+  makeSystem<Numbered, undefined>({
     name: "speech",
     nodes: [a, b],
     protocol: (id): Protocol<Numbered> => ({
@@ -107,7 +108,7 @@ type Lease = Types<{ state: { readonly ticks: number; readonly holds: boolean };
  * @category constructors
  */
 export const lease = (time: TimeModel): SystemModel<Lease, undefined> =>
-  make<Lease, undefined>({
+  makeSystem<Lease, undefined>({
     name: "lease",
     nodes: [a, b],
     protocol: (id): Protocol<Lease> => ({

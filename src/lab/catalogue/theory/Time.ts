@@ -11,9 +11,10 @@ import { floodSet } from "../../../protocols/flood-set/FloodSet.js"
 import { Refusal } from "../../checker/Checker.js"
 import * as NetworkModel from "../../model/NetworkModel.js"
 import type { SystemModel } from "../../model/SystemModel.js"
-import { make, noHistory } from "../../model/SystemModel.js"
+import { noHistory } from "../../model/SystemModel.js"
 import type { TimeModel } from "../../model/TimeModel.js"
 import { asynchronous, partiallySynchronous, synchronous } from "../../model/TimeModel.js"
+import { makeSystem } from "../internal/models.js"
 import { consensus } from "./Exchange.js"
 import { statesOf } from "./States.js"
 import { cells } from "./Verified.js"
@@ -53,7 +54,7 @@ const pulse = (time: TimeModel, beats: number, crashes: number): SystemModel<Pul
       return { ...state, beats: state.beats + 1 }
     }
   })
-  return make<Pulse, undefined>({
+  return makeSystem<Pulse, undefined>({
     name: "pulse",
     nodes: [speaker, listener],
     protocol,

@@ -13,7 +13,8 @@ import * as NodeIds from "../../../core/NodeId.js"
 import type { Protocol, Types } from "../../../core/Protocol.js"
 import * as NetworkModel from "../../model/NetworkModel.js"
 import type { Local, SystemModel } from "../../model/SystemModel.js"
-import { make, noHistory } from "../../model/SystemModel.js"
+import { noHistory } from "../../model/SystemModel.js"
+import { makeSystem } from "../internal/models.js"
 
 /** `heard` is the number of the last received message, from 1. */
 type ProtocolTypes = Types<
@@ -34,7 +35,7 @@ export const generals = (messages: number, isLossy: boolean): SystemModel<Protoc
   const last = (place: number): number => messages % 2 === place ? messages : messages - 1
   const attacks = (nodes: ReadonlyArray<Local<ProtocolTypes>>): ReadonlyArray<boolean> =>
     nodes.map(({ state }, place) => state !== undefined && (place === 1 || state.isBegun) && state.heard >= last(place))
-  return make<ProtocolTypes, undefined>({
+  return makeSystem<ProtocolTypes, undefined>({
     name: `two generals, ${messages} messages`,
     nodes: sides,
     protocol: (id): Protocol<ProtocolTypes> => ({

@@ -14,11 +14,11 @@ import * as Protocols from "../../../protocols/broadcast/Broadcast.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import type { Row, Subject } from "../../model/Pack.js"
 import type { Used } from "../../model/SystemModel.js"
-import { make } from "../../model/SystemModel.js"
 import type { TimeModel } from "../../model/TimeModel.js"
 import { asynchronous, synchronous } from "../../model/TimeModel.js"
 import * as Workload from "../../model/Workload.js"
 import { deed } from "../checked/Broadcasts.js"
+import { makeSystem } from "../internal/models.js"
 import * as Broadcast from "../packs/Broadcast.js"
 import * as Observer from "../packs/Observer.js"
 import { system } from "../packs/Rows.js"
@@ -76,7 +76,7 @@ const broadcast = (
   mutant: string | undefined
 ): Row =>
   system(
-    make<Words, Observer.Told<Broadcast.Deed<string>>>({
+    makeSystem<Words, Observer.Told<Broadcast.Deed<string>>>({
       name: "broadcast",
       nodes,
       protocol: mutated(effort, mutant as Mutant | undefined), // the verifier has checked the name

@@ -15,9 +15,9 @@ import * as Adversary from "../../model/Adversary.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import type { Row, Subject } from "../../model/Pack.js"
 import type { System, SystemModel } from "../../model/SystemModel.js"
-import { make } from "../../model/SystemModel.js"
 import type { TimeModel } from "../../model/TimeModel.js"
 import { asynchronous, synchronous } from "../../model/TimeModel.js"
+import { makeSystem } from "../internal/models.js"
 import * as Broadcast from "../packs/Broadcast.js"
 import * as Consensus from "../packs/Consensus.js"
 import * as Observer from "../packs/Observer.js"
@@ -44,7 +44,7 @@ const betrayed = <P extends Vocabulary & { readonly event: number }>(of: {
     targets: nodes.filter((node) => node !== liar),
     inRounds: isClocked
   })
-  return make<P, Observer.Told<number>>({
+  return makeSystem<P, Observer.Told<number>>({
     name: of.name,
     nodes,
     protocol: (node) => node === liar ? adversary : of.protocol,

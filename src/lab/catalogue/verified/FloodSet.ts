@@ -8,8 +8,8 @@ import type { Words } from "../../../protocols/flood-set/FloodSet.js"
 import { floodSet } from "../../../protocols/flood-set/FloodSet.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import type { Row, Subject } from "../../model/Pack.js"
-import { make } from "../../model/SystemModel.js"
 import { synchronous } from "../../model/TimeModel.js"
+import { makeSystem } from "../internal/models.js"
 import * as Consensus from "../packs/Consensus.js"
 import * as Observer from "../packs/Observer.js"
 import { system } from "../packs/Rows.js"
@@ -25,7 +25,7 @@ const mutants = {
 /** Each node proposes the number of its position. */
 const flooding = (rounds: number, crashes: number, mutant: string | undefined, limits: Row["limits"]): Row =>
   system(
-    make<Words, Observer.Told<number>>({
+    makeSystem<Words, Observer.Told<number>>({
       name: "FloodSet",
       nodes,
       protocol: (node) => {

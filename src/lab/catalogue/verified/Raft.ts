@@ -18,9 +18,9 @@ import { ofSystems } from "../../model/Fairness.js"
 import * as NetworkModels from "../../model/NetworkModel.js"
 import type { Row, Subject } from "../../model/Pack.js"
 import type { Envelope, System, Used } from "../../model/SystemModel.js"
-import { make } from "../../model/SystemModel.js"
 import type { TimeModel } from "../../model/TimeModel.js"
 import { asynchronous, partiallySynchronous } from "../../model/TimeModel.js"
+import { makeSystem } from "../internal/models.js"
 import * as Election from "../packs/Election.js"
 import * as Observer from "../packs/Observer.js"
 import { system } from "../packs/Rows.js"
@@ -83,7 +83,7 @@ const raft = (
     heartbeatInterval: 1,
     rules: rulesOf(mutant as keyof typeof mutants | undefined) // the verifier has checked the name
   })
-  const model = make<ProtocolTypes, Seen>({
+  const model = makeSystem<ProtocolTypes, Seen>({
     name: "raft",
     nodes,
     protocol: Raft.protocol(config),

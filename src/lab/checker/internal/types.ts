@@ -52,6 +52,14 @@ export interface Settings {
    * arguments of the model's functions are frozen. By default nothing is checked.
    */
   readonly purity?: number | undefined
+  /** Overrides the `strict` of the model. */
+  readonly strict?: boolean | undefined
+  /**
+   * The model is one of several with more and more faults, so it is no mistake if something never happens in it.
+   *
+   * @internal
+   */
+  readonly isRow?: boolean | undefined
 }
 
 /**

@@ -10,6 +10,9 @@ export const vacuous = {
   step: `${prefix}no step changes the state`
 }
 
+/** The reason for which a claim of a model's `ending` is unknown. */
+export const onlyByRuns = "only random runs and simulations can test it"
+
 export const isVacuous = ({ reason, verdict }: Pick<Cell, "reason" | "verdict">): boolean =>
   verdict === "unknown" && reason?.startsWith(prefix) === true
 

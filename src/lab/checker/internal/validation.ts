@@ -115,6 +115,7 @@ const actionModel = record({
   ),
   properties: claims(list(text)),
   boundary: optional(code),
+  strict: optional(flag),
   symmetry: optional(list(list(text))),
   fairness: optional(list(record({ kind: oneOf("weak", "strong"), actions: list(text) })))
 }, new RegExp(`^(${foreign}|faults|network)$`))
@@ -140,7 +141,7 @@ export const validateActions = <V extends Fields>(model: ActionModel<V>): void =
 }
 
 const options = record(Object.fromEntries(
-  "order lean exact exhaustive symmetry coverage purity maxStates maxDepth maxBytes isInterrupted".split(" ")
+  "order lean exact exhaustive symmetry coverage purity strict maxStates maxDepth maxBytes isInterrupted".split(" ")
     .map((name) => [name, anything])
 ))
 
@@ -196,13 +197,14 @@ const systemModel = (node: Rule): Rule => {
     durability: optional(oneOf("atomic", "delayed")),
     faults: optional(object),
     inFlightAtCrash: optional(oneOf("lost", "kept")),
-    partitions: optional(record({ cuts: list(cut), blocked: oneOf("delay", "drop") })),
+    partitions: optional(record({ cuts: list(cut), blocked: optional(oneOf("delay", "drop")) })),
     forgetful: optional(list(node)),
     clients: optional(list(record({ asks: code, onReply: code, onLost: optional(code) }, handler))),
     history: record({ initial: anything, onDeliver: code, onSend: code, ...Object.fromEntries(hooks) }, handler),
     properties: claims(oneOf("history", "nodes", "system")),
     boundary: optional(code),
     nodeBoundary: optional(code),
+    strict: optional(flag),
     fairness: optional(record(Object.fromEntries(strengths))),
     symmetry: optional(record({ classes: list(list(text)), inNodeOrder: optional(list(text)) }))
   }, new RegExp(`^(${foreign}|lossy|${Object.keys(noFaults).join("|")})$`))

@@ -51,7 +51,7 @@ export const widest = <P extends Vocabulary, H, G>(
 ): SystemModel<P, G> => ({
   ...model,
   history,
-  boundary: model.boundary && (() => true), // the events depend only on whether there is one
+  boundary: () => true, // with one, a message can be ignored or lost in the most states
   properties: [{ name: "progress", kind: "noDeadlock", done: () => true }]
 })
 

@@ -18,23 +18,65 @@ const channelEnd = <M>(
   return at < 0 ? flight.length : at
 }
 
+/**
+ * A set network has each message once, and repeats it. It does not repeat those of a node to itself, so it keeps up to
+ * this many copies of them. Without a limit, a timer that sends one would make the states infinite.
+ */
+export const ownCopies = 2
+
+/** Returns how many equal messages the network keeps. */
+export const mostCopies = (
+  { isCondensed, network }: Pick<SystemModel<never, never>, "isCondensed" | "network">,
+  isOwn: boolean
+): number => network.kind !== "set" ? Infinity : isOwn && isCondensed !== true ? ownCopies : 1
+
+const keys = new WeakMap<object, string>()
+
+/** Returns the encoding of an envelope, which is computed once. */
+export const keyOf = <M>(envelope: Envelope<M>): string => {
+  let key = keys.get(envelope)
+  if (key === undefined) keys.set(envelope, key = encode(envelope))
+  return key
+}
+
 export const put = <M>(
-  { network, nodes }: Pick<SystemModel<never, never>, "network" | "nodes">,
+  model: Pick<SystemModel<never, never>, "isCondensed" | "network" | "nodes">,
   flight: Flight<M>,
   envelope: Envelope<M>
 ): Flight<M> => {
+  const { network, nodes } = model
   if (network.kind === "ordered") {
     return nodes.includes(envelope.to)
       ? flight.toSpliced(channelEnd(nodes, flight, envelope), 0, envelope)
       : flight
   }
-  const key = encode(envelope)
-  if (network.kind === "set" && flight.some((other) => encode(other) === key)) return flight
   // a message that is sent again must arrive
-  const others = flight.filter((other) => other.mayBeLost !== true || encode(unmarked(other)) !== key)
-  const at = others.findIndex((other) => encode(other) > key)
-  return others.toSpliced(at < 0 ? others.length : at, 0, envelope)
+  const marked = flight.some(({ mayBeLost }) => mayBeLost) && envelope.mayBeLost !== true
+    ? keyOf({ ...envelope, mayBeLost: true })
+    : undefined
+  const others = marked === undefined ? flight : flight.filter((other) => keyOf(other) !== marked)
+  const key = keyOf(envelope)
+  const at = endOf(others, key)
+  const copy = others[at - mostCopies(model, envelope.from === envelope.to)]
+  return copy !== undefined && keyOf(copy) === key ? flight : others.toSpliced(at, 0, envelope)
 }
+
+/** Returns the position after the last message whose encoding is not greater than this one. */
+export const endOf = <M>(flight: Flight<M>, key: string): number => {
+  let [low, high] = [0, flight.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (keyOf(flight[middle]!) > key) high = middle
+    else low = middle + 1
+  }
+  return low
+}
+
+/** Returns messages in the order of this module. Those of the checker have another one. */
+export const sorted = <M>({ network }: Pick<SystemModel<never, never>, "network">, flight: Flight<M>): Flight<M> =>
+  network.kind === "ordered"
+    ? flight
+    : flight.toSorted((a, b) => keyOf(a) < keyOf(b) ? -1 : Number(keyOf(a) > keyOf(b)))
 
 /** Returns a message as it was sent, without the mark of a crash. */
 export const unmarked = <M>(envelope: Envelope<M>): Envelope<M> =>
@@ -50,7 +92,7 @@ export const ready = <M>(
 ): ReadonlyArray<readonly [at: number, envelope: Envelope<M>]> => {
   const seen = new Set<string>()
   return [...flight.entries()].filter(([, envelope]) => {
-    const key = network.kind === "ordered" ? encode([envelope.from, envelope.to]) : encode(envelope)
+    const key = network.kind === "ordered" ? encode([envelope.from, envelope.to]) : keyOf(envelope)
     if (seen.has(key)) return false
     seen.add(key)
     return true

@@ -11,13 +11,14 @@ export const follow = <P extends Vocabulary, H>(
   model: SystemModel<P, H>,
   system: System<P, H>,
   slot: number,
-  outcome: Outcome<P>
+  outcome: Outcome<P>,
+  onSend?: (envelope: Envelope<P["message"]>) => void
 ): System<P, H> => {
   const id = model.nodes[slot]!
   const told = hooksOf(model.history)
   const { cut } = system
   const isLost = (envelope: Envelope<P["message"]>) =>
-    cut !== undefined && model.partitions.blocked === "drop" && blocks(cut, envelope.from, envelope.to)
+    cut !== undefined && model.partitions.blocked !== "delay" && blocks(cut, envelope.from, envelope.to)
   let { clients, history, network } = system
   for (const leaving of outcome.leaves) {
     if (leaving._tag === "Emit") {
@@ -26,7 +27,9 @@ export const follow = <P extends Vocabulary, H>(
     }
     const envelope = envelopeOf(model, id, leaving.to, leaving.message)
     history = told.onSendFrom(history, envelope, outcome.local.durable)
-    if (!isLost(envelope)) network = Flight.put(model, network, envelope)
+    if (isLost(envelope)) continue
+    network = Flight.put(model, network, envelope)
+    onSend?.(envelope)
   }
   for (const { id, reply } of outcome.replies) {
     const client = clients.findIndex(({ open }) => open?.id === id)

@@ -7,12 +7,13 @@ import { Gate } from "../../../core/Gate.js"
 import { nextState } from "../../../core/internal/nextState.js"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { Millis, NodeContext, Outbox, Protocol, RequestId, Vocabulary } from "../../../core/Protocol.js"
-import { emptyDurable } from "../../../core/Protocol.js"
+import { emptyDurable, requestId } from "../../../core/Protocol.js"
 import type { Effect } from "../../../core/Recorder.js"
 import { Recorder } from "../../../core/Recorder.js"
 import type { Local, SystemModel, Unfinished } from "../SystemModel.js"
-import { protocolOf } from "../SystemModel.js"
+import { isDelayed, protocolOf } from "../SystemModel.js"
 import * as Armed from "./Armed.js"
+import { ownCopies } from "./Flight.js"
 import { mostPermuted, ordersOf } from "./orders.js"
 
 /** How one node takes its steps. */
@@ -21,6 +22,9 @@ export interface Stepping<P extends Vocabulary> {
   readonly context: NodeContext
   readonly isDelayed: boolean
   readonly isForgetful: boolean
+  readonly isCondensed?: boolean
+  /** Whether the node gives requests ids of its own, as a running node does. */
+  readonly numbersRequests?: boolean
   /** On a network that is a set, equal waiting messages are kept once. */
   readonly isSet: boolean
   /** The length of a tick in milliseconds, if timers have deadlines. */
@@ -42,6 +46,13 @@ export type Leaving<P extends Vocabulary> =
   | { readonly _tag: "Send"; readonly to: NodeId; readonly message: P["message"] }
   | { readonly _tag: "Emit"; readonly event: P["event"] }
 
+/** The range with which a timer was set. */
+export interface Delay<P extends Vocabulary> {
+  readonly timer: P["timer"]
+  readonly min: Millis
+  readonly max: Millis
+}
+
 /** The node after an event, and what it sent, in order. */
 export interface Outcome<P extends Vocabulary> {
   readonly local: Local<P>
@@ -51,6 +62,8 @@ export interface Outcome<P extends Vocabulary> {
   readonly isIgnored: boolean
   /** The encodings of the timers that were set again before they had fired. */
   readonly restarted?: ReadonlyArray<string>
+  /** The timers that were set, in order. */
+  readonly delays?: ReadonlyArray<Delay<P>>
 }
 
 /** Maximum number of outcomes of one event. */
@@ -65,7 +78,9 @@ const maxSteps = 1_000
 export const steppingOf = <P extends Vocabulary, H>(model: SystemModel<P, H>, id: NodeId): Stepping<P> => ({
   protocol: protocolOf(model, id),
   context: { id, nodes: model.nodes },
-  isDelayed: model.durability === "delayed",
+  isDelayed: isDelayed(model),
+  isCondensed: model.isCondensed === true,
+  numbersRequests: model.clients.length > 0 && model.isCondensed !== true,
   isForgetful: model.forgetful.includes(id),
   isSet: model.network.kind === "set",
   tick: model.time.kind === "partiallySynchronous" ? model.time.tick : undefined,
@@ -73,12 +88,13 @@ export const steppingOf = <P extends Vocabulary, H>(model: SystemModel<P, H>, id
 })
 
 /** A node that was never started. */
-export const unborn = <P extends Vocabulary>({ isForgetful, protocol }: Stepping<P>): Local<P> => ({
+export const unborn = <P extends Vocabulary>({ isForgetful, numbersRequests, protocol }: Stepping<P>): Local<P> => ({
   up: false,
   state: undefined,
   timers: [],
   durable: emptyDurable(protocol),
-  written: isForgetful ? [] : undefined
+  written: isForgetful ? [] : undefined,
+  ...numbersRequests === true && { requests: { next: requestId(1, 0), open: [] } }
 })
 
 // ---- events of a node
@@ -90,7 +106,8 @@ export const starts = <P extends Vocabulary>(of: Stepping<P>, before: Local<P>):
     timers: [],
     durable: before.durable,
     written: before.written,
-    deadlines: of.tick === undefined ? undefined : []
+    deadlines: of.tick === undefined ? undefined : [],
+    ...before.requests && { requests: before.requests }
   }
   return outcomes(of, booting, [], (run) => {
     run.step((_, out) => of.protocol.start(of.context, before.durable, out))
@@ -107,18 +124,28 @@ export const deliveries = <P extends Vocabulary>(
 ): ReadonlyArray<Outcome<P>> =>
   outcomes(of, before, [], (run) => run.step((state, out) => of.protocol.onMessage(state, from, message, out)))
 
+/** `id` is that under which the client waits. The replies of all outcomes have such ids. */
 export const requests = <P extends Vocabulary>(
   of: Stepping<P>,
   before: Local<P>,
   id: RequestId,
   request: P["request"]
-): ReadonlyArray<Outcome<P>> =>
-  outcomes(
+): ReadonlyArray<Outcome<P>> => {
+  const { requests } = before
+  const own = requests?.next ?? id
+  const asked: Local<P> = requests === undefined ? before : {
+    ...before,
+    requests: { next: requestId(incarnationOf(own), own % 2 ** 32 + 1), open: [...requests.open, [own, id]] }
+  }
+  return outcomes(
     of,
-    before,
+    asked,
     [],
-    (run) => run.step((state, out) => nextState(of.protocol.onRequest?.(state, id, request, out), state))
+    (run) => run.step((state, out) => nextState(of.protocol.onRequest?.(state, own, request, out), state))
   )
+}
+
+const incarnationOf = (id: RequestId): number => Math.floor(id / 2 ** 32)
 
 export const firings = <P extends Vocabulary>(
   of: Stepping<P>,
@@ -162,7 +189,8 @@ export const flushes = <P extends Vocabulary>(
  * forget, any prefix of everything that it ever wrote.
  */
 export const crashes = <P extends Vocabulary>(of: Stepping<P>, before: Local<P>): ReadonlyArray<Local<P>> => {
-  const down = { up: false, state: undefined, timers: [] }
+  const requests = before.requests && { next: requestId(incarnationOf(before.requests.next) + 1, 0), open: [] }
+  const down = { up: false, state: undefined, timers: [], ...requests && { requests } }
   if (!of.isForgetful) {
     return Array.from({ length: frames(before) + 1 }, (_, count) => ({
       ...down,
@@ -266,6 +294,7 @@ class NodeRun<P extends Vocabulary> {
   private readonly replies: Array<{ readonly id: RequestId; readonly reply: P["reply"] }> = []
   private readonly armed = new Set<string>()
   private readonly restarted: Array<string> = []
+  private readonly delays: Array<Delay<P>> = []
   private isTouched = false
   private taken = 0
   /** The timers that were set before the event, and have not fired in it. */
@@ -335,16 +364,22 @@ class NodeRun<P extends Vocabulary> {
       }
       if (effect._tag === "SetTimer") this.setTimer(effect.timer, effect.min, effect.max)
       else if (effect._tag === "CancelTimer") this.local = Armed.disarm(this.local, effect.timer)
-      else if (effect.gated && !gate.isOpen) this.hold(gate, effect)
+      else if (!gate.isOpen && (effect.gated || this.isOwn(effect))) this.hold(gate, effect)
       else this.leave(effect)
     }
     if (!isFramed) this.write(gate, records.slice())
+  }
+
+  /** A message of a node to itself always waits for the disk, and each copy arrives. */
+  private isOwn(effect: Effect<P>): boolean {
+    return effect._tag === "Send" && effect.to === this.of.context.id && this.of.isCondensed !== true
   }
 
   private setTimer(timer: P["timer"], min: Millis, max: Millis): void {
     const key = encode(timer)
     if (!this.armed.has(key) && Armed.has(this.waiting, timer)) this.restarted.push(key)
     this.armed.add(key)
+    this.delays.push({ timer, min, max })
     this.of.onSetTimer?.(timer, min, max)
     this.local = Armed.arm(this.local, timer, min, max, this.of.tick)
   }
@@ -363,7 +398,7 @@ class NodeRun<P extends Vocabulary> {
     const { unfinished = [] } = this.local
     if (this.of.isSet && effect._tag === "Send") {
       const key = encode(held)
-      if (unfinished.some((other) => encode(other) === key)) return
+      if (unfinished.filter((other) => encode(other) === key).length >= (this.isOwn(effect) ? ownCopies : 1)) return
     }
     gate.hold(effect)
     this.local = { ...this.local, unfinished: [...unfinished, held] }
@@ -372,7 +407,17 @@ class NodeRun<P extends Vocabulary> {
   leave(effect: Effect<P>): void {
     if (effect._tag === "Send") this.leaves.push({ _tag: "Send", to: effect.to, message: effect.message })
     else if (effect._tag === "Emit") this.leaves.push({ _tag: "Emit", event: effect.event })
-    else if (effect._tag === "Reply") this.replies.push({ id: effect.id, reply: effect.reply })
+    else if (effect._tag === "Reply") this.reply(effect.id, effect.reply)
+  }
+
+  /** Drops a reply to a request that this node does not have. The checker refuses an id that is no number. */
+  private reply(id: RequestId, reply: P["reply"]): void {
+    const { requests } = this.local
+    if (requests === undefined || typeof id !== "number") return void this.replies.push({ id, reply })
+    const at = requests.open.findIndex(([own]) => own === id)
+    if (at < 0) return
+    this.replies.push({ id: requests.open[at]![1], reply })
+    this.local = { ...this.local, requests: { ...requests, open: requests.open.toSpliced(at, 1) } }
   }
 
   /** Ends the steps, and closes their outbox. */
@@ -384,7 +429,8 @@ class NodeRun<P extends Vocabulary> {
       leaves: this.leaves,
       replies: this.replies,
       isIgnored: this.local.state === before.state && !this.isTouched,
-      restarted: this.restarted
+      restarted: this.restarted,
+      delays: this.delays
     }
   }
 }

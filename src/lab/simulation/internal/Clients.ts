@@ -20,6 +20,8 @@ export interface Host<P extends Vocabulary> {
   readonly nodes: ReadonlyArray<SimulatedNode<P>>
   readonly now: number
   readonly closing: boolean
+  /** Whether each node numbers its own requests, as a running node does. Otherwise the numbers are unique in the run. */
+  readonly numbersPerNode: boolean
   readonly plan: FaultPlan
   readonly limits: Limits
   readonly bursts: { request(): void }
@@ -47,6 +49,7 @@ export class Clients<P extends Vocabulary> {
   /** The time of the last request, by node. Only the seeds that count work after an answer have it. */
   private readonly askedAt: Map<SimulatedNode<P>, number> | undefined
   private sequence = 0
+  private readonly sequences = new Map<string, number>()
 
   constructor(
     private readonly host: Host<P>,
@@ -82,8 +85,7 @@ export class Clients<P extends Vocabulary> {
 
   /** Delivers a request to a node if the node is up. Returns the id of the request. */
   ask(caller: Caller<P>, node: SimulatedNode<P>, request: P["request"]): RequestId {
-    // unique within the run, so it needs no incarnation and remains a small integer
-    const id = requestId(0, this.sequence++)
+    const id = this.host.numbersPerNode ? this.nextAt(node) : requestId(0, this.sequence++)
     this.waiting[node.index]!.set(id, caller)
     this.host.digest.int(Mark.request | node.index << 12).number(id)
     this.session.onRequest?.(node.id, id, request, caller.index)
@@ -91,6 +93,13 @@ export class Clients<P extends Vocabulary> {
     this.host.bursts.request()
     node.request(id, request)
     return id
+  }
+
+  private nextAt({ incarnation, index }: SimulatedNode<P>): RequestId {
+    const key = `${index} ${incarnation}`
+    const sequence = this.sequences.get(key) ?? 0
+    this.sequences.set(key, sequence + 1)
+    return requestId(Math.ceil(incarnation / 2), sequence) // a simulated node also counts its crashes
   }
 
   /** Returns whether a node serves a request: a client waits for its answer, or has just asked it. */

@@ -10,6 +10,7 @@ import { chance } from "../../../core/Choice.js"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { RequestId, Vocabulary } from "../../../core/Protocol.js"
 import { TapeMismatch } from "../../../core/Tape.js"
+import { nameOf } from "../../model/Event.js"
 import type { FaultPlan } from "../Faults.js"
 import type { Recording } from "../Recording.js"
 import type { Member, Scenario, Session, Violation } from "../Scenario.js"
@@ -52,6 +53,9 @@ export class Cluster<P extends Vocabulary> implements Target<P> {
   /** The nodes as properties see them. Byzantine nodes have no state there. */
   readonly members: Array<Member<P>>
   readonly liars: ReadonlyMap<NodeId, Liar<P>>
+  readonly numbersPerNode: boolean
+  private readonly paces: Choice
+  private readonly paceByName = new Map<string, number>()
 
   constructor(
     readonly scenario: Scenario<P>,
@@ -66,7 +70,9 @@ export class Cluster<P extends Vocabulary> implements Target<P> {
     const { plan } = this.limits
     this.plan = plan
     this.bursts = new Bursts(plan, choice.fork("bursts"))
-    this.pacedNodes = terms.strategy === "mixed" ? scenario.declared?.adversaries ?? [] : []
+    this.pacedNodes = (terms.strategy ?? "random") === "random" ? [] : scenario.declared?.adversaries ?? []
+    this.numbersPerNode = terms.strategy === "wide" && scenario.declared !== undefined
+    this.paces = choice.fork("paces")
     this.session = scenario.session()
     this.session.onStart?.(terms.keeps ?? [], terms.strategy ?? "random", () => this.isFaultless)
     const skew = choice.fork("skew")
@@ -169,6 +175,11 @@ export class Cluster<P extends Vocabulary> implements Target<P> {
 
   isServing(node: SimulatedNode<P>): boolean {
     return this.hasStarted && this.clients.isServedBy(node)
+  }
+
+  paceOf(timer: unknown): number {
+    const name = nameOf(timer)
+    return this.paceByName.getOrInsertComputed(name, () => [100, 300, 1_000][this.paces.fork(name).below(3, "pace")]!)
   }
 
   restOf(node: SimulatedNode<P>): number {

@@ -6,6 +6,7 @@
  */
 import type { NodeId } from "../../../core/NodeId.js"
 import * as TimerBudget from "../../model/internal/TimerBudget.js"
+import { isDelayed } from "../../model/SystemModel.js"
 import type { FaultPlan } from "../Faults.js"
 import type { Assumption, Declared } from "../Scenario.js"
 import type { Grudge } from "./Grudge.js"
@@ -66,13 +67,13 @@ export class Limits {
     const reliable = kept("drops")
     const once = kept("duplicates")
 
-    this.isAtomic = kept("durability")?.durability === "atomic"
+    this.isAtomic = keeps.includes("durability") && declared !== undefined && !isDelayed(declared)
     this.isPatient = kept("patience") !== undefined
     this.isInRounds = time?.kind === "synchronous"
     this.keepsInFlight = kept("inFlightAtCrash")?.inFlightAtCrash === "kept" && !this.isInRounds
     this.longestDelay = time?.kind === "partiallySynchronous" ? Math.ceil(time.delta * time.tick * 1000) : Infinity
     this.timers = kept("timers")?.faults.timers ?? Infinity
-    this.cuts = reliable?.partitions.blocked === "drop" ? reliable.partitions.cuts : []
+    this.cuts = reliable === undefined || reliable.partitions.blocked === "delay" ? [] : reliable.partitions.cuts
     this.left = {
       crashes: kept("crashes")?.faults.crashes ?? Infinity,
       restarts: kept("restarts")?.faults.restarts ?? Infinity,

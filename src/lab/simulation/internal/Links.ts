@@ -8,6 +8,10 @@ import type { Choice } from "../../../core/Choice.js"
 import { chance } from "../../../core/Choice.js"
 import type { FaultPlan } from "../Faults.js"
 
+/** Returns microseconds below 2^`octaves` ms. Each power of two is equally likely. */
+export const anyDelay = (choice: Choice, octaves: number): number =>
+  choice.below(1_000 * 2 ** (1 + choice.below(octaves, "octave")), "delay")
+
 /** Applies the faults of a run to single messages. */
 export class Links {
   /** The latest arrival on the link from i to j, at i * n + j. */
@@ -48,6 +52,7 @@ export class Links {
     const { plan } = this
     let arrival = now + Math.min(200 + this.delay.below(5_000, "delay"), this.longestDelay)
     if (!isCalm && plan.slowLink > 0 && chance(this.slow, "slowLink")) arrival += this.slow.below(1_000_000, "slow")
+    if (!isCalm && plan.anyOrder > 0) arrival += anyDelay(this.slow, this.slow.below(4, "late") === 3 ? 10 : 5)
     const last = this.latest[link]!
     if (arrival <= last) {
       if (!isCalm && plan.reorder > 0 && chance(this.reordering, "reorder")) {

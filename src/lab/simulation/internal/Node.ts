@@ -38,6 +38,8 @@ export interface Host<P extends Vocabulary> extends Clock {
   handled(node: SimulatedNode<P>): void
   /** Returns the microseconds that a timer of 0 ms waits at this node. With 0 it fires at the end of the batch. */
   restOf(node: SimulatedNode<P>): number
+  /** Returns the milliseconds within which a timer fires under `anyOrder`. */
+  paceOf(timer: unknown): number
   /** Called when the node's state or disk may have changed. */
   stepped(node: SimulatedNode<P>): void
   /** Called when the effects of a step have left the node, or wait for its disk. */
@@ -375,7 +377,9 @@ export class SimulatedNode<P extends Vocabulary> {
       if (!this.atEndOfBatch.includes(slot)) this.atEndOfBatch.push(slot)
       return
     }
-    const micros = Math.max(1, Math.round(this.delay(min, max) * 10 * this.clockPercent))
+    const micros = this.host.plan.anyOrder > 0 && !this.host.healed
+      ? 1_000 + this.timing.fork("anyOrder").below(1_000 * this.host.paceOf(slot.timer), "delay")
+      : Math.max(1, Math.round(this.delay(min, max) * 10 * this.clockPercent))
     this.timers.arm(slot, now + limits.delay(now, micros + this.lateness(slot), "timers"))
   }
 

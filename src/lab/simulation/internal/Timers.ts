@@ -4,6 +4,7 @@
  *
  * @internal
  */
+import { encode } from "../../../core/Canonical.js"
 
 /** @internal */
 export interface Clock {
@@ -40,9 +41,9 @@ export class Timers<T> {
   /** `due` is called for every timer that reaches its deadline. */
   constructor(private readonly clock: Clock, private readonly due: (slot: Slot<T>) => void) {}
 
-  /** Returns the slot of a timer. Timers that are not strings are identified by their JSON, as in production. */
+  /** Returns the slot of a timer. Timers that are not strings are identified by their encoding, as in production. */
   slot(timer: T): Slot<T> {
-    const key = typeof timer === "string" ? timer : JSON.stringify(timer)
+    const key = typeof timer === "string" ? timer : encode(timer)
     let slot = this.slots.get(key)
     if (slot === undefined) this.slots.set(key, slot = new Slot(this, timer))
     return slot

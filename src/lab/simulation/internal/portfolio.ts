@@ -67,6 +67,16 @@ const everything: Profile = {
   burstDuplicate: [0, 0, 0.3]
 }
 
+/** Delays mean nothing, and nodes are cut off for a while. Only the strategy `wide` has it, for asynchronous models. */
+const disorder: Profile = {
+  anyOrder: [1],
+  hurry: [1, 0],
+  reorder: [0.1, 0.5, 1],
+  burstHoldNode: [0, 0.03, 0.1],
+  burstCrash: [0, 0.03, 0.1],
+  partition: [0, 0.5, 1]
+}
+
 /** How many of 20 seeds get each profile. `undefined` leaves the run of `random` unchanged. */
 const shares: ReadonlyArray<readonly [Profile | undefined, number]> = [
   [undefined, 4],
@@ -83,6 +93,8 @@ const portfolio = shares.flatMap(([profile, seeds]) => Array.from({ length: seed
 /** The kind of fault that a named plan must have for a profile to add another. */
 const requires: { readonly [Kind in keyof FaultPlan]?: keyof FaultPlan } = {
   reorder: "reorder",
+  anyOrder: "slowLink",
+  partition: "partition",
   burstCrash: "crash",
   burstCrashBroadcast: "crash",
   burstRestart: "crash",
@@ -108,6 +120,7 @@ interface Asked {
   readonly faults: Faults.FaultKind
   readonly named: FaultPlan
   readonly declared: Declared | undefined
+  readonly isWide: boolean
 }
 
 /**
@@ -115,8 +128,9 @@ interface Asked {
  *
  * @internal
  */
-export const mix = ({ declared, faults, named }: Asked, drawn: FaultPlan, choice: Choice): Mix => {
-  const picked = portfolio[choice.below(portfolio.length, "profile")]
+export const mix = ({ declared, faults, isWide, named }: Asked, drawn: FaultPlan, choice: Choice): Mix => {
+  const isDisordered = isWide && declared?.time.kind === "asynchronous" && choice.fork("wide").below(3, "wide") === 0
+  const picked = isDisordered ? disorder : portfolio[choice.below(portfolio.length, "profile")]
   if (picked === undefined) return { plan: drawn, keeps: [] }
 
   const mayCrash = named.crash > 0 && (faults === "crash" || declared?.faults.crashes !== 0)

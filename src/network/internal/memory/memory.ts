@@ -92,7 +92,7 @@ export const makeMemory = (options: MemoryOptions, limit?: Limit): Effect.Effect
           }
           // the hub contains endpoints of every type, and each has a codec that fits its receiver
           const inbox = makeInbox(joining as unknown as JoinOptions<unknown>)
-          const member = { inbox, channel, members, declaration: declarationOf(codec), lines: new WeakMap() }
+          const member: Member = { inbox, channel, members, declaration: declarationOf(codec), lines: new WeakMap() }
           channels.set(channel, members)
           members.set(node, member)
           peerSchemas.meet(node)

@@ -14,7 +14,8 @@ import * as NodeIds from "../../../../core/NodeId.js"
 import type { Outbox, Protocol, Types } from "../../../../core/Protocol.js"
 import * as NetworkModel from "../../../model/NetworkModel.js"
 import type { System, SystemModel } from "../../../model/SystemModel.js"
-import { make, noHistory } from "../../../model/SystemModel.js"
+import { noHistory } from "../../../model/SystemModel.js"
+import { makeSystem } from "../../internal/models.js"
 
 /**
  * The rules that the naive algorithm lacks.
@@ -106,7 +107,7 @@ const vertex = ({ firstHop, improvement }: Rules, place: number): Protocol<Words
 export const search = (rules: Rules): SystemModel<Words, undefined> => {
   const isOver = ({ network, nodes: locals }: System<Words, undefined>): boolean =>
     locals.every(({ timers }) => timers.length === 0) && (!rules.inFlight || network.length === 0)
-  return make<Words, undefined>({
+  return makeSystem<Words, undefined>({
     name: "the naive breadth-first search",
     nodes,
     protocol: (id) => vertex(rules, nodes.indexOf(id)),

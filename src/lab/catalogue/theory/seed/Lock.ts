@@ -8,8 +8,8 @@
  * @since 0.2.0
  */
 import type { ActionModel } from "../../../model/ActionModel.js"
-import { make } from "../../../model/ActionModel.js"
 import { each } from "../../../model/Fairness.js"
+import { makeActions } from "../../internal/models.js"
 import * as Lock from "../../packs/Lock.js"
 
 /**
@@ -123,7 +123,7 @@ export const lock = (rules: Rules): ActionModel<Variables> => {
   const at = (v: Variables, fiber: string): Fiber => v[fiber as `fiber.${string}`]! // the claims use these names
   const isFair = (name: string): boolean => !name.startsWith("acquire") && !name.startsWith("time out")
   const free: Fiber = { at: "out", depth: 0, entries: 0 }
-  return make<Variables>({
+  return makeActions<Variables>({
     name: "the naive lock",
     initial: [{
       lock: { owner: undefined, holds: 0, queue: [] },

@@ -17,7 +17,8 @@ import * as NodeIds from "../../../../core/NodeId.js"
 import type { Outbox, Protocol, Types } from "../../../../core/Protocol.js"
 import * as NetworkModel from "../../../model/NetworkModel.js"
 import type { System, SystemModel, Used } from "../../../model/SystemModel.js"
-import { make, noHistory } from "../../../model/SystemModel.js"
+import { noHistory } from "../../../model/SystemModel.js"
+import { makeSystem } from "../../internal/models.js"
 
 /**
  * The rules that the naive algorithm lacks.
@@ -227,7 +228,7 @@ export const paxos = (options: Options): SystemModel<Words, undefined> => {
   const acceptors = Array.from({ length: options.acceptors ?? 3 }, (_, i) => NodeIds.make(`a${i + 1}`))
   const proposers = values.map((_, i) => NodeIds.make(`p${i + 1}`))
   const quorum = options.quorum ?? Math.floor(acceptors.length / 2) + 1
-  return make<Words, undefined>({
+  return makeSystem<Words, undefined>({
     name: "the naive Paxos",
     nodes: [...proposers, ...acceptors],
     protocol: (id) => {

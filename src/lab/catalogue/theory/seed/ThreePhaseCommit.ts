@@ -16,8 +16,8 @@ import * as NodeIds from "../../../../core/NodeId.js"
 import type { NodeContext, Outbox, Protocol, Types } from "../../../../core/Protocol.js"
 import * as NetworkModel from "../../../model/NetworkModel.js"
 import type { System, SystemModel } from "../../../model/SystemModel.js"
-import { make } from "../../../model/SystemModel.js"
 import { synchronous } from "../../../model/TimeModel.js"
+import { makeSystem } from "../../internal/models.js"
 import type { Decision } from "../../packs/AtomicCommit.js"
 import * as AtomicCommit from "../../packs/AtomicCommit.js"
 import type { Told } from "../../packs/Observer.js"
@@ -136,7 +136,7 @@ const nodes = ["c", "p", "q"].map(NodeIds.make)
  */
 export const threePhaseCommit = (crashes = 0): SystemModel<Words, Told<Vote | Decision>> => {
   const isVote = (one: Vote | Decision): one is Vote => one === "yes" || one === "no"
-  return make<Words, Told<Vote | Decision>>({
+  return makeSystem<Words, Told<Vote | Decision>>({
     name: "three-phase commit",
     nodes,
     protocol,

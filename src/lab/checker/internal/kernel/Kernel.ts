@@ -32,7 +32,7 @@ type OfSearch = "edges" | "end" | "isSystem" | "judgesEnds" | "left" | "recent" 
 type OfSuccessors = "next" | "out" | "successors" | "successorsEnd"
 type OfQueue = "eventBits" | "events" | "number" | "parents" | "tail" | "tailEnd"
 type OfActions = "enabled" | "groups" | "slots" | "sums"
-type OfSystems = "drafts" | "draftsEnd" | "isCut" | "isSet" | "largest" | "network" | "root"
+type OfSystems = "drafts" | "draftsEnd" | "isCut" | "largest" | "network" | "root"
 
 /** The exports of search.wat. */
 interface Exports extends Readonly<Record<OfActions | OfQueue | OfSearch | OfSuccessors | OfSystems, Global>> {

@@ -7,7 +7,7 @@
  * each    question                    runs the answer for each distinct message or queue of the state
  * begin                               begins a successor as a copy of the state; `ask` then reads the successor
  * write   place and component, change of the fingerprint (2)
- * insert  message, change (2)
+ * insert  message and the largest number of copies, change (2)
  * remove  message and the largest number of copies, change for each (2)
  * end                                 reports the successor
  * beyond                              reports an edge that leaves the boundary
@@ -46,10 +46,9 @@ export class Programs {
   constructor(private readonly kernel: Kernel) {}
 
   /** Gives the kernel the program for all states. The questions of the judge come first. */
-  start(network: number, isSet: boolean, program: Program): void {
+  start(network: number, program: Program): void {
     const { arena, exports, questions } = this.kernel
     exports.isSystem.value = 1
-    exports.isSet.value = Number(isSet)
     exports.network.value = offsetOf(network)
     exports.largest.value = offsetOf(maxParts)
     exports.drafts.value = 4 * arena.allocate((draftBytes + offsetOf(maxParts) + 18) / 4) // copies end late
@@ -76,8 +75,13 @@ export class Programs {
     program.push(write, offsetOf(slot) | (bitsOf(after) << 16), low | 0, high | 0)
   }
 
-  insert(program: Program, keys: SlotKeys, envelope: number): void {
-    program.push(insert, bitsOf(envelope), keys.low(envelope), keys.high(envelope))
+  insert(program: Program, keys: SlotKeys, envelope: number, copies = Infinity): void {
+    program.push(
+      insert,
+      bitsOf(envelope) | (copies === Infinity ? 0 : copies << 16),
+      keys.low(envelope),
+      keys.high(envelope)
+    )
   }
 
   remove(program: Program, keys: SlotKeys, envelope: number, copies: number): void {

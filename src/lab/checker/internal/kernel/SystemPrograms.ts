@@ -7,6 +7,7 @@
  * number of components, and not with the number of their combinations.
  */
 import type { Vocabulary } from "../../../../core/Protocol.js"
+import { mostCopies } from "../../../model/internal/Flight.js"
 import { fairnessOf } from "../space/Labels.js"
 import { mayMiss } from "../space/LostMessages.js"
 import type { Asking, Move, Moves } from "../space/Moves.js"
@@ -22,7 +23,7 @@ export const systemPrograms =
     const programs = new Programs(kernel)
     const events = new SystemPrograms(moves, next, programs, judgesEnds)
     const root = programs.question(next.conditionsAt, (program, conditions) => events.all(program, conditions))
-    programs.start(next.head, moves.model.network.kind === "set", [ask, root])
+    programs.start(next.head, [ask, root])
     return undefined
   }
 
@@ -162,7 +163,7 @@ class SystemPrograms<P extends Vocabulary, H> {
 
   private node(program: Program, conditions: number, slot: number, local: number): void {
     const { moves, next } = this
-    const { durability, faults } = moves.model
+    const { faults } = moves.model
     const { cut, used } = next.conditions.values[conditions]!
     const node = moves.nodes[slot]!
     const { up } = node.locals.values[local]!
@@ -183,7 +184,7 @@ class SystemPrograms<P extends Vocabulary, H> {
       const after = budget === none ? conditions : next.afterTimer(conditions, budget)
       if (after !== none) take(made, after)
     }
-    if (durability === "delayed") { for (const flush of moves.flushesOf(node, local)) take(flush.moves, conditions) }
+    if (node.stepping.isDelayed) { for (const flush of moves.flushesOf(node, local)) take(flush.moves, conditions) }
     if (used.crashes >= faults.crashes) return
     for (const down of moves.crashOf(node, local)) {
       this.beginFault(program)
@@ -218,7 +219,7 @@ class SystemPrograms<P extends Vocabulary, H> {
       if (kind === "heals" && fairnessOf(this.moves.model).heals !== "none") program.push(begin)
       else this.beginFault(program)
       this.write(program, next.conditionsAt, conditions, after)
-      if (cut !== none && partitions.blocked === "drop") {
+      if (cut !== none && partitions.blocked !== "delay") {
         this.keep(program, (envelope) => !next.isBlocked(cut, envelope))
       }
       program.push(end)
@@ -242,8 +243,9 @@ class SystemPrograms<P extends Vocabulary, H> {
     this.write(program, slot, before, move.local)
     this.tell(program, move.hook)
     for (const envelope of move.sends) {
-      if (moves.model.partitions.blocked === "drop" && next.isBlocked(cut, envelope)) continue
-      if (!this.isOrdered) programs.insert(program, next.envelopeKeys, envelope)
+      if (moves.model.partitions.blocked !== "delay" && next.isBlocked(cut, envelope)) continue
+      const copies = mostCopies(moves.model, moves.isOwn[envelope]!)
+      if (!this.isOrdered) programs.insert(program, next.envelopeKeys, envelope, copies)
       else if (moves.receivers[envelope] !== none) program.push(ask, this.appends[envelope] ??= this.append(envelope))
     }
     for (const answer of move.replies) {

@@ -3,7 +3,6 @@
 (global $root (export "root") (mut i32) (i32.const 0))
 ;; the place at which the network begins in a state
 (global $network (export "network") (mut i32) (i32.const 0))
-(global $isSet (export "isSet") (mut i32) (i32.const 0))
 (global $isCut (export "isCut") (mut i32) (i32.const 0))
 (global $largest (export "largest") (mut i32) (i32.const 0))
 ;; the room in which successors are built, and the one that is being built
@@ -107,15 +106,18 @@
       (local.set $count (i32.const 1))
       (br $changed))
 
-      ;; insert
+      ;; insert: the upper half of the operand is the largest number of copies, or 0 for any number
       (local.set $count (i32.const 0))
       (local.set $from (i32.add (local.get $vector) (global.get $network)))
       (local.set $end (i32.add (local.get $vector) (i32.load16_u offset=12 (local.get $vector))))
-      (if (global.get $isSet) (then
+      (local.set $found (i32.shr_u (local.get $operand) (i32.const 16)))
+      (local.set $operand (i32.and (local.get $operand) (i32.const 0xffff)))
+      (if (local.get $found) (then
         (local.set $to (local.get $from))
         (loop $nextMember
           (if (i32.lt_u (local.get $to) (local.get $end)) (then
-            (br_if $changed (i32.eq (i32.load16_u (local.get $to)) (local.get $operand)))
+            (if (i32.eq (i32.load16_u (local.get $to)) (local.get $operand)) (then
+              (br_if $changed (i32.eqz (local.tee $found (i32.sub (local.get $found) (i32.const 1)))))))
             (local.set $to (i32.add (local.get $to) (i32.const 2)))
             (br $nextMember))))))
       (if (i32.ge_u (i32.load16_u offset=12 (local.get $vector)) (global.get $largest)) (then (call $giveUp)))

@@ -16,7 +16,7 @@ import type { End as SearchEnd } from "./SearchOptions.js"
  * @since 0.1.0
  * @category models
  */
-export type End = SearchEnd | "walks"
+export type End = SearchEnd | "violated" | "walks"
 
 /**
  * One step of a trace: the event and the state after it. The initial state has no event.
@@ -109,7 +109,7 @@ export interface Report<S> {
   readonly complete: boolean
   /**
    * True if the model's boundary cut off runs. Properties of whole runs (`eventually`, `leadsTo`, formulas) then apply
-   * only to runs inside it. Absent for random walks.
+   * only to runs inside it.
    */
   readonly reachedBoundary?: boolean | undefined
   readonly end: End

@@ -3,11 +3,12 @@ import type { Property } from "../../../model/Property.js"
 import { isLiveness } from "../../../model/Property.js"
 import { Runs } from "../liveness/liveness.js"
 import { Refusal } from "../Refusal.js"
-import { Audit, Dependence } from "../space/Audit.js"
+import { Audit, Dependence, notRandom, unchanged } from "../space/Audit.js"
 import { Claims } from "../space/Claims.js"
 import { Thrown } from "../space/ModelError.js"
+import { undeclared } from "../space/premises.js"
 import { Purity } from "../space/Purity.js"
-import { awaitedReply, type Occurrences, type Readable, type Space } from "../space/Space.js"
+import { awaitedReply, notANode, type Occurrences, type Readable, type Space } from "../space/Space.js"
 import type { Exploration, Limits, Progress, Settings } from "../types.js"
 import { vacuous } from "../vacuity.js"
 import { stepsByKind } from "./coverage.js"
@@ -26,8 +27,7 @@ export interface Counts {
   readonly bytes: number
   /** With symmetry: the number of states that the expanded ones represent. */
   readonly covered: number | undefined
-  /** Undefined for random walks. */
-  readonly isCut: boolean | undefined
+  readonly isCut: boolean
 }
 
 /** Assumptions reach other threads and checkpoints as occurrences, with these names. */
@@ -37,6 +37,8 @@ const stuttered = "skipping a step that changes nothing"
 const stepped = "judging a step"
 const repeated = "repeating a message"
 const seesNetwork = (property: string): string => `reading the network in ${property}`
+
+const staysInNetwork = "a message that its receiver ignores stays in the network and can arrive again"
 
 const cutOff = "no run tests it inside the boundary; widen the boundary, or let runs end inside it"
 
@@ -55,7 +57,8 @@ export class Explored<S, R> implements Exploration<S> {
     readonly settings: Settings
   ) {
     const { coverage = false, exact: isExact = false, exhaustive = true, lean = false, order = "breadth" } = settings
-    this.claims = this.freshClaims(exhaustive)
+    const labelName = (label: number): string => space.labelName?.(label) ?? ""
+    this.claims = new Claims(model, properties, states, labelName, exhaustive, new Purity(settings.purity))
     if (coverage || this.claims.asksLiveness || this.claims.step !== undefined) space.beginLabels?.()
     if (lean && (this.claims.asksLiveness || isExact)) {
       const reason = isExact ? "keeps whole states" : "needs every step for claims about whole runs"
@@ -68,13 +71,6 @@ export class Explored<S, R> implements Exploration<S> {
       hasGraph: this.claims.asksLiveness,
       countsSteps: coverage
     })
-  }
-
-  /** Returns properties without any findings. */
-  freshClaims(isExhaustive: boolean): Claims<S, R> {
-    const { model, properties, settings: { purity }, space, states } = this
-    const labelName = (label: number): string => space.labelName?.(label) ?? ""
-    return new Claims(model, properties, states, labelName, isExhaustive, new Purity(purity))
   }
 
   run(limits: Limits = {}): Report<S> {
@@ -137,17 +133,22 @@ export class Explored<S, R> implements Exploration<S> {
       finishedDepth: finished,
       frontier: waiting,
       complete: end === "exhausted",
-      ...(isCut === undefined ? {} : { reachedBoundary: isCut }),
+      reachedBoundary: isCut,
       end,
       properties: properties.map((verdict, at) => {
         const caveat = verdict.trace && this.states.caveat?.(verdict.trace)
         if (caveat !== undefined) return { ...verdict, caveat }
         if (verdict.verdict !== "holds") return verdict
         if (this.claims.needsStep(at) && !this.elsewhere.has(stepped)) {
-          return { ...verdict, verdict: "unknown", reason: isCut === true ? cutOff : vacuous.step }
+          return { ...verdict, verdict: "unknown", reason: isCut ? cutOff : vacuous.step }
         }
         const assumptions = this.assumptionsOf(this.properties[at]!, isCut)
-        return assumptions.length === 0 ? verdict : { ...verdict, assumptions }
+        const reason = verdict.kind === "sometimes" ? undefined : this.doubtOf(assumptions, neverHappened)
+        return {
+          ...verdict,
+          ...reason !== undefined && { verdict: "unknown", reason },
+          ...assumptions.length > 0 && { assumptions }
+        }
       }),
       failure,
       bytesPerState: distinct === 0 ? 0 : bytes / distinct,
@@ -189,10 +190,10 @@ export class Explored<S, R> implements Exploration<S> {
   }
 
   /** Returns what the search has not shown of a claim that holds. */
-  private assumptionsOf(property: Property<S, R>, isCut: boolean | undefined): ReadonlyArray<string> {
+  private assumptionsOf(property: Property<S, R>, isCut: boolean): ReadonlyArray<string> {
     const assumptions: Array<string> = []
     if (property.kind === "sometimes") return assumptions // its trace shows it
-    if (isCut === true) assumptions.push("no run that leaves the boundary violates it")
+    if (isCut) assumptions.push("no run that leaves the boundary violates it")
     if (this.settings.symmetry === true) {
       assumptions.push("the model has the declared symmetry, which was only sampled")
     }
@@ -200,7 +201,7 @@ export class Explored<S, R> implements Exploration<S> {
     const needsProgress = concern !== "states"
     for (const premise of this.states.premises(concern)) assumptions.push(premise)
     if (this.elsewhere.has(seesNetwork(property.name))) {
-      assumptions.push("a message that its receiver ignores stays in the network and can arrive again")
+      assumptions.push(staysInNetwork)
     }
     if (property.kind === "alwaysStep" && this.elsewhere.has(stuttered)) {
       assumptions.push("a step that changes nothing need not satisfy it")
@@ -215,6 +216,20 @@ export class Explored<S, R> implements Exploration<S> {
       }
     }
     return [...assumptions, ...this.states.audit.assumptions()]
+  }
+
+  /** Returns why a claim that no run violates may still be false of the user's system, or undefined. */
+  private doubtOf(assumptions: ReadonlyArray<string>, neverHappened: ReadonlyArray<string>): string | undefined {
+    if (this.settings.strict === false) return undefined
+    const isNoticed = (text: string) =>
+      [notRandom, staysInNetwork].includes(text) || text.startsWith(`the ${awaitedReply}`)
+      || (this.elsewhere.has(assuming + text) && text !== unchanged)
+    const doubts = assumptions.filter((text) => undeclared.has(text) || isNoticed(text))
+    const missing = neverHappened.filter((name) => this.settings.isRow !== true || name.endsWith(notANode))
+    if (doubts.length + missing.length === 0) return undefined
+    const cause = doubts.length > 0 ? `it holds only if ${doubts.join(", and if ")}` : `no run has ${missing[0]}`
+    const remedy = undeclared.get(doubts[0]!) ?? "change the model"
+    return `${cause}; ${remedy}, or accept that with \`strict: false\``
   }
 
   /** The verdict on a property without a finding. */
@@ -272,11 +287,20 @@ export class Explored<S, R> implements Exploration<S> {
 export class Check<S, R> implements Exploration<S> {
   inside: Explored<S, R>
 
-  constructor(readonly model: object, readonly make: (audit: Audit) => Explored<S, R>) {
+  /** `untested` are the verdicts on the claims that a search cannot test. */
+  constructor(
+    readonly model: object,
+    readonly make: (audit: Audit) => Explored<S, R>,
+    private readonly untested: ReadonlyArray<Verdict<S>> = []
+  ) {
     this.inside = make(new Audit())
   }
 
-  readonly run = (limits?: Limits): Report<S> => this.attempt((inside) => inside.run(limits))
+  readonly run = (limits?: Limits): Report<S> => this.completed(this.attempt((inside) => inside.run(limits)))
+
+  completed(report: Report<S>): Report<S> {
+    return { ...report, properties: [...report.properties, ...this.untested] }
+  }
 
   readonly progress = (): Progress => this.inside.progress()
 

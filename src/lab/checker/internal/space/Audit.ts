@@ -62,8 +62,12 @@ const fewCalls = 256
 /** Number of calls with variants in one audit. */
 const budget = 5_000
 
-/** Number of calls that an audit repeats without variants. */
+/** An audit repeats all calls without variants if there are at most `allRepeats`, and otherwise `repeats` of them. */
+const allRepeats = 5_000
 const repeats = 128
+
+export const unchanged = "the model has not changed since the checkpoint"
+export const notRandom = "no result depends on Math.random(), which the model calls"
 
 /** A result of which a checkpoint has kept the text. */
 class SavedResult {
@@ -139,7 +143,7 @@ export class Audit {
     const what = `the order of Sets, Maps and records${hidden === undefined ? "" : ` and the content of a ${hidden}`}`
     return [
       ...this.isSampled || this.isOpen ? [`no result depends on ${what}, which was only sampled`] : [],
-      ...this.callsRandom ? ["no result depends on Math.random(), which the model calls"] : []
+      ...this.callsRandom ? [notRandom] : []
     ]
   }
 
@@ -177,7 +181,8 @@ export class Audit {
   private repeat(): void {
     // oxlint-disable-next-line no-restricted-properties -- only the model reads it
     const { now } = Date
-    const most = this.callsRandom ? mostCalls : Math.max(4, repeats / this.sites.length)
+    const isSmall = this.sites.reduce((sum, { calls }) => sum + calls.length, 0) <= allRepeats
+    const most = this.callsRandom || isSmall ? mostCalls : Math.max(4, repeats / this.sites.length)
     for (const { calls, definition } of this.sites) {
       const stride = Math.ceil(calls.length / most)
       for (let at = 0; at < calls.length; at += stride) {
@@ -259,7 +264,7 @@ export class Audit {
   /** Repeats the calls of a checkpoint. Returns the place of the first function that has another result now. */
   load(saved: SavedCalls): string | undefined {
     if (saved.length === 0 || saved.some(([stride]) => stride > 1)) {
-      this.assumed.add("the model has not changed since the checkpoint")
+      this.assumed.add(unchanged)
     }
     this.isRunning = true
     try {

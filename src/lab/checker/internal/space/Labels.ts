@@ -44,7 +44,6 @@ export class Labels<P extends Vocabulary> {
   readonly events: Array<Labelled<P>> = []
   private readonly names: Array<string> = []
   private readonly kinds: Array<string> = []
-  private readonly actors: Array<string> = []
   private readonly classes: Array<ReadonlyArray<number>> = []
   private readonly waived: Array<ReadonlyArray<number>> = []
   /** By the label of an event: the labels of its steps with a waiver. */
@@ -83,10 +82,6 @@ export class Labels<P extends Vocabulary> {
     return this.kinds[label]!
   }
 
-  actorOf(label: number): string {
-    return this.actors[label]!
-  }
-
   classesOf(label: number): ReadonlyArray<number> {
     return this.classes[label]!
   }
@@ -112,7 +107,6 @@ export class Labels<P extends Vocabulary> {
     const name = event._tag === "Round" ? "round" : describe("outcome" in event ? { ...event, outcome: 0 } : event)
     this.events.push(event)
     this.kinds.push(kindOf(event))
-    this.actors.push(actorOf(event))
     const [strength, fairClass] = this.owed(event)
     const own = strength === "none" ? [] : [this.fairClass(strength, fairClass)]
     const { isOptional = false, timers = [] } = event.waiver ?? {}
@@ -170,22 +164,6 @@ export class Labels<P extends Vocabulary> {
 /** Returns the first node that restarts in a round. */
 const restartedIn = ({ parts }: { readonly parts: ReadonlyArray<Part> }): string | undefined =>
   parts.find(({ _tag }) => _tag === "Restart")?.node
-
-/** Who takes the step: a node, a client, or the environment. */
-const actorOf = <P extends Vocabulary>(event: Event<P>): string => {
-  switch (event._tag) {
-    case "Deliver":
-    case "Ignore":
-      return `node ${event.envelope.to}`
-    case "Request":
-      return `client ${event.client}`
-    case "Fire":
-    case "Durable":
-      return `node ${event.node}`
-    default:
-      return event._tag
-  }
-}
 
 /** Common kinds have short keys. */
 const keyOf = <P extends Vocabulary>(event: Event<P>): string => {

@@ -447,7 +447,7 @@ export class Moves<P extends Vocabulary, H> {
   /** Whether a node is up, has no timers and has no unfinished writes. */
   isIdle(node: NodeMemo<P>, local: number): boolean {
     return node.isIdle[local] ??= node.locals.values[local]!.up && this.timersOf(node, local).length === 0 &&
-      (this.model.durability !== "delayed" || this.flushesOf(node, local).length === 0)
+      (!node.stepping.isDelayed || this.flushesOf(node, local).length === 0)
   }
 
   /** Whether the local state is inside the model's `nodeBoundary`. */

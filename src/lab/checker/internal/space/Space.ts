@@ -70,6 +70,9 @@ export type Occurrences = ReadonlyMap<string, boolean>
 /** The start of the name of a reply that a client or the history waits for. */
 export const awaitedReply = "reply to "
 
+/** The end of the name of a delivery to an id that the model does not have. */
+export const notANode = " (not a node)"
+
 export interface Space extends Partial<FairClasses> {
   /** Reports the initial states. */
   readonly begin: (sink: Sink) => void
@@ -93,8 +96,6 @@ export interface Space extends Partial<FairClasses> {
   readonly kinds?: () => Iterable<string>
   /** Returns the stores to which vectors and labels refer. With their values, another process can continue a search. */
   readonly stores?: () => ReadonlyArray<Store>
-  /** Returns the actor that takes the steps of a label. Without this function, each label is an actor. */
-  readonly actorOf?: (label: number) => string
   /** Whether a state is inside the model's boundary. Undefined if the space reports no states outside it. */
   readonly isInside?: ((vector: Int32Array, length: number) => boolean) | undefined
 }

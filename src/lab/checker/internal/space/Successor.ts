@@ -8,6 +8,7 @@
  */
 import type { Vocabulary } from "../../../../core/Protocol.js"
 import type { Event } from "../../../model/Event.js"
+import { mostCopies } from "../../../model/internal/Flight.js"
 import * as TimerBudget from "../../../model/internal/TimerBudget.js"
 import { blocks } from "../../../model/Partition.js"
 import type { Used } from "../../../model/SystemModel.js"
@@ -95,7 +96,7 @@ export class Successor<P extends Vocabulary, H> {
     this.hasBoundary = model.nodeBoundary !== undefined
     this.isOrdered = model.network.kind === "ordered"
     this.isSet = model.network.kind === "set"
-    this.drops = model.partitions.blocked === "drop"
+    this.drops = model.partitions.blocked !== "delay"
     this.blocked = model.partitions.cuts.map(() => [])
     this.channels = new Channels(moves)
     this.envelopeKeys = new SlotKeys(moves.envelopes, this.head)
@@ -210,7 +211,10 @@ export class Successor<P extends Vocabulary, H> {
     let { vector } = this
     let at = length
     while (at > head && vector[at - 1]! > envelope) at--
-    if (this.isSet && at > head && vector[at - 1] === envelope) return
+    if (this.isSet) {
+      const copy = at - mostCopies(this.moves.model, this.moves.isOwn[envelope]!)
+      if (copy >= head && vector[copy] === envelope) return
+    }
     if (length === vector.length) {
       vector = new Int32Array(length * 2)
       vector.set(this.vector)

@@ -26,7 +26,7 @@ import { type Concern, premisesOfSystem } from "./premises.js"
 import { Purity } from "./Purity.js"
 import { Rounds } from "./Rounds.js"
 import type { Batch, Course, Occurrences, Readable, Reader, Sink, Space, Store } from "./Space.js"
-import { awaitedReply } from "./Space.js"
+import { awaitedReply, notANode } from "./Space.js"
 import type { Conditions, Fault } from "./Successor.js"
 import { Successor } from "./Successor.js"
 import { SystemParts } from "./SystemParts.js"
@@ -280,7 +280,7 @@ export class SystemSpace<P extends Vocabulary, H>
         next.end(next.isWatched && { _tag: "Fire", node: node.id, timer, outcome: move.outcome }, move.waiver)
       }
     }
-    if (this.model.durability === "delayed") {
+    if (node.stepping.isDelayed) {
       for (const { frames, moves: made } of moves.flushesOf(node, local)) {
         for (const move of made) {
           next.from(state, none)
@@ -321,7 +321,7 @@ export class SystemSpace<P extends Vocabulary, H>
         next.change({ cut: number })
         next.spend("partitions")
         next.faultEdges++
-        if (partitions.blocked === "drop") next.keep((envelope) => !next.isBlocked(number, envelope))
+        if (partitions.blocked !== "delay") next.keep((envelope) => !next.isBlocked(number, envelope))
         next.end(next.isWatched && { _tag: "Partition", cut: number })
       }
     }
@@ -408,10 +408,6 @@ export class SystemSpace<P extends Vocabulary, H>
     return expectedKinds(this.moves)
   }
 
-  actorOf(label: number): string {
-    return this.labels.actorOf(label)
-  }
-
   classesOf(label: number): ReadonlyArray<number> {
     return this.labels.classesOf(label)
   }
@@ -485,7 +481,7 @@ const occurrencesOf = <P extends Vocabulary, H>(moves: Moves<P, H>, next: Succes
       found.set(`${awaitedReply}request ${request} of client ${client}`, isAnswered)
     }
   }
-  for (const name of moves.strangers) found.set(`delivery to ${name} (not a node)`, false)
+  for (const name of moves.strangers) found.set(`delivery to ${name}${notANode}`, false)
   return found
 }
 

@@ -1,22 +1,27 @@
 /** What verdicts assume of the fairness, the time and the disks of a model. Each text continues "assuming that". */
 import type { Vocabulary } from "../../../../core/Protocol.js"
 import { type FairActions, ofSystems } from "../../../model/Fairness.js"
-import type { SystemModel } from "../../../model/SystemModel.js"
+import { isDelayed, type SystemModel } from "../../../model/SystemModel.js"
 
 /** What a claim is about: states and steps, the states in which runs stop, or whole runs. */
 export type Concern = "states" | "ends" | "runs"
 
-export const declared = "runs have the declared fairness"
+const declared = "runs have the declared fairness"
+const forced = "no run stops or idles while an action can change the state (default fairness)"
+const atomic = "no crash interrupts a write (atomic durability)"
+const undeclaredAtomic = "no crash interrupts a write, which only asynchronous time can check"
+
+/** The premises that a model has not declared and that can hide a bug, each with its remedy. */
+export const undeclared: ReadonlyMap<string, string> = new Map([
+  [forced, "declare the `fairness` of the actions that must happen"],
+  [undeclaredAtomic, "check that too, and declare `durability: \"atomic\"` here"]
+])
 
 export const premisesOfActions = (
   fairness: ReadonlyArray<FairActions> | undefined,
   concern: Concern
-): ReadonlyArray<string> => {
-  if (concern !== "runs" || fairness?.length === 0) return []
-  return [
-    fairness === undefined ? "no run stops or idles while an action can change the state (default fairness)" : declared
-  ]
-}
+): ReadonlyArray<string> =>
+  concern !== "runs" || fairness?.length === 0 ? [] : [fairness === undefined ? forced : declared]
 
 export const premisesOfSystem = <P extends Vocabulary, H>(
   { durability, fairness, faults, inFlightAtCrash, time }: SystemModel<P, H>,
@@ -25,8 +30,8 @@ export const premisesOfSystem = <P extends Vocabulary, H>(
 ): ReadonlyArray<string> => {
   const found: Array<string> = []
   if (time.kind === "synchronous") found.push("nodes run in synchronous rounds, and each timer lasts one round")
-  if (hasDisks && durability === "atomic" && faults.crashes > 0) {
-    found.push("no crash interrupts a write (atomic durability)")
+  if (hasDisks && !isDelayed({ durability, time }) && faults.crashes > 0) {
+    found.push(durability === undefined ? undeclaredAtomic : atomic)
   }
   if (inFlightAtCrash === "kept" && faults.crashes > 0) found.push("a crash loses no message in flight")
   if (concern === "states") return found

@@ -1,0 +1,177 @@
+/**
+ * The scheduler of a run after its faults. Nodes restart and partitions heal, as far as the model allows that. Messages
+ * and writes take no time, and timers keep their delays.
+ */
+import { encode } from "../../../../core/Canonical.js"
+import type { Vocabulary } from "../../../../core/Protocol.js"
+import * as Enabled from "../../../model/internal/Enabled.js"
+import type { Delay } from "../../../model/internal/Steps.js"
+import type { SystemWalk } from "./SystemWalk.js"
+import { fraction, type Rest } from "./Walk.js"
+
+/** A run that needs more steps after its faults is not judged. */
+const maxSteps = 20_000
+
+/** How long an attempt of the model's `ending` may take, in delays of the longest timer. Later ones have the last. */
+const attemptDelays = [2, 8, 30]
+
+/** How long other runs wait for their clients, and for a claim about whole runs. */
+const clientDelays = 3
+const claimDelays = 12
+
+export const settle = <P extends Vocabulary, H>(walk: SystemWalk<P, H>, owes: () => boolean): Rest => {
+  const calm = new Calm(walk)
+  const { ending } = walk.model
+  if (ending === undefined) calm.admit(0, walk.regular)
+  calm.wait(clientDelays, () => calm.isAnswered() && !owes())
+  if (owes()) {
+    calm.admit(0, walk.regular)
+    const rest = calm.untilRepeated(owes)
+    if (rest._tag !== "Done") return rest
+  }
+  if (ending === undefined) return { _tag: "Done" }
+
+  const unmet = (): Rest | undefined => {
+    const { history, nodes } = walk.system
+    const running = walk.model.nodes.filter((_, slot) => nodes[slot]!.up)
+    for (const claim of ending.claims) {
+      const obstacle = claim.obstacle(history, running)
+      if (obstacle !== undefined) return { _tag: "Unmet", claim: claim.name, obstacle }
+    }
+    return undefined
+  }
+  let first = walk.regular
+  for (const [attempt, clients] of ending.attempts.entries()) {
+    const delays = attemptDelays[attempt] ?? attemptDelays.at(-1)!
+    if (attempt > 0) calm.wait(delays, () => false)
+    calm.admit(first, first += clients.length)
+    calm.wait(delays, () => calm.isAnswered())
+    if (unmet() === undefined) return { _tag: "Done" }
+  }
+  return calm.isCutShort() ? { _tag: "Undecided" } : unmet()!
+}
+
+class Calm<P extends Vocabulary, H> {
+  private now = 0
+  private steps = 0
+  private clients: ReadonlyArray<number> = []
+  /** When each timer is due. A timer that is set again has another `Delay`. */
+  private readonly deadlines = new Map<Delay<P>, number>()
+  private readonly refusedBefore: number
+  /** The longest delay of a timer so far. */
+  private longest = 0
+
+  constructor(private readonly walk: SystemWalk<P, H>) {
+    this.refusedBefore = walk.refused
+    walk.fresh.unshift(...walk.overdue)
+  }
+
+  /** Lets only these clients ask. */
+  admit(from: number, to: number): void {
+    this.clients = Array.from({ length: to - from }, (_, at) => from + at)
+  }
+
+  isAnswered(): boolean {
+    return this.clients.every((client) => this.walk.system.clients[client]!.open === undefined)
+  }
+
+  /** Whether a limit or a partition of the model may have kept the nodes from going on. */
+  isCutShort(): boolean {
+    return this.steps >= maxSteps || this.walk.refused > this.refusedBefore || this.walk.system.cut !== undefined
+  }
+
+  /** Lets each message in the network arrive once more. */
+  private resend(): void {
+    const { fresh, system } = this.walk
+    fresh.splice(0, fresh.length, ...system.network.filter(({ mayBeLost }) => mayBeLost !== true))
+  }
+
+  /** Runs for this many delays of the longest timer, or until `isOver`. Returns false if nothing more can happen. */
+  wait(delays: number, isOver: () => boolean): boolean {
+    for (const began = this.now; this.now <= began + delays * this.longest;) {
+      while (this.steps++ < maxSteps && this.takeUrgent());
+      if (this.steps >= maxSteps || isOver()) break
+      if (!this.passTime()) return false
+    }
+    return true
+  }
+
+  /** Runs until no claim is owed, or until a state returns although each message has had its chance. */
+  untilRepeated(owes: () => boolean): Rest {
+    const { walk } = this
+    const seen = new Set<string>()
+    for (let delays = 0; delays < claimDelays && this.steps < maxSteps; delays++) {
+      if (seen.size > 0) this.resend()
+      const mayGoOn = this.wait(1, () => !owes())
+      if (!owes()) return { _tag: "Done" }
+      const key = encode({ ...walk.system, network: walk.system.network.length })
+      if (seen.has(key) || (!mayGoOn && seen.size > 0)) return { _tag: "Stuck" }
+      seen.add(key)
+    }
+    return { _tag: "Undecided" }
+  }
+
+  /** Takes a step that needs no time. Returns false if there is none. */
+  private takeUrgent(): boolean {
+    const { walk } = this
+    const { fresh, model, system } = walk
+    if (model.time.kind !== "synchronous") {
+      for (const [slot, { unfinished, up }] of system.nodes.entries()) {
+        if (!up && walk.take(Enabled.restartsOf(model, system, slot))) return true
+        if (unfinished !== undefined && walk.take(Enabled.ofDisk(model, system, slot).slice(-1))) return true
+      }
+      if (system.cut !== undefined && this.takeOfWorld("Heal")) return true
+      if (model.time.kind === "partiallySynchronous" && !system.isStable && this.takeOfWorld("Stabilise")) return true
+      while (fresh.length > 0) if (walk.deliver(fresh.shift()!)) return true
+      for (const [slot, { endOfBatch = [], timers }] of system.nodes.entries()) {
+        if (endOfBatch.some((_, at) => walk.take(Enabled.ofTimer(model, system, slot, timers.length + at)))) return true
+      }
+    }
+    return this.clients.some((client) => walk.ask(client))
+  }
+
+  private takeOfWorld(tag: "Heal" | "Stabilise" | "Tick"): boolean {
+    const { walk } = this
+    return walk.take(Enabled.ofWorld(walk.model, walk.system).filter(({ event }) => event._tag === tag))
+  }
+
+  /** Fires the timer that is due next. Returns false if no timer is set. */
+  private passTime(): boolean {
+    const { walk } = this
+    const { model, system } = walk
+    if (model.time.kind === "asynchronous") return this.fireNext()
+    this.longest = 10 // in rounds or ticks
+    if (model.time.kind === "synchronous") {
+      this.now++
+      const isCalm = ({ event }: Enabled.Transition<P, H>) =>
+        event._tag === "Round" && event.parts.every(({ _tag }) => _tag === "Step" || _tag === "Restart")
+      return walk.take(Enabled.all(model, system).filter(isCalm))
+    }
+    const ripe = system.nodes.flatMap(({ timers }, slot) =>
+      timers.flatMap((_, at) => Enabled.ofTimer(model, system, slot, at))
+    )
+    for (const delays of walk.delays) {
+      for (const { max } of delays.values()) this.longest = Math.max(this.longest, max / model.time.tick)
+    }
+    return walk.take(ripe) || (this.now++, this.takeOfWorld("Tick"))
+  }
+
+  private fireNext(): boolean {
+    const { deadlines, walk } = this
+    let next: { readonly slot: number; readonly at: number; readonly delay: Delay<P>; readonly due: number } | undefined
+    for (const [slot, { timers }] of walk.system.nodes.entries()) {
+      for (const [at, timer] of timers.entries()) {
+        const delay = walk.delays[slot]!.get(encode(timer))!
+        const { max, min } = delay
+        const due = deadlines.getOrInsertComputed(delay, () => this.now + min + fraction(walk.choice) * (max - min))
+        this.longest = Math.max(this.longest, max)
+        if (next === undefined || due < next.due) next = { slot, at, delay, due }
+      }
+    }
+    if (next === undefined) return false
+    this.now = next.due
+    deadlines.delete(next.delay) // if it has no effect, it stays set
+    walk.take(Enabled.ofTimer(walk.model, walk.system, next.slot, next.at))
+    return true
+  }
+}

@@ -1,0 +1,195 @@
+/**
+ * Runs a ready workload on simulated nodes, each a `ProtocolNode` with the production driver, codecs and journal. It gets the faults
+ * that the workload declares. In half of the seeds, messages and timers take any time while the faults last.
+ */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import type * as Scope from "effect/Scope"
+import * as ActorSystem from "../../../actor/ActorSystem.js"
+import type { Choice } from "../../../core/Choice.js"
+import type { NodeId } from "../../../core/NodeId.js"
+import type { Millis, Outbox, Protocol, Vocabulary } from "../../../core/Protocol.js"
+import * as ProtocolNode from "../../../node/ProtocolNode.js"
+import { plainData } from "../../benchmark/internal/plainData.js"
+import { nameOf } from "../../model/Event.js"
+import { hooksOf } from "../../model/internal/Hooks.js"
+import { explanationOf } from "../../model/Property.js"
+import { protocolOf, type System, type SystemModel, withLastClients } from "../../model/SystemModel.js"
+import type { Ready, Seen } from "../../workloads/Workload.js"
+import * as Nodes from "../Nodes.js"
+
+class Hosted extends Context.Tag("synod/internal/WorkloadNode")<Hosted, ProtocolNode.ProtocolNode<Vocabulary>>() {}
+
+const faultMillis = 4_000
+
+/** How long the nodes have before each attempt at the last requests, and for it, in delays of their longest timer. */
+const attemptDelays = [2, 8, 30]
+
+export const onNodes = <P extends Vocabulary>(workload: Ready<P>): Effect.Effect<void, never, Scope.Scope> =>
+  Effect.gen(function*() {
+    const model = withLastClients(workload as unknown as Ready<Vocabulary>) // all its values come from the workload itself
+    const { faults, network } = model
+    const claims = new Claims(model)
+    const cluster = yield* Nodes.make({ onEvent: ({ kind, node }) => kind === "kill" && claims.note(node, undefined) })
+    const choice = cluster.choice.fork("workload")
+    const time = { isDisordered: choice.below(2, "order") === 0, longest: 1_000 }
+    const codecs = workload.codecs ?? { message: plainData, record: plainData, durable: plainData }
+
+    const layerOf = (node: NodeId) => {
+      const protocol = timed(protocolOf(model, node), time, choice.fork("timers"))
+      const start = ProtocolNode.make({
+        protocol,
+        node,
+        nodes: model.nodes,
+        cluster: "workload",
+        codecs: ProtocolNode.completed(protocol, codecs as ProtocolNode.Codecs<Vocabulary>),
+        onBatch: (state) => claims.note(node, state)
+      })
+      return Layer.provide(Layer.scoped(Hosted, start), ActorSystem.layerLocal())
+    }
+    const nodes = yield* Effect.forEach(model.nodes, (node) => cluster.start(node, layerOf(node)), {
+      concurrency: "unbounded"
+    })
+
+    const hooks = hooksOf(model.history)
+    const runClient = (index: number, patience: number, longestPause: number) =>
+      Effect.gen(function*() {
+        const client = model.clients[index]!
+        for (let state = client.initial, asks = client.asks(state); asks.length > 0; asks = client.asks(state)) {
+          yield* Effect.sleep(choice.below(longestPause, "pause"))
+          const ask = asks[choice.below(asks.length, "ask")]!
+          claims.history = hooks.onRequest(claims.history, index, ask.request, ask.node)
+          const call = nodes[model.nodes.indexOf(ask.node)]!.run(
+            Effect.flatMap(Hosted, (node) => node.request(ask.request))
+          )
+          const reply = yield* Effect.option(Effect.timeout(call, patience))
+          if (reply._tag === "Some") {
+            claims.history = hooks.onReply(claims.history, index, reply.value, ask.request, undefined)
+            state = client.onReply(state, reply.value, ask)
+          } else if (index < workload.clients.length) {
+            claims.history = hooks.onLost(claims.history, index, ask.request)
+            state = client.onLost(state, ask)
+          } else return
+        }
+      })
+
+    const isLossy = network.lossy && faults.drops === 0
+    const delay = { _tag: "Exponential", min: 0, mean: time.isDisordered ? 30 : 1 } as const
+    yield* cluster.setLinks(nodes, nodes, {
+      delay,
+      loss: isLossy ? choice.below(3, "loss") / 20 : 0,
+      duplication: network.kind === "set" ? 0.05 : 0,
+      reordering: network.kind === "ordered" ? undefined : { probability: 0.2, within: time.isDisordered ? 500 : 10 }
+    })
+    let kills = Math.min(faults.crashes, faults.restarts)
+    const nemesis = cluster.nemesis({
+      duration: faultMillis,
+      interval: 300,
+      faults: ["kill", "pause", "slow-link", "slow-disk", ...isLossy ? ["partition"] as const : []],
+      allows: (fault) => fault !== "kill" || kills-- > 0
+    })
+    const pause = Math.ceil(faultMillis / [4, 20][choice.below(2, "pace")]!)
+    const regular = workload.clients.map((_, index) => runClient(index, 1_000, pause))
+    yield* Effect.all([nemesis, ...regular], { concurrency: "unbounded", discard: true })
+    yield* cluster.setLinks(nodes, nodes, {})
+    time.isDisordered = false
+
+    let first = workload.clients.length
+    for (const [attempt, clients] of model.ending!.attempts.entries()) {
+      const millis = (attemptDelays[attempt] ?? attemptDelays.at(-1)!) * time.longest
+      yield* Effect.sleep(millis)
+      yield* Effect.all(clients.map(() => runClient(first++, millis, 1)), { concurrency: "unbounded", discard: true })
+      claims.judge()
+      if (claims.obstacle() === undefined) return
+    }
+    throw new Error(claims.obstacle())
+  })
+
+/** The claims of a workload, and what they read. */
+class Claims {
+  history: Seen
+  private readonly states = new Map<NodeId, unknown>()
+  private violation: string | undefined
+
+  constructor(private readonly model: SystemModel<Vocabulary, Seen>) {
+    this.history = model.history.initial
+    const other = model.properties.find(({ kind, reads }) => kind !== "always" || (reads ?? "system") === "system")
+    if (other === undefined) return
+    throw new RangeError(
+      `it.sim cannot judge "${other.name}": a claim here has the kind \`always\`, and \`reads\` "nodes" or "history"`
+    )
+  }
+
+  /** A node has handled a batch, or has crashed. */
+  note(node: NodeId, state: unknown): void {
+    this.states.set(node, state)
+    this.violation ??= this.violationOf("nodes")
+  }
+
+  /** Throws if a claim of safety is false, or has been. */
+  judge(): void {
+    const violation = this.violation ?? this.violationOf("history")
+    if (violation !== undefined) throw new Error(violation)
+  }
+
+  /** Returns which claim about the last requests is false. */
+  obstacle(): string | undefined {
+    const { ending, nodes } = this.model
+    return ending!.claims.flatMap(({ name, obstacle }) => {
+      const detail = obstacle(this.history, nodes)
+      return detail === undefined ? [] : `${name}: violated: ${detail}`
+    })[0]
+  }
+
+  private violationOf(part: "history" | "nodes"): string | undefined {
+    const nodes = this.model.nodes.map((node) => ({
+      up: this.states.get(node) !== undefined,
+      state: this.states.get(node),
+      get durable(): never {
+        throw new RangeError("under it.sim, a claim sees only `up` and `state` of a node")
+      }
+    }))
+    const system = { history: this.history, nodes } as unknown as System<Vocabulary, Seen> // a claim uses only its `reads`
+    const broken = this.model.properties.find((claim) =>
+      claim.reads === part && claim.kind === "always" && !claim.holds(system)
+    )
+    return broken && [`${broken.name}: violated`, explanationOf(broken, system) ?? []].flat().join("\n")
+  }
+}
+
+/** Returns the protocol with timers that take any time while `time.isDisordered`. It notes the longest delay in `time`. */
+const timed = (
+  protocol: Protocol<Vocabulary>,
+  time: { readonly isDisordered: boolean; longest: Millis },
+  choice: Choice
+): Protocol<Vocabulary> => {
+  const paces = new Map<string, Millis>()
+  const wrap = (out: Outbox<Vocabulary>): Outbox<Vocabulary> => ({
+    now: out.now,
+    send: (to, message) => out.send(to, message),
+    persist: (record) => out.persist(record),
+    cancelTimer: (timer) => out.cancelTimer(timer),
+    reply: (id, reply) => out.reply(id, reply),
+    emit: (event) => out.emit(event),
+    choose: (n, label) => out.choose(n, label),
+    setTimer: (timer, min, max = min) => {
+      time.longest = Math.max(time.longest, max)
+      if (max <= 0 || !time.isDisordered) return out.setTimer(timer, min, max)
+      out.setTimer(
+        timer,
+        1,
+        paces.getOrInsertComputed(nameOf(timer), () => [100, 300, 1_000][choice.below(3, "pace")]!)
+      )
+    }
+  })
+  const { onDurable, onRequest, onTimer } = protocol
+  return {
+    ...protocol,
+    start: (self, durable, out) => protocol.start(self, durable, wrap(out)),
+    onMessage: (state, from, message, out) => protocol.onMessage(state, from, message, wrap(out)),
+    ...onTimer && { onTimer: (state, timer, out) => onTimer(state, timer, wrap(out)) },
+    ...onRequest && { onRequest: (state, id, request, out) => onRequest(state, id, request, wrap(out)) },
+    ...onDurable && { onDurable: (state, durable, out) => onDurable(state, durable, wrap(out)) }
+  }
+}

@@ -1,0 +1,168 @@
+/** Builds the model and the benchmark of a ready workload. */
+import { encode } from "../../../core/Canonical.js"
+import * as NodeId from "../../../core/NodeId.js"
+import type { Protocol, Vocabulary } from "../../../core/Protocol.js"
+import type { Codecs } from "../../../node/ProtocolNode.js"
+import * as Benchmark from "../../benchmark/Benchmark.js"
+import * as ClientHistory from "../../model/ClientHistory.js"
+import * as NetworkModel from "../../model/NetworkModel.js"
+import * as SystemModel from "../../model/SystemModel.js"
+import { type Client, client } from "../../model/Workload.js"
+import { progressOf, safetyOf, type Seen } from "./claims.js"
+import { isRead, type Kind, type Operation } from "./kinds.js"
+
+export type { Seen } from "./claims.js"
+
+interface Common<P extends Vocabulary, O>
+  extends Partial<Pick<SystemModel.SystemModel<P, Seen>, "durability" | "network" | "nodeBoundary" | "properties">>
+{
+  readonly protocol: Protocol<P>
+  /** The number of nodes, or their names. Defaults to 3, which are a, b and c. */
+  readonly nodes?: number | ReadonlyArray<string> | undefined
+  /** How many crashes a run may have, and so on. Defaults to one crash and one restart. */
+  readonly faults?: Partial<Pick<SystemModel.Used, "crashes" | "drops" | "duplicates" | "restarts">> | undefined
+  /** The number of clients. Defaults to 6. */
+  readonly clients?: number | undefined
+  /** The number of requests of each client. Defaults to 4. */
+  readonly requests?: number | undefined
+  /**
+   * Tells whether a reply is a result, a refusal without effect (`Fail`), or leaves the outcome open (`Unknown`). By default
+   * each reply is the result.
+   */
+  readonly meaning?: ((reply: P["reply"], operation: O) => ClientHistory.Meaning<unknown>) | undefined
+  /** For `it.sim` and `bench`. Defaults to codecs for plain data. */
+  readonly codecs?: Codecs<P> | undefined
+}
+
+/**
+ * The options of a ready workload with the operations `O`. `request` turns an operation into a request, and may be left out if
+ * the protocol takes the operations as they are. `network` defaults to one that loses, repeats and reorders messages.
+ * `properties` are claims of your own, in addition to those of the workload.
+ *
+ * @since 0.9.0
+ * @category models
+ */
+export type Options<P extends Vocabulary, O> =
+  & Common<P, O>
+  & ([O] extends [P["request"]] ? { readonly request?: (operation: O) => P["request"] }
+    : { readonly request: (operation: O) => P["request"] })
+
+/**
+ * A ready workload.
+ *
+ * @since 0.9.0
+ * @category models
+ */
+export interface Ready<P extends Vocabulary> extends SystemModel.SystemModel<P, Seen> {
+  readonly codecs: Codecs<P> | undefined
+  readonly benchmark: Benchmark.Benchmark
+}
+
+/** The number of attempts at the last requests. */
+const attempts = 3
+
+const known = "protocol nodes network faults durability nodeBoundary properties clients requests operations request " +
+  "meaning codecs"
+
+export const make = <P extends Vocabulary, O>(kind: Kind, given: Options<P, O>): Ready<P> => {
+  const unknown = Object.keys(given).find((name) => !known.split(" ").includes(name))
+  if (unknown !== undefined) throw new RangeError(`a workload has no option ${unknown}; its options: ${known}`)
+  // the kind has only operations of the type `O`
+  const options = given as Common<P, Operation> & { readonly request?: (operation: Operation) => P["request"] }
+  const { clients = 6, codecs, nodes: count = 3, protocol, request = (operation) => operation, requests = 4 } = options
+  const nodes = (typeof count === "number" ? [..."abcdefghijklmnopqrstuvwxyz"].slice(0, count) : count).map(NodeId.make)
+  if (![clients, requests].every((number) => Number.isInteger(number) && number >= 1 && number <= 99)) {
+    throw new RangeError("a workload has 1 to 99 `clients`, and each makes 1 to 99 `requests`")
+  }
+
+  const meaningOf = (reply: P["reply"], operation: Operation): ClientHistory.Meaning<unknown> => {
+    const meaning = options.meaning === undefined
+      ? { _tag: "Ok" as const, output: reply }
+      : options.meaning(reply, operation)
+    if (meaning._tag !== "Ok") return meaning
+    // a judge would take `undefined` for an unknown result, which explains everything
+    return { _tag: "Ok", output: isRead(operation) || operation._tag === "Cas" ? meaning.output ?? null : null }
+  }
+
+  // the history sees only requests, so each is noted with its operation
+  const operations = new Map<string, Operation>()
+  const requestOf = (operation: Operation): P["request"] => {
+    const made = request(operation)
+    const first = operations.getOrInsert(encode(made), operation)
+    if (encode(first) === encode(operation)) return made
+    throw new RangeError(`\`request\` returns the same for ${encode(first)} and ${encode(operation)}`)
+  }
+  const operationOf = (made: P["request"]): Operation => operations.get(encode(made))!
+  const recordedAs = (made: P["request"]) => kind.recorded && isRead(operationOf(made)) ? kind.recorded : undefined
+
+  /** `next` returns the possible operations after so many, and after a read with this result. */
+  const clientOf = (
+    at: ReadonlyArray<NodeId.NodeId>,
+    next: (done: number, seen: unknown) => ReadonlyArray<Operation>
+  ) => {
+    const readsFirst = kind.writes(0, null).some(({ _tag }) => _tag === "Cas")
+    const asks = new Map<string, ReturnType<Client<P>["asks"]>>()
+    return client<P, { readonly done: number; readonly seen: unknown }>({
+      initial: { done: 0, seen: null },
+      asks: ({ done, seen }) =>
+        asks.getOrInsertComputed(
+          `${done} ${encode(seen)}`,
+          () => next(done, seen).map(requestOf).flatMap((request) => at.map((node) => ({ node, request })))
+        ),
+      onReply: ({ done, seen }, reply, { request }) => {
+        const meaning = readsFirst && isRead(operationOf(request)) ? meaningOf(reply, kind.read) : undefined
+        return { done: done + 1, seen: meaning?._tag === "Ok" ? meaning.output : seen }
+      },
+      onLost: ({ done, seen }) => ({ done: done + 1, seen })
+    })
+  }
+  const regular = Array.from(
+    { length: clients },
+    (_, number) =>
+      clientOf(nodes, (done, seen) => done < requests ? [kind.read, ...kind.writes(100 * number + done + 1, seen)] : [])
+  )
+  const last = Array.from({ length: attempts }, (_, attempt) =>
+    nodes.map((node, slot) => {
+      // a write that replaced the value would hide what the faults have done to it
+      const [write] = kind.writes(100 * (clients + attempt * nodes.length + slot) + 1, null)
+      const script = kind.promise._tag === "Linearizable" ? [kind.read, write!] : [kind.read]
+      return clientOf([node], (done) => script.slice(done, done + 1))
+    }))
+
+  const model = SystemModel.make<P, Seen>({
+    name: protocol.name,
+    nodes,
+    protocol,
+    network: options.network ?? NetworkModel.set({ lossy: true }),
+    faults: options.faults ?? { crashes: 1, restarts: 1 },
+    durability: options.durability,
+    nodeBoundary: options.nodeBoundary,
+    clients: regular,
+    history: ClientHistory.record<P, Operation, unknown>({
+      input: (made) => recordedAs(made)?.input as Operation | undefined ?? operationOf(made),
+      meaning: (reply, made) => {
+        const [meaning, recorded] = [meaningOf(reply, operationOf(made)), recordedAs(made)]
+        return meaning._tag === "Ok" && recorded ? { _tag: "Ok", output: recorded.output(meaning.output) } : meaning
+      }
+    }),
+    properties: [safetyOf(kind), ...options.properties ?? []],
+    ending: {
+      attempts: last as unknown as ReadonlyArray<ReadonlyArray<Client<Vocabulary>>>,
+      claims: progressOf(kind, nodes, clients)
+    }
+  })
+  const outcomeOf = (reply: P["reply"], n: number) => meaningOf(reply, kind.measured(n)[0])
+  const benchmark = Benchmark.make<P>({
+    name: protocol.name,
+    nodes,
+    protocol,
+    codecs,
+    request: (n) => request(kind.measured(n)[0]),
+    isRefusal: (reply, n) => outcomeOf(reply, n)._tag !== "Ok",
+    check: (reply, n) => {
+      const meaning = outcomeOf(reply, n)
+      return meaning._tag === "Ok" && kind.measured(n)[1](meaning.output)
+    }
+  })
+  return { ...model, codecs, benchmark }
+}
