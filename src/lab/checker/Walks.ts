@@ -19,7 +19,7 @@ import type { Vocabulary } from "../../core/Protocol.js"
 import type { ActionModel } from "../model/ActionModel.js"
 import { describe, type Event } from "../model/Event.js"
 import { keyOf } from "../model/internal/Flight.js"
-import { type System, type SystemModel, withLastClients } from "../model/SystemModel.js"
+import { isDelayed, type System, type SystemModel, withLastClients } from "../model/SystemModel.js"
 import * as Transitions from "../model/Transitions.js"
 import { check, checkSystem, type Exploration } from "./Checker.js"
 import { Refusal } from "./internal/Refusal.js"
@@ -183,6 +183,7 @@ const systemTerrain = <P extends Vocabulary, H>(given: SystemModel<P, H>): Terra
       const locals = new Set(states.flatMap(({ nodes }) => nodes.map((node) => encode(node))))
       return checkSystem({
         ...model,
+        durability: isDelayed(model) ? "delayed" : "atomic", // without a bound on the unfinished writes
         // the last clients are not forced to ask
         clients: model.clients.map((client, at) => at < given.clients.length ? client : { ...client, asks: () => [] }),
         nodeBoundary: (node) => locals.has(encode(node)),

@@ -11,7 +11,7 @@ import { isClientHistory } from "../model/ClientHistory.js"
 import type { Event } from "../model/Event.js"
 import { describe } from "../model/Event.js"
 import { unmarked } from "../model/internal/Flight.js"
-import type { Envelope, System, SystemModel } from "../model/SystemModel.js"
+import type { Envelope, Local, System, SystemModel } from "../model/SystemModel.js"
 import * as Transitions from "../model/Transitions.js"
 import { claimsOf, failureIn } from "./internal/claims.js"
 import { judged, operationList } from "./internal/clients.js"
@@ -196,8 +196,7 @@ const partsOf = <P extends Vocabulary, H>(
   { clients, nodes }: SystemModel<P, H>,
   { clients: asking, cut, history, isStable, network, nodes: locals, used }: System<P, H>
 ): ReadonlyArray<Part> => [
-  // the numbering of requests is bookkeeping of the model
-  ...nodes.map((name, i): Part => ({ name, kind: "node", value: Value.of({ ...locals[i], requests: undefined }) })),
+  ...nodes.map((name, i): Part => ({ name, kind: "node", value: Value.of(shownOf(locals[i]!)) })),
   implied("network", network),
   ...(clients.length === 0 ? [] : [implied("clients", asking)]),
   ...(history === undefined
@@ -235,4 +234,10 @@ const spans = <S>(
     const end = labels.findIndex((other, i) => i > from && other !== label)
     return [{ label, from, until: end < 0 ? undefined : end }]
   })
+}
+
+/** The numbering of requests is bookkeeping of the model. What waits for the disk is shown when it leaves. */
+const shownOf = <P extends Vocabulary>(local: Local<P>) => {
+  const writing = local.unfinished?.flatMap((one) => one._tag === "Frame" ? one.records : [])
+  return { ...local, requests: undefined, unfinished: undefined, writing }
 }

@@ -181,7 +181,7 @@ export const names = ["none", "crash", "network", "gray", "byzantine", "all", "d
 /**
  * The ways in which a seed chooses its faults. A name stands for one version: its seeds keep their runs.
  *
- * - `wide`: as `mixed`. For a model, a third of the seeds deliver messages and fire timers in any order, and each node
+ * - `wide`: as `mixed`. For a model, a quarter of the seeds deliver messages and fire timers in any order, and each node
  *   numbers its own requests.
  * - `mixed`: most seeds let requests overlap, and add bursts of faults that follow the steps of the nodes. Some of them
  *   stay within the faults that their model declares. The others are those of `random`.

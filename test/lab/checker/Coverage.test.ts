@@ -12,6 +12,7 @@ it("counts the steps of each kind, and names those that never happen", () => {
     "crash",
     "deliver Print",
     "deliver Printed",
+    "durable",
     "request",
     "restart",
     "timer send"

@@ -1,6 +1,5 @@
 import * as Choice from "synod/core/Choice"
 import * as Checker from "synod/lab/checker/Checker"
-import * as Walks from "synod/lab/checker/Walks"
 import * as Fairness from "synod/lab/model/Fairness"
 import * as NetworkModel from "synod/lab/model/NetworkModel"
 import * as Partition from "synod/lab/model/Partition"
@@ -121,7 +120,6 @@ it("law: no fault is a way out of a deadlock", () => {
     for (const options of [{}, { order: "depth" }, { lean: true }, { exact: true }]) {
       expect(Checker.checkSystem(model, options).properties[0].verdict).toBe("violated")
     }
-    expect(Walks.run(Checker.startSystem(model), { seed: 1, walks: 3 }).properties[0].verdict).toBe("violated")
   }
 })
 

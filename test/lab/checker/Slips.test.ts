@@ -30,7 +30,11 @@ const system = (protocol, more = {}) =>
 
 const verdictOf = (protocol, more = {}) => Checker.checkSystem(system(protocol, more)).properties[0]
 
-const assuming = (text: RegExp) => ({ verdict: "holds", assumptions: [expect.stringMatching(text)] })
+const assuming = (text: RegExp) => ({
+  verdict: "unknown",
+  reason: expect.stringMatching(text),
+  assumptions: [expect.stringMatching(text)]
+})
 
 const alsoAssuming = (text: RegExp) => ({
   verdict: "holds",
@@ -225,7 +229,9 @@ describe("a mistyped field of a value that the checker provides", () => {
 describe("a step that changes nothing", () => {
   it("is an assumption of a claim about steps", () => {
     const properties = always(({ after, before }) => after.n > before.n, { kind: "alwaysStep" })
-    expect(actions(({ n }) => [{ n: Math.min(3, n + 1) }], { properties })).toMatchObject(assuming(/changes nothing/))
+    expect(actions(({ n }) => [{ n: Math.min(3, n + 1) }], { properties })).toMatchObject(
+      alsoAssuming(/changes nothing/)
+    )
     expect(actions(({ n }) => n < 3 ? [{ n: n + 1 }] : [], { properties }).assumptions).toBeUndefined()
   })
 })

@@ -126,15 +126,16 @@ describe("a symmetry", () => {
 
 it("a verdict names atomic durability if a node with a disk can crash", () => {
   const assumed = (more) => Checker.checkSystem(store(more)).properties[0].assumptions
-  expect(assumed({})).toEqual(["no crash interrupts a write (atomic durability)"])
-  expect(assumed({ durability: "delayed" })).toBeUndefined()
-  expect(assumed({ faults: {} })).toBeUndefined()
+  expect(assumed({ durability: "atomic" })).toEqual(["no crash interrupts a write (atomic durability)"])
+  expect(assumed({})).toBeUndefined()
+  expect(assumed({ durability: "atomic", faults: {} })).toBeUndefined()
 })
 
 describe("a surplus argument", () => {
   const [yes, no] = [() => true, () => false].map(Formula.state)
   const verdictOf = (formula) =>
-    Checker.check(counters({ last: 1, properties: [{ name: "claim", kind: "ltl", formula }] })).properties[0].verdict
+    Checker.check(counters({ last: 1, fairness: [], properties: [{ name: "claim", kind: "ltl", formula }] }))
+      .properties[0].verdict
 
   it("law: counts in a conjunction and in a disjunction", () => {
     for (const at of [0, 1, 2, 3]) {

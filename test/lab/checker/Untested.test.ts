@@ -1,6 +1,5 @@
 /** A claim holds only if a run has tested it, and the report names the slips that make a test empty. */
 import type { Outbox, Protocol, Vocabulary } from "synod/core/Protocol"
-import { edition } from "synod/edition/Schemas"
 import { check, checkSystem } from "synod/lab/checker/Checker"
 import * as Verifier from "synod/lab/checker/Verifier"
 import * as ActionModel from "synod/lab/model/ActionModel"
@@ -17,6 +16,7 @@ const counter = (next: (x: number) => number, ...properties: ActionModel.ActionM
     initial: [{ x: 0 }],
     actions: [{ name: "count", reads: ["x"], step: ({ x }) => [{ x: next(x) }] }],
     boundary: ({ x }) => !(x > 5),
+    fairness: [{ kind: "weak", actions: ["count"] }],
     properties
   }))
 const small = { name: "small", kind: "always", holds: ({ x }: Counter) => !(x > 9) } as const
@@ -84,6 +84,7 @@ it("a table is as documented only if one of its rows tests each claim", () => {
               name: "counter",
               initial: [{ x }],
               actions: [{ name: "reset", reads: ["x"], step: () => [{ x: 0 }] }],
+              fairness: [{ kind: "weak", actions: ["reset"] }],
               properties: [3, 4].map((n) => ({ name: "recovers", kind: "leadsTo", from: at(n), to: at(0) }))
             }))
         }))
@@ -92,16 +93,25 @@ it("a table is as documented only if one of its rows tests each claim", () => {
   expect([table(1, 3), table(1, 2)].map(Verifier.isAsDocumented)).toEqual([true, false])
 })
 
-// `--strict` belongs to the command, which is one bundle with Effect 3
-it.runIf(edition === 3)("a strict check fails for an assumption, and for what never happened", async () => {
-  const { openOf } = await import("synod/cli/internal/check/report")
+it("a claim holds within a declared boundary, and is unknown if an action never changes anything", () => {
   const reports = [counter((x) => 1 - x, small), counter((x) => x + 1, small), counter((x) => x, small)]
-  expect(reports.flatMap((report) => openOf(report, false))).toEqual([])
-  expect(reports.map((report) => openOf(report, true))).toEqual([
-    [],
-    ["small: has assumptions"],
-    ["never happened: a change by count"]
+  expect(reports.map(({ properties }) => properties[0])).toMatchObject([
+    { verdict: "holds" },
+    { verdict: "holds" },
+    { verdict: "unknown", reason: expect.stringContaining("no run has a change by count") }
   ])
+})
+
+it("progress is unknown while only the default fairness, which would also force a fault, brings it about", () => {
+  const model = ActionModel.make<Counter>({
+    name: "counter",
+    initial: [{ x: 0 }],
+    actions: [{ name: "crash", reads: ["x"], step: () => [{ x: 1 }] }],
+    properties: [{ name: "ends", kind: "eventually", holds: at(1) }]
+  })
+  expect(check(model).properties).toMatchObject([{ verdict: "unknown", reason: expect.stringContaining("`fairness`") }])
+  expect(check({ ...model, strict: false }).properties).toMatchObject([{ verdict: "holds" }])
+  expect(check({ ...model, strict: false }, { strict: true }).properties).toMatchObject([{ verdict: "unknown" }])
 })
 
 it("a verdict names NaN, and a field of the string event", () => {

@@ -18,6 +18,7 @@ const counter = (last: number, boundary?: number): ActionModel.ActionModel<Count
   initial: [{ n: 0 }],
   actions: [{ name: "count", reads: ["n"], step: ({ n }) => n < last ? [{ n: n + 1 }] : [] }],
   properties: [],
+  fairness: [{ kind: "weak", actions: ["count"] }],
   boundary: boundary === undefined ? undefined : ({ n }) => n <= boundary
 })
 
@@ -155,7 +156,7 @@ describe("the verifier", () => {
         }
       }]
     }
-    const table = verify(subjectOf(Rows.actions<Count>(thrower, claims)))
+    const table = verify(subjectOf(Rows.actions<Count>({ ...thrower, fairness: undefined }, claims)))
     expect(table.rows[0]?.failure).toMatch(/fail.* threw: Error: no/)
     expect(isAsDocumented(table)).toBe(false)
   })

@@ -128,6 +128,8 @@ export const generate = (
     nodes,
     protocol,
     network: NetworkModel.unordered(),
+    durability: "atomic",
+    strict: false,
     history: {
       initial: {},
       onDeliver: (history) => history,

@@ -112,8 +112,8 @@ export const modesAgree = (seed: number, tally: Tally): ReadonlyArray<string> =>
     const wrong = modes.filter((mode) => (findings(model, mode)?.length === 1) !== isFound).map((mode) =>
       JSON.stringify(mode)
     )
-    if (!isLiveness(claim) && !isFound) {
-      const [walked] = Walks.run(startSystem(model), { walks: 20, seed, maxSteps: 30 }).properties
+    if (!isFound) {
+      const [walked] = Walks.run(startSystem(model), { walks: 20, seed }).properties
       if (walked!.trace !== undefined) wrong.push("walks")
     }
     if (isFound) tally.set(claim.name, (tally.get(claim.name) ?? 0) + 1)

@@ -36,7 +36,7 @@ a story
      nobody saw a second ping: true
 1. request of client 0 at a: play
      sends a -> b Ping{n: 1}
-     a.state.asked + 0
+     a.state.asked + 4294967296
      a.timers[0] + "again"
 2. duplicate a -> b Ping{n: 1}
 3. deliver a -> b Ping{n: 1}
@@ -57,7 +57,7 @@ a story
 9. deliver b -> a Pong{n: 1}
      a.durable: 0 -> 1
      a.state.seen: 0 -> 1
-     a.state.asked - 0
+     a.state.asked - 4294967296
      client 0 gets "won"
 10. deliver a -> b Ping{n: 1}
      sends b -> a Pong{n: 1}

@@ -55,6 +55,7 @@ export const pingPong = (words: { readonly request: string; readonly reply: stri
       }
     },
     network: NetworkModel.unordered({ lossy: true }),
+    durability: "atomic",
     faults: { drops: 9, duplicates: 9, crashes: 9, restarts: 9, partitions: 9, heals: 9, timers: 9 },
     partitions: { cuts: Partition.halves([a, b]), blocked: "delay" },
     clients: [Workload.script<PingPong>([a], [words.request])],

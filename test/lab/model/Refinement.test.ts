@@ -36,18 +36,26 @@ it("a refinement may take steps that the simpler model does not see, and no othe
 
 type Job = { readonly job: "new" | "accepted" | "printed" }
 
-it("the queue of the tutorial prints a job at most after it was accepted", () => {
+it("the queue of the tutorial prints a job only after it was accepted, unless a crash interrupts a write", () => {
   const job = (from: Job["job"], to: Job["job"]): ActionModel.Action<Job> => ({
     name: to,
     reads: ["job"],
     step: (job): ReadonlyArray<Job> => job.job === from ? [{ job: to }] : []
   })
-  const verdict = (...actions: ReadonlyArray<ActionModel.Action<Job>>) =>
-    checkSystem(Refinement.ofSystem(queue, {
-      by: ActionModel.make<Job>({ name: "a job", initial: [{ job: "new" }], actions, properties: [] }),
-      reads: "history",
-      view: ({ history }): Job => ({ job: history.printed ? "printed" : history.accepted ? "accepted" : "new" })
-    })).properties.at(-1)?.verdict
-  expect(verdict(job("new", "accepted"), job("accepted", "printed"))).toBe("holds")
-  expect(verdict(job("new", "accepted"))).toBe("violated")
+  const verdict = (durability, ...actions: ReadonlyArray<ActionModel.Action<Job>>) =>
+    checkSystem(
+      Refinement.ofSystem(
+        { ...queue, durability },
+        {
+          by: ActionModel.make<Job>({ name: "a job", initial: [{ job: "new" }], actions, properties: [] }),
+          reads: "history",
+          view: ({ history }): Job => ({ job: history.printed ? "printed" : history.accepted ? "accepted" : "new" })
+        }
+      )
+    ).properties.at(-1)?.verdict
+  const inOrder = [job("new", "accepted"), job("accepted", "printed")]
+  expect(verdict("atomic", ...inOrder)).toBe("holds")
+  expect(verdict("atomic", inOrder[0])).toBe("violated")
+  // a crash after the write loses the answer
+  expect(verdict(undefined, ...inOrder)).toBe("violated")
 })

@@ -66,6 +66,8 @@ const counting = (
       }
     },
     network: NetworkModel.ordered(),
+    durability: "atomic",
+    strict: false,
     clients: [Workload.script<Count>([a], ["count"])],
     history: {
       initial: [],

@@ -91,7 +91,7 @@ describe("the strategy mixed", () => {
     for (const { recording, traceHash, violations } of failures(Textbook.paxos("buggy"), 1, 100)) {
       const read = Recording.decode(Recording.encode(recording))
       if (read instanceof Error) throw read
-      expect(read.strategy).toBe("mixed")
+      expect(read.strategy).toBe("wide")
       expect(Simulation.replay(scenario, read)).toMatchObject({ traceHash, violations })
     }
   })

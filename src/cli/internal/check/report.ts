@@ -59,7 +59,7 @@ const walksOf = (report: Report<unknown> | Walks.WalkReport<unknown>): Walks.Cov
   "walks" in report ? report.walks : undefined
 
 const walksLine = ({ isFailed, seed, steps, undecided, walks }: Walks.Coverage): string =>
-  `${walks} random runs with ${steps} steps (seed ${seed})` +
+  `${walks} random ${walks === 1 ? "run" : "runs"} with ${steps} steps (seed ${seed})` +
   (isFailed
     ? `. The last one has failed; --walks ${walks} --seed ${seed} repeats it`
     : undecided > 0
@@ -161,7 +161,7 @@ export const people = (
   printLine(
     `${model}: ${distinctStates} states (${extent}), ${generatedStates} generated, depth ${depth}, ${cpuMillis} ms of CPU`
   )
-  if (report.reachedBoundary === true) {
+  if (report.reachedBoundary === true && report.end !== "violated") {
     printLine(
       "The model's boundary ended some runs early: claims about whole runs were checked only for runs " +
         "that stay inside it"

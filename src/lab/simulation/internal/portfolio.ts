@@ -129,8 +129,11 @@ interface Asked {
  * @internal
  */
 export const mix = ({ declared, faults, isWide, named }: Asked, drawn: FaultPlan, choice: Choice): Mix => {
-  const isDisordered = isWide && declared?.time.kind === "asynchronous" && choice.fork("wide").below(3, "wide") === 0
-  const picked = isDisordered ? disorder : portfolio[choice.below(portfolio.length, "profile")]
+  const usual = portfolio[choice.below(portfolio.length, "profile")]
+  // it replaces most of the seeds that aim at nothing
+  const isDisordered = isWide && declared?.time.kind === "asynchronous" && (usual ?? everything) === everything
+    && choice.fork("wide").below(6, "wide") > 0
+  const picked = isDisordered ? disorder : usual
   if (picked === undefined) return { plan: drawn, keeps: [] }
 
   const mayCrash = named.crash > 0 && (faults === "crash" || declared?.faults.crashes !== 0)

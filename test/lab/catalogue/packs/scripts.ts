@@ -18,6 +18,7 @@ export const judged = <S>(
   const last = states.length - 1
   const { properties } = check(ActionModel.make<At>({
     name: "script",
+    strict: false, // a script may have one state
     initial: [{ at: 0 }],
     actions: [{
       name: "step",

@@ -256,7 +256,7 @@ class SystemPrograms<P extends Vocabulary, H> {
 
   private endOf(slot: number, before: number, after: number): number {
     const { moves } = this
-    return before === after || moves.model.nodeBoundary === undefined || moves.isInside(slot, after) ? end : beyond
+    return before === after || !this.next.hasBoundary || moves.isInside(slot, after) ? end : beyond
   }
 
   private tell(program: Program, hook: number): void {

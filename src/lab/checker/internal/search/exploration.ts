@@ -9,6 +9,7 @@ import { Thrown } from "../space/ModelError.js"
 import { undeclared } from "../space/premises.js"
 import { Purity } from "../space/Purity.js"
 import { awaitedReply, notANode, type Occurrences, type Readable, type Space } from "../space/Space.js"
+import { fewWrites } from "../space/writes.js"
 import type { Exploration, Limits, Progress, Settings } from "../types.js"
 import { vacuous } from "../vacuity.js"
 import { stepsByKind } from "./coverage.js"
@@ -38,6 +39,7 @@ const stepped = "judging a step"
 const repeated = "repeating a message"
 const seesNetwork = (property: string): string => `reading the network in ${property}`
 
+const testOf = "a test of "
 const staysInNetwork = "a message that its receiver ignores stays in the network and can arrive again"
 
 const cutOff = "no run tests it inside the boundary; widen the boundary, or let runs end inside it"
@@ -133,7 +135,7 @@ export class Explored<S, R> implements Exploration<S> {
       finishedDepth: finished,
       frontier: waiting,
       complete: end === "exhausted",
-      reachedBoundary: isCut,
+      reachedBoundary: isCut && this.states.bounds?.isDeclared !== false,
       end,
       properties: properties.map((verdict, at) => {
         const caveat = verdict.trace && this.states.caveat?.(verdict.trace)
@@ -185,7 +187,7 @@ export class Explored<S, R> implements Exploration<S> {
     const happened = new Set(all.flatMap(([name, has]) => has ? [keyOf(name)] : []))
     return [
       ...all.flatMap(([name]) => happened.has(keyOf(name)) ? [] : [name]),
-      ...this.claims.idle().map(({ property, reason }) => `a test of ${property} (${reason})`)
+      ...this.claims.idle().map(({ property, reason }) => `${testOf}${property} (${reason})`)
     ]
   }
 
@@ -193,7 +195,9 @@ export class Explored<S, R> implements Exploration<S> {
   private assumptionsOf(property: Property<S, R>, isCut: boolean): ReadonlyArray<string> {
     const assumptions: Array<string> = []
     if (property.kind === "sometimes") return assumptions // its trace shows it
-    if (isCut) assumptions.push("no run that leaves the boundary violates it")
+    const { bounds } = this.states
+    if (isCut && bounds?.isDeclared !== false) assumptions.push("no run that leaves the boundary violates it")
+    if (isCut && bounds?.ofWrites === true) assumptions.push(fewWrites)
     if (this.settings.symmetry === true) {
       assumptions.push("the model has the declared symmetry, which was only sampled")
     }
@@ -219,13 +223,19 @@ export class Explored<S, R> implements Exploration<S> {
   }
 
   /** Returns why a claim that no run violates may still be false of the user's system, or undefined. */
-  private doubtOf(assumptions: ReadonlyArray<string>, neverHappened: ReadonlyArray<string>): string | undefined {
+  private doubtOf(
+    assumptions: ReadonlyArray<string>,
+    neverHappened: ReadonlyArray<string>
+  ): string | undefined {
     if (this.settings.strict === false) return undefined
     const isNoticed = (text: string) =>
       [notRandom, staysInNetwork].includes(text) || text.startsWith(`the ${awaitedReply}`)
       || (this.elsewhere.has(assuming + text) && text !== unchanged)
     const doubts = assumptions.filter((text) => undeclared.has(text) || isNoticed(text))
-    const missing = neverHappened.filter((name) => this.settings.isRow !== true || name.endsWith(notANode))
+    // a claim that no run tests has its own verdict
+    const missing = neverHappened.filter((name) =>
+      this.settings.isRow === true ? name.endsWith(notANode) : !name.startsWith(testOf)
+    )
     if (doubts.length + missing.length === 0) return undefined
     const cause = doubts.length > 0 ? `it holds only if ${doubts.join(", and if ")}` : `no run has ${missing[0]}`
     const remedy = undeclared.get(doubts[0]!) ?? "change the model"

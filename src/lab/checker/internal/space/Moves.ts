@@ -28,6 +28,7 @@ import { timerClass, type Waiver, waiverOf } from "./Labels.js"
 import { refuseResult, shown, truthOf } from "./ModelError.js"
 import type { Purity } from "./Purity.js"
 import { Rounding } from "./Rounding.js"
+import { boundsWrites, hasFewWrites } from "./writes.js"
 
 /** One outcome of an event at a node. */
 export interface Move {
@@ -144,6 +145,7 @@ export class Moves<P extends Vocabulary, H> {
   readonly marked: Array<number | undefined> = []
   readonly losses: Losses
   readonly asksProgress: boolean
+  readonly boundsWrites: boolean
   /** Only under partial synchrony. */
   readonly rounding: Rounding | undefined
   /** By envelope: whether a node sent it to itself. */
@@ -165,6 +167,7 @@ export class Moves<P extends Vocabulary, H> {
   constructor(readonly model: SystemModel<P, H>, private readonly purity: Purity, readonly audit: Audit) {
     this.losses = lossesOf(model)
     this.asksProgress = asksProgress(model)
+    this.boundsWrites = boundsWrites(model)
     this.rounding = model.time.kind === "partiallySynchronous" ? new Rounding(model.nodes, model.time) : undefined
     this.envelopes = new Interner(purity.isOn, audit, true)
     this.questions = new Interner(false, audit, true)
@@ -456,6 +459,7 @@ export class Moves<P extends Vocabulary, H> {
   }
 
   private bound(node: NodeMemo<P>, local: number): boolean {
+    if (this.boundsWrites && !hasFewWrites(node.locals.values[local]!)) return false
     return truthOf(
       () => locationOf("nodeBoundary", node),
       () => this.model.nodeBoundary === undefined || this.model.nodeBoundary(node.locals.values[local]!, node.id)

@@ -139,6 +139,8 @@ export interface Readable<S, R> {
   /** Returns the components of a state that have values of the model: all, or those in these slots. */
   readonly partsOf: (vector: ReadonlyArray<number>, slots?: ReadonlyArray<number>) => ReadonlyArray<Part>
   readonly occurrences: () => Occurrences
+  /** Whether the model has a boundary of its own, and whether the checker bounds its unfinished writes. */
+  readonly bounds?: { readonly isDeclared: boolean; readonly ofWrites: boolean }
   /** Returns what a claim assumes of the fairness and the time of the model. */
   readonly premises: (concern: Concern) => ReadonlyArray<string>
   /** Returns why a run of the model may be impossible in reality. */

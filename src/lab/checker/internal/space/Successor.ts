@@ -75,7 +75,7 @@ export class Successor<P extends Vocabulary, H> {
   private readonly fired = new PairTable()
   private readonly blocked: Array<Array<boolean | undefined>>
   private readonly print = new Fingerprint()
-  private readonly hasBoundary: boolean
+  readonly hasBoundary: boolean
   private vector = new Int32Array(256)
   private length = 0
   private isOutside = false
@@ -93,7 +93,7 @@ export class Successor<P extends Vocabulary, H> {
     this.lastAt = count + 2
     this.clientsAt = count + 3
     this.head = this.clientsAt + model.clients.length
-    this.hasBoundary = model.nodeBoundary !== undefined
+    this.hasBoundary = model.nodeBoundary !== undefined || moves.boundsWrites
     this.isOrdered = model.network.kind === "ordered"
     this.isSet = model.network.kind === "set"
     this.drops = model.partitions.blocked !== "delay"

@@ -353,6 +353,11 @@ export class SystemSpace<P extends Vocabulary, H>
     return this.isSet && this.moves.isOwn.includes(false)
   }
 
+  get bounds() {
+    const { boundary, nodeBoundary } = this.model
+    return { isDeclared: (boundary ?? nodeBoundary) !== undefined, ofWrites: this.moves.boundsWrites }
+  }
+
   get keepsIgnored(): boolean {
     return this.moves.keepsIgnored
   }

@@ -2,7 +2,7 @@
 import { encode } from "../../../../core/Canonical.js"
 import type { Choice } from "../../../../core/Choice.js"
 import type { Vocabulary } from "../../../../core/Protocol.js"
-import { type Event, nameOf } from "../../../model/Event.js"
+import type { Event } from "../../../model/Event.js"
 import * as Enabled from "../../../model/internal/Enabled.js"
 import * as Flight from "../../../model/internal/Flight.js"
 import { asksProgress } from "../../../model/internal/progress.js"
@@ -14,6 +14,14 @@ import { isInside } from "../../../model/Transitions.js"
 import { pick } from "./Walk.js"
 
 type Transitions<P extends Vocabulary, H> = ReadonlyArray<Enabled.Transition<P, H>>
+
+/** Returns the `_tag` of a message, a request or a timer, or its `type` or `kind`. Without one, the names of its fields tell its kind. */
+export const kindOf = (message: unknown): string => {
+  if (typeof message !== "object" || message === null) return typeof message === "string" ? message : ""
+  if (Array.isArray(message)) return kindOf(message[0])
+  const { _tag, kind, type } = message as { readonly [field: string]: unknown }
+  return String(_tag ?? type ?? kind ?? Object.keys(message))
+}
 
 /** The state of a run, with what its scheduler remembers. */
 export interface Progress<P extends Vocabulary, H> {
@@ -149,11 +157,12 @@ export class SystemWalk<P extends Vocabulary, H> implements Progress<P, H> {
     return ask !== undefined && this.take(Enabled.ofRequest(model, system, client, ask))
   }
 
-  /** Takes the step of another walk. A message may have changed, because an earlier step is missing here. */
+  /** Takes the step of another walk, or one of its kind. It may have changed, because an earlier step is missing here. */
   repeat(event: Event<P>): void {
     const rest = (of: Event<P>) => encode({ ...of, envelope: undefined })
-    const wanted = rest(event)
-    this.take(this.sourceOf(event).filter((other) => rest(other.event) === wanted))
+    const similar = this.sourceOf(event).filter((other) => other.event._tag === event._tag)
+    const same = similar.length > 1 ? similar.filter((other) => rest(other.event) === rest(event)) : []
+    this.take(same.length > 0 ? same : similar.slice(-1))
   }
 
   private sourceOf(event: Event<P>): Transitions<P, H> {
@@ -174,6 +183,7 @@ export class SystemWalk<P extends Vocabulary, H> implements Progress<P, H> {
       case "Request": {
         const asks = Enabled.asksOf(model, system, event.client).filter(({ node }) => node === event.node)
         const ask = asks.find(({ request }) => encode(request) === encode(event.request))
+          ?? asks.find(({ request }) => kindOf(request) === kindOf(event.request))
         return ask === undefined ? [] : Enabled.ofRequest(model, system, event.client, ask)
       }
       case "Fire": {
@@ -197,11 +207,11 @@ export class SystemWalk<P extends Vocabulary, H> implements Progress<P, H> {
   /** Returns the position of this message, or else of the last one of its kind between the same nodes, or -1. */
   private similarTo(envelope: Envelope<P["message"]>): number {
     const { fresh } = this
-    const name = nameOf(envelope.message)
+    const name = kindOf(envelope.message)
     const found = this.find(envelope) >= 0
       ? envelope
       : fresh.findLast(({ from, message, to }) =>
-        from === envelope.from && to === envelope.to && nameOf(message) === name
+        from === envelope.from && to === envelope.to && kindOf(message) === name
       )
     if (found === undefined) return -1
     const sent = fresh.findIndex((other) => Flight.keyOf(other) === Flight.keyOf(Flight.unmarked(found)))

@@ -1,7 +1,7 @@
 /** Shortens a failing run by delta debugging (Zeller and Hildebrandt, TSE 2002). */
 
 /** Maximum number of attempts for one run. */
-const maxAttempts = 1_500
+const maxAttempts = 3_000
 
 /**
  * Removes blocks of events, large ones first, as long as the run fails in the same way. `attempt` takes as many of the

@@ -7,10 +7,9 @@
  */
 import type { Choice } from "../../../../core/Choice.js"
 import type { Vocabulary } from "../../../../core/Protocol.js"
-import { nameOf } from "../../../model/Event.js"
 import * as Enabled from "../../../model/internal/Enabled.js"
 import type { Envelope } from "../../../model/SystemModel.js"
-import type { SystemWalk } from "./SystemWalk.js"
+import { kindOf, type SystemWalk } from "./SystemWalk.js"
 import { fraction, pick, weighted } from "./Walk.js"
 
 /** The weights of the kinds of steps, where that of a delivery is 1, and the probabilities for each delivery. */
@@ -53,14 +52,6 @@ const holdsOf = (choice: Choice, nodes: number): (from: number, to: number) => b
     (_, to) => to === one,
     (from, to) => (from === one && to === other) || (from === other && to === one)
   ])!
-}
-
-/** Returns the `_tag` of a message, or its `type` or `kind`. Without one, the names of its fields tell its kind. */
-const kindOf = (message: unknown): string => {
-  if (typeof message !== "object" || message === null) return typeof message === "string" ? message : ""
-  if (Array.isArray(message)) return kindOf(message[0])
-  const { _tag, kind, type } = message as { readonly [field: string]: unknown }
-  return String(_tag ?? type ?? kind ?? Object.keys(message))
 }
 
 export const wander = <P extends Vocabulary, H>(walk: SystemWalk<P, H>, length: number): void => {
@@ -134,7 +125,7 @@ export const wander = <P extends Vocabulary, H>(walk: SystemWalk<P, H>, length: 
       for (const [slot, { endOfBatch = [], timers, unfinished }] of nodes.entries()) {
         const fire = (at: number) => () => walk.take(Enabled.ofTimer(model, walk.system, slot, at))
         for (const [at, timer] of timers.entries()) {
-          offer(timerRates.getOrInsertComputed(nameOf(timer), () => pick(choice, timerWeights)!), fire(at))
+          offer(timerRates.getOrInsertComputed(kindOf(timer), () => pick(choice, timerWeights)!), fire(at))
         }
         for (const at of endOfBatch.keys()) offer(1, fire(timers.length + at))
         if (unfinished !== undefined) offer(rates.disk, () => walk.take(Enabled.ofDisk(model, walk.system, slot)))
