@@ -12,7 +12,7 @@ const job = ActionModel.make<Job>({
   initial: [{ job: "new" }],
   actions: [
     { name: "accept", reads: ["job"], step: ({ job }) => job === "new" ? [{ job: "accepted" }] : [] },
-    { name: "print", reads: ["job"], step: ({ job }) => job === "accepted" ? [{ job: "printed" }] : [] }
+    { name: "print", reads: ["job"], step: ({ job }) => job !== "printed" ? [{ job: "printed" }] : [] }
   ],
   properties: []
 })

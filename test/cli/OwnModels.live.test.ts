@@ -159,10 +159,10 @@ export const forgetful = { ...trusting, history: undefined }
     assert.match(failure.note, /needs a node that lies/)
   })
 
-  it("names a claim that reads the network late in a run, and does not fail it", async () => {
+  it("names a claim that reads the network late in a run, and does not pass", async () => {
     const { status, stderr } = await call(["simulate", `${file("telling.ts", telling)}#late`, "--tapes", folder])
-    assert.strictEqual(status, 0)
-    assert.include(stderr, "only synod check can check these properties: claim\n")
+    assert.strictEqual(status, 1)
+    assert.include(stderr, "claim: unknown in a simulation")
   })
 
   it("simulates an invalid model that can run", async () => {

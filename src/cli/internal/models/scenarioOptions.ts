@@ -99,7 +99,9 @@ const reader: Models.Reader<Opened | string> = {
   system: <P extends Vocabulary, H>(model: SystemModel<P, H>) => {
     const scenario = scenarioOf(model)
     const { unjudged } = scenario
-    return { ...opened(scenario), unjudged, judgesNothing: unjudged.length === model.properties.length }
+    // no single run can violate `sometimes`
+    const claims = model.properties.filter(({ kind }) => kind !== "sometimes").map(({ name }) => name)
+    return { ...opened(scenario), unjudged, required: model.strict === false ? [] : claims }
   }
 }
 

@@ -43,7 +43,6 @@ export const conclude = (request: Request, scenario: Opened, summary: Outcome, s
     const rate = Math.round(summary.events / Math.max(seconds, 0.001))
 
     if (unjudged.length > 0) printNote(`synod: only synod check can check these properties: ${unjudged.join(", ")}`)
-    if (scenario.judgesNothing === true) printNote("synod: warning: the simulation checked no property of the model")
     if (request.json) {
       printJson({
         protocol: request.protocol,
@@ -82,6 +81,11 @@ export const conclude = (request: Request, scenario: Opened, summary: Outcome, s
       return yield* new CheckFailed({ message: untold === undefined ? failed : `${untold}; ${failed}` })
     }
     if (untold !== undefined) return yield* new CheckFailed({ message: `${untold}; none of them failed` })
+    const unknown = unjudged.filter((name) => scenario.required?.includes(name))
+    if (unknown.length > 0) {
+      const remedy = "Use synod check, or give the model `strict: false` to simulate only its other claims"
+      return yield* new CheckFailed({ message: `${unknown.join(", ")}: unknown in a simulation. ${remedy}` })
+    }
   })
 
 /** Writes the tape of a failed run, and returns its violations, each with the command that repeats it. */

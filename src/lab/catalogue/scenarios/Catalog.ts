@@ -41,8 +41,8 @@ export interface Opened {
   readonly liars: number
   /** Names of claims that the simulator cannot judge. */
   readonly unjudged?: ReadonlyArray<string>
-  /** Whether the simulator can judge no claim of a model. */
-  readonly judgesNothing?: boolean
+  /** Names of the claims without which a simulation does not pass. */
+  readonly required?: ReadonlyArray<string>
   readonly use: <A>(run: <P extends Vocabulary>(scenario: Scenario<P>) => A) => A
 }
 
