@@ -18,6 +18,7 @@ const served = [...replicated, ...services]
 const clustered = [...served, "cluster"]
 const durable = [...clustered, "durable/actors", "durable/tasks", "durable/workflows", "durable/inbox"]
 const told = [...durable, ...searched, "lab/explorer", "lab/story"]
+const tested = ["lab/testing", "lab/benchmark", "lab/workloads"]
 
 /** The rooms in the order of docs/internals/architecture.md. */
 const rooms = {
@@ -46,10 +47,11 @@ const rooms = {
   "lab/explorer": [...served, ...searched],
   "lab/story": told,
   "lab/testing": told,
-  "lab/applications": [...told, "lab/testing"],
   "lab/benchmark": [...told, "lab/testing"],
+  "lab/workloads": [...told, "lab/testing", "lab/benchmark"],
+  "lab/applications": [...told, ...tested],
   server: clustered,
-  cli: [...told, "durable/gateway", "lab/catalogue", "lab/testing", "lab/applications", "lab/benchmark", "server"]
+  cli: [...told, "durable/gateway", "lab/catalogue", ...tested, "lab/applications", "server"]
 }
 
 const order = Object.keys(rooms)
@@ -183,7 +185,7 @@ const shared = {
   "node/internal/(?!identity/|HaltListener|Problems)": [
     "services/(consensus/internal/replica|key-value/internal)/",
     "services/commit/internal/formerLayer",
-    "lab/testing/internal/actors/Observer"
+    "lab/testing/internal/(actors/|Globals)"
   ],
   "storage/internal/": [
     "services/(consensus/internal/replica|key-value/internal|algorithms/internal/sort)/",
@@ -208,6 +210,9 @@ const shared = {
   ],
   "services/(commit/internal/storeCodec|lock/internal/machine)": ["cluster/internal/backup/"],
   "services/consensus/internal/shared-log/(import|postgres/(statements|tables))": ["cluster/internal/backup/"],
+  "lab/benchmark/internal/plainData": ["lab/workloads/internal/onNodes"],
+  "lab/workloads/internal/onNodes": ["lab/testing/Vitest"],
+  "lab/checker/internal/vacuity": ["cli/internal/check/search"],
   "cluster/internal/simulated": [
     "durable/actors/(ActorNode|internal/actor-node/store)",
     "lab/(testing|benchmark)/"
@@ -242,7 +247,7 @@ const shared = {
   "lab/checker/internal/vacuity": ["cli/Verify"],
   "lab/checker/internal/validation": ["cli/internal/models/"],
   "lab/consistency/internal/registerHistory": ["lab/explorer/", "lab/catalogue/published/"],
-  "lab/model/internal/Hooks": ["lab/(checker|explorer|simulation)/"],
+  "lab/model/internal/Hooks": ["lab/(checker|explorer|simulation|workloads)/"],
   "lab/model/internal/TimerBudget": ["lab/(checker|simulation)/"],
   "lab/model/internal/Flight": ["lab/(checker|explorer)/"],
   "lab/model/internal/(?!Flight|Hooks|TimerBudget)": ["lab/checker/"]

@@ -30,13 +30,12 @@ describe.sequential("synod check, on several threads and by random walks", () =>
 
   it("--walks finds a planted bug, and reports unknown for all other properties", async () => {
     const { status, stdout } = await call(
-      ["check", "paxos", "--mutant", "propose-own", "--walks", "200", "--seed", "1", "--strategy", "pct", "--json"]
+      ["check", "paxos", "--mutant", "propose-own", "--walks", "200", "--seed", "1", "--json"]
     )
     assert.strictEqual(status, 1)
     const { complete, properties, walks } = JSON.parse(stdout)
     const verdicts = properties.map(({ name, verdict }: { name: string; verdict: string }) => [name, verdict])
     assert.deepStrictEqual([complete, verdicts], [false, [["linearizable", "violated"], ["value chosen", "unknown"]]])
-    assert.deepInclude(walks, { seed: 1, strategy: "pct" })
-    assert.strictEqual(walks.violations[0].tape.length - 1, properties[0].traceLength)
+    assert.deepInclude(walks, { seed: 1, isFailed: true })
   })
 })

@@ -11,11 +11,11 @@ import type { Vocabulary } from "../../core/Protocol.js"
 import type * as ActorCheck from "../applications/ActorCheck.js"
 import { checkAsPromise } from "../applications/internal/check.js"
 import type { WithServices } from "../applications/internal/types.js"
+import { onNodes } from "../workloads/internal/onNodes.js"
 import type { Ready } from "../workloads/Workload.js"
 import type * as Deterministic from "./Deterministic.js"
 import { defaultStrategy } from "./internal/Order.js"
 import { simulate, writePage } from "./internal/simulate.js"
-import { onNodes } from "./internal/workload.js"
 
 /**
  * @since 0.1.0

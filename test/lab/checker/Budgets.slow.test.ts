@@ -19,7 +19,8 @@ const line = (properties: ReadonlyArray<Property<Place>>): ActionModel<Place> =>
     name: "line",
     initial: [{ at: 0 }],
     actions: [{ name: "on", reads: ["at"], step: ({ at }) => [{ at: at === last ? last - 1 : at + 1 }] }],
-    properties
+    properties,
+    strict: false
   })
 
 const isEnd = ({ at }: Place) => at === last

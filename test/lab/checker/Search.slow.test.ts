@@ -80,7 +80,7 @@ describe("properties of states and steps", () => {
       })
       const once = reads === undefined ? distinctStates : 8 + 1 + 8
       expect(asked).toBeGreaterThanOrEqual(once)
-      expect(asked).toBeLessThanOrEqual(once + Math.min(once, 128)) // the audit repeats a few
+      expect(asked).toBeLessThanOrEqual(2 * once) // the audit repeats each call of a small search
     }
   })
 })

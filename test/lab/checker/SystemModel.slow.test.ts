@@ -160,7 +160,8 @@ describe("exhaustive search over systems of nodes", () => {
   it("with durable votes one node wins; if a crash loses a vote two may win, and the trace shows how", () => {
     const faults = { crashes: 1, restarts: 1 }
     expect(checkSystem(voting(true, NetworkModel.unordered(), faults)).properties[0]?.verdict).toBe("holds")
-    const [oneWinner] = checkSystem(voting(false, NetworkModel.unordered(), faults)).properties
+    const [oneWinner] =
+      checkSystem({ ...voting(false, NetworkModel.unordered(), faults), durability: "atomic" }).properties
     expect(oneWinner?.verdict).toBe("violated")
     const events = oneWinner?.trace?.map(({ event }) => event?.split(" ")[0])
     expect(events?.toSorted()).toEqual(

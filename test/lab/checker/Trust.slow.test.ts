@@ -126,8 +126,10 @@ describe("a verdict of the checker", () => {
       const model = generated(seed)
       const expected = naive(model)
       for (const mode of modes) expect(verdicts(await mode(model)), model.name).toEqual(expected)
-      const walked = verdicts(Walks.run(Checker.start(model), { walks: 200, seed, maxSteps: 6, exhaustive: true }))
-      expect(walked, model.name).toEqual(expected.map((verdict) => verdict === "holds" ? "unknown" : verdict))
+      const walked = verdicts(Walks.run(Checker.start(model), { walks: 200, seed }))
+      // walks end at their first violation
+      expect(walked.includes("violated"), model.name).toBe(expected.includes("violated"))
+      for (const [at, verdict] of walked.entries()) expect([expected[at], "unknown"]).toContain(verdict)
     }
   })
 

@@ -37,7 +37,8 @@ export const modelOf = (
       step: ({ at }) => edges.filter(({ action, from }) => action === name && from === at).map(({ to }) => ({ at: to }))
     })),
     properties,
-    fairness
+    fairness,
+    strict: false // a random graph may have no fairness, and actions that never happen
   })
 
 /**

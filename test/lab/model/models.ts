@@ -63,6 +63,7 @@ export const voting = (options: {
     durability: options.durability ?? "atomic",
     faults: options.faults,
     partitions: options.partitions ?? { cuts: Partition.halves([a, b, c]), blocked: "delay" },
+    strict: false, // not all faults happen in each form
     history: SystemModel.noHistory,
     properties: [{
       name: "one winner",

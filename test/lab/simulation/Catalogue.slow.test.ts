@@ -33,7 +33,10 @@ describe("the runs of a strategy stay the same", () => {
       of("two-phase-commit", 3, "crash"),
       of("lock", 3, "gray"),
       of("consistent-broadcast", 4, "byzantine"),
-      Simulation.runSeeds(ofSystem(Textbook.paxos("correct")), 1, 50, { ...times, faults: "all" }).traceHash
+      Simulation.runSeeds(ofSystem({ ...Textbook.paxos("correct"), durability: "atomic" }), 1, 50, {
+        ...times,
+        faults: "all"
+      }).traceHash
     ]
   }
 

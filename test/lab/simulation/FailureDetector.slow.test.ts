@@ -163,7 +163,7 @@ describe("laws of the detector by heartbeats", () => {
 })
 
 it("every planted bug is found by the simulator or by a law", () => {
-  expect([...Object.keys(simulated), ...laws.map(([, bug]) => bug), "counts-checks"].toSorted()).toEqual(
-    Object.keys(bugs).toSorted()
+  expect(new Set([...Object.keys(simulated), ...laws.map(([, bug]) => bug), "counts-checks"])).toEqual(
+    new Set(Object.keys(bugs))
   )
 })

@@ -95,7 +95,7 @@ export const make = <P extends Vocabulary, O>(kind: Kind, given: Options<P, O>):
   const operationOf = (made: P["request"]): Operation => operations.get(encode(made))!
   const recordedAs = (made: P["request"]) => kind.recorded && isRead(operationOf(made)) ? kind.recorded : undefined
 
-  /** `next` returns the possible operations after so many, and after a read with this result. */
+  /** `next` returns the possible operations after `done` others, and after a read with the result `seen`. */
   const clientOf = (
     at: ReadonlyArray<NodeId.NodeId>,
     next: (done: number, seen: unknown) => ReadonlyArray<Operation>

@@ -41,7 +41,7 @@ export class Archive<A> {
     return rarest.place
   }
 
-  /** Notes that so many events have led to a situation. */
+  /** Notes the number of events that have led to a situation. */
   note(situation: number, length: number, save: () => A): void {
     const known = this.bySituation.get(situation)
     if (known === undefined) {

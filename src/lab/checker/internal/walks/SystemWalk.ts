@@ -78,7 +78,7 @@ export class SystemWalk<P extends Vocabulary, H> implements Progress<P, H> {
     return { system, events: [...events], fresh: [...fresh], overdue: [...overdue], delays: copies }
   }
 
-  /** Takes one of these steps. Returns false if there is none, or if it would leave the boundary. */
+  /** Takes one of these steps. Returns false if the list is empty, or if the step would leave the boundary. */
   take(transitions: Transitions<P, H>): boolean {
     const transition = pick(this.choice, transitions)
     if (transition === undefined) return false

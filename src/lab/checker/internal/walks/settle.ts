@@ -111,7 +111,7 @@ class Calm<P extends Vocabulary, H> {
     return { _tag: "Undecided" }
   }
 
-  /** Takes a step that needs no time. Returns false if there is none. */
+  /** Takes a step that needs no time. Returns false if no such step is possible. */
   private takeUrgent(): boolean {
     const { walk } = this
     const { fresh, model, system } = walk

@@ -27,6 +27,7 @@ import type { Chronicle } from "../../../story/Chronicle.js"
 import type { Arrow, Call, Mark, PlainNote } from "../../../story/marks.js"
 import { plain, show, type Snapshot, snapshotOf } from "../../../story/values.js"
 import { Callers } from "./Callers.js"
+import type { Line, Look, Narrator, Rank } from "./Narrator.js"
 import { type Cargo, Post, type Send } from "./Post.js"
 import { Protocols } from "./Protocols.js"
 import {
@@ -41,12 +42,6 @@ import {
   placeOf,
   type Receiver
 } from "./words.js"
-
-/** A note whose details may still grow. */
-interface Line {
-  readonly mark: Mark
-  readonly details: Array<string>
-}
 
 interface Actor {
   readonly cell: Cell
@@ -81,7 +76,7 @@ const maxParts = 2_000_000
 /** The most names of actors, and the most open asks of one actor, that it remembers. */
 const maxRemembered = 20_000
 
-export class Observer {
+export class Observer implements Narrator {
   /** Whether anything was sent to an actor of the user. */
   hasSteps = false
   /** Whether the story has a crash, so that it needs no line of the log about one. */
@@ -478,15 +473,6 @@ export class Observer {
     if (latest?.events === this.events - 1) latest.events = this.events
     return { mark, details: deeds }
   }
-}
-
-type Rank = "usual" | "unusual"
-
-interface Look {
-  readonly kind: Mark["kind"]
-  readonly arrow?: Arrow | undefined
-  readonly call?: Call | undefined
-  readonly error?: string
 }
 
 /** Adds a detail to a line, if it has room. Returns a function that adds a remark to that detail. */

@@ -13,7 +13,7 @@ import type { NodeOptions } from "../../../../node/internal/NodeOptions.js"
 import type { Arrow, Mark } from "../../../story/marks.js"
 import { atMost, plain, show } from "../../../story/values.js"
 import { isOwnProtocol } from "./frames.js"
-import type { Observer } from "./Observer.js"
+import type { Narrator } from "./Narrator.js"
 import { changesOf, errorOf, maxDetails, messageOf, on, type Place } from "./words.js"
 
 /** A message between two nodes of a protocol. */
@@ -64,7 +64,7 @@ export class Protocols {
   /** The request that a driver is about to handle. */
   private asked: Call | undefined
 
-  constructor(private readonly observer: Observer, private readonly machine: () => string | undefined) {}
+  constructor(private readonly observer: Narrator, private readonly machine: () => string | undefined) {}
 
   /** Called for each lifetime. Returns a protocol that does the same, and tells its steps. */
   watch<P extends Vocabulary>(options: NodeOptions<P>): Protocol<P> {

@@ -16,8 +16,8 @@ import { nameOf } from "../../model/Event.js"
 import { hooksOf } from "../../model/internal/Hooks.js"
 import { explanationOf } from "../../model/Property.js"
 import { protocolOf, type System, type SystemModel, withLastClients } from "../../model/SystemModel.js"
-import type { Ready, Seen } from "../../workloads/Workload.js"
-import * as Nodes from "../Nodes.js"
+import * as Nodes from "../../testing/Nodes.js"
+import type { Ready, Seen } from "./ready.js"
 
 class Hosted extends Context.Tag("synod/internal/WorkloadNode")<Hosted, ProtocolNode.ProtocolNode<Vocabulary>>() {}
 
