@@ -163,7 +163,7 @@ try {
     mkdirSync(dirname(join(scratch, name)), { recursive: true })
     writeFileSync(join(scratch, name), text)
   }
-  const tool = join(root, "node_modules", "dependency-cruiser", "bin", "dependency-cruise.mjs")
+  const tool = join(root, "node_modules", "dependency-cruiser", "bin", "dependency-cruiser.mjs")
   const { stderr, stdout } = spawnSync(
     process.execPath,
     [tool, "--config", "config/dependency-cruiser.cjs", "--output-type", "json", "src"],
