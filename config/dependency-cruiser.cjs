@@ -250,7 +250,8 @@ const shared = {
   "lab/model/internal/Hooks": ["lab/(checker|explorer|simulation|workloads)/"],
   "lab/model/internal/TimerBudget": ["lab/(checker|simulation)/"],
   "lab/model/internal/Flight": ["lab/(checker|explorer)/"],
-  "lab/model/internal/(?!Flight|Hooks|TimerBudget)": ["lab/checker/"]
+  "lab/model/internal/ending": ["lab/(checker|workloads)/"],
+  "lab/model/internal/(?!Flight|Hooks|TimerBudget|ending)": ["lab/checker/"]
 }
 
 const pure = "^src/(core|protocols|lab/(model|simulation|checker|consistency|catalogue))/"

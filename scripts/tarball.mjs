@@ -164,9 +164,10 @@ const errorsInDeclarations = (specifiers) => {
   const options = "--ignoreConfig --skipLibCheck --strict --module NodeNext --types node".split(" ")
   const compile = (...args) => run(process.execPath, [compiler, ...options, ...args], temporary).text
   const errors = compile("--declaration", "--emitDeclarationOnly", "library.ts")
+  if (errors !== "") return errors
   // skipLibCheck would skip a .d.ts file
   copyFileSync(join(temporary, "library.d.ts"), join(temporary, "declarations.ts"))
-  return errors + compile("--noEmit", "declarations.ts")
+  return compile("--noEmit", "declarations.ts")
 }
 
 /** Runs a linter of packages. */

@@ -38,7 +38,7 @@ const queue = Protocol.make<Queue>({
   },
   onMessage: (jobs, from, { _tag, job }, out) => {
     if (_tag === "Print") out.send(from, { _tag: "Printed", job })
-    else out.persist({ _tag: "Printed", job })
+    else if (jobs.includes(job)) out.persist({ _tag: "Printed", job })
     return jobs.filter((other) => other !== job)
   }
 })

@@ -187,7 +187,7 @@ export const make = <P extends Vocabulary>(
     yield* Effect.addFinalizer(() => lifetimes.awaitClosed)
     const ref = yield* Effect.acquireRelease(
       system.spawn(behavior(shared, lifetimes, seed), {
-        name: `${options.protocol.name}:${encodeURIComponent(options.channel ?? "main")}:${
+        name: `${options.protocol.name.replaceAll("/", "%2F")}:${encodeURIComponent(options.channel ?? "main")}:${
           encodeURIComponent(options.node)
         }`,
         mailbox: Mailbox.unbounded, // `maxRequests` limits it, and so does the network, which is paused

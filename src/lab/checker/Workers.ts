@@ -127,7 +127,7 @@ export const explore = <S>(
     await Promise.all(ports.map((port) => port.terminate?.()))
   }
   return {
-    report: coordinator.run().catch(again).finally(end),
+    report: coordinator.run().catch(again).then((report) => check.completed(report)).finally(end),
     stop: () => {
       isStopped = true
       coordinator.stop()

@@ -253,7 +253,9 @@ export interface SystemModel<P extends Vocabulary, H> {
 export interface Ending {
   /** The attempts, each with its own clients. They are numbered after those of the model, and after each other. */
   readonly attempts: ReadonlyArray<ReadonlyArray<Client<Vocabulary>>>
-  /** Each must be true after one of the attempts. `obstacle` returns why it is not. */
+  /** Whether an attempt can still make a claim true. A run may leave out the others. */
+  readonly isNeeded: (attempt: number, history: unknown, running: ReadonlyArray<NodeId>) => boolean
+  /** Each must be true after the attempts. `obstacle` returns why it is not. */
   readonly claims: ReadonlyArray<{
     readonly name: string
     readonly obstacle: (history: unknown, running: ReadonlyArray<NodeId>) => string | undefined

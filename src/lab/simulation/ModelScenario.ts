@@ -506,11 +506,11 @@ class Asker<P extends Vocabulary, H> implements Client<P> {
     api.ask(ask.node, ask.request, this.run.isLiar(ask.node) ? 1 : patience)
   }
 
-  /** The first attempt begins soon after the faults, the second in the middle of the calm, and the third before its end. */
+  /** The first attempt begins soon after the faults, the second in the middle of the calm, and the others before its end. */
   private isDue(attempt: number): boolean {
     if (!this.run.isHealed) return false
     if (!this.api.isClosing()) return ++this.calmPauses > 1 && attempt === 0
-    return attempt < 2 || ++this.closingPauses > this.calmPauses / 2
+    return attempt < 2 || ++this.closingPauses > this.calmPauses / 2 + Math.min(attempt - 2, 1)
   }
 
   onReply(reply: P["reply"] | undefined): void {

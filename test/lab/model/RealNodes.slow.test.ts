@@ -17,7 +17,7 @@ const nodes = ["a", "b"].map(NodeId.make)
 const timers = [{ kind: "t", number: 1 }, { number: 1, kind: "t" }, "u"]
 
 /** A state is a digest of all inputs so far, and decides the effects. `onCall` gets each input with the state after it. */
-const generated = (seed: number, onCall = (_: string) => {}) => {
+const generated = (seed: number, onCall: (call: string) => void = () => {}) => {
   const react = (state, input, out) => {
     const digest = fingerprint([seed, state.digest, input])
     const choice = Choice.random(parseInt(digest.slice(0, 8), 16))

@@ -3,6 +3,7 @@ import { Effect } from "effect"
 import {
   Benchmark,
   Checker,
+  CheckWorkers,
   Deterministic,
   ModelScenario,
   NetworkModel,
@@ -12,7 +13,7 @@ import {
   Walks,
   Workload
 } from "synod/lab"
-import { onNodes } from "synod/lab/testing/internal/workload"
+import { onNodes } from "synod/lab/workloads/internal/onNodes"
 import { it as simulated } from "synod/testing"
 import { describe, expect, it } from "vitest"
 import { applyKeyValue, applyLog, applyRegister, gossip, primary, sumOf } from "./protocols.js"
@@ -122,4 +123,104 @@ it("a misspelt option or operation is refused", () => {
   const protocol = primary(applyKeyValue, {})
   expect(() => Workload.keyValue({ protocol, fault: {} })).toThrow("no option fault")
   expect(() => Workload.keyValue({ protocol, operations: ["Get", "Set"] })).toThrow("some of Put, Append, Cas")
+})
+
+describe("a broadcast", () => {
+  const correct = gossip((values) => values)
+  const tellsOnce = gossip((values) => values, "tells once")
+  const failureOnNodes = async (model) =>
+    (await Effect.runPromise(
+      Effect.flip(Deterministic.check(onNodes(model), { seeds: 40, reduceFor: 0, onFailure: () => {} }))
+    )).message
+
+  it.each(["ignores", "refuses"])("that %s all writes fails in each tool", async (how) => {
+    const model = Workload.broadcast({
+      protocol: {
+        ...correct,
+        onRequest: (state, id, operation, out) => {
+          if (operation._tag === "Read") return correct.onRequest(state, id, operation, out)
+          if (how === "refuses") out.reply(id, "busy")
+          return state
+        }
+      },
+      meaning: (reply) => reply === "busy" ? { _tag: "Fail" } : { _tag: "Ok", output: reply }
+    })
+    expect(violated(walked(model, 5))).toMatchObject([{ name: answered }])
+    expect(simulatedFailures(model, 3)[0].violations).toMatchObject([{ property: answered }])
+    expect(await failureOnNodes(model)).toContain(answered)
+  })
+
+  it.each([NetworkModel.unordered(), NetworkModel.set()])("loses messages when its sender crashes (%#)", (network) => {
+    const model = Workload.broadcast({ protocol: tellsOnce, network, faults: { crashes: 1 } })
+    expect(violated(walked(model, 2_000))).toMatchObject([{ name: converged }])
+  })
+
+  it("may count the ticks of a fast timer", () => {
+    const protocol = {
+      ...correct,
+      onTimer: ({ ticks = 0, ...state }, timer, out) => {
+        if (ticks === 99) correct.onTimer(state, timer, out)
+        out.setTimer(timer, 10)
+        return { ...state, ticks: (ticks + 1) % 100 }
+      },
+      start: (self, writes, out) => (out.setTimer("tell", 10), { self, writes })
+    }
+    expect(walked(Workload.broadcast({ protocol }), 20).walks).toMatchObject({ isFailed: false })
+  })
+
+  const hasState = {
+    name: "up",
+    kind: "always",
+    reads: "nodes",
+    holds: ({ nodes }) => nodes.every(({ state }) => state)
+  }
+  const hourly = {
+    ...correct,
+    start: (self, writes, out) => (out.setTimer("tidy", 3_600_000), correct.start(self, writes, out))
+  }
+  simulated.sim(
+    "is judged once all nodes run, and does not wait for an hourly timer",
+    { seeds: 3 },
+    Workload.broadcast({ protocol: hourly, faults: {}, properties: [hasState] })
+  )
+
+  it("violates a claim about the history on simulated nodes, also if that is true again in the end", async () => {
+    const holds = ({ history }) => history.events.length !== 1
+    const model = Workload.broadcast({
+      protocol: correct,
+      properties: [{ name: "passing", kind: "always", reads: "history", holds }]
+    })
+    expect(await failureOnNodes(model)).toContain("passing: violated")
+  })
+
+  it("gets each declared fault on simulated nodes, or a refusal", async () => {
+    const crashStop = Workload.log({ protocol: primary(applyLog, []), faults: { crashes: 1 } })
+    expect(await failureOnNodes(crashStop)).toContain(answered)
+    expect(await failureOnNodes(Workload.broadcast({ protocol: correct, faults: { drops: 1 } }))).toContain("`drops`")
+  })
+})
+
+it("a search that the bound on unfinished writes has cut short is unknown", () => {
+  const model = Workload.counter({
+    protocol: gossip(sumOf, "tells once"),
+    nodes: 1,
+    clients: 3,
+    requests: 1,
+    faults: { crashes: 1 },
+    network: NetworkModel.set()
+  })
+  const verdictOf = (more) => Checker.checkSystem({ ...model, ...more }).properties[0]
+  expect(verdictOf({})).toMatchObject({ verdict: "unknown", reason: expect.stringContaining("unfinished writes") })
+  expect(verdictOf({ durability: "delayed" })).toMatchObject({ verdict: "holds" })
+})
+
+it("workers keep the claims that only random runs can test", async () => {
+  const model = Workload.broadcast({
+    protocol: gossip((values) => values, "tells once"),
+    nodes: 2,
+    clients: 1,
+    requests: 1
+  })
+  const { properties } = await CheckWorkers.explore(Checker.startSystem(model), []).report
+  expect(properties.map(({ name }) => name)).toEqual(expect.arrayContaining([answered, converged]))
 })

@@ -32,6 +32,7 @@ export const lossesOf = <P extends Vocabulary, H>(model: SystemModel<P, H>): Los
   const isSet = network.kind === "set"
   const isAsynchronous = time.kind === "asynchronous"
   const isForced = asksProgress(model) || !isAsynchronous
+  const lossMatters = isForced || model.ending !== undefined
   // a clock removes the messages that nobody takes
   const mayPileUp = boundary !== undefined && isAsynchronous
   const isSeen = mayPileUp ||
@@ -42,9 +43,9 @@ export const lossesOf = <P extends Vocabulary, H>(model: SystemModel<P, H>): Los
   const mayIgnore = isForced && network.kind !== "ordered" && time.kind !== "synchronous"
   const mayOutlastCrash = isKept && faults.crashes > 0 && faults.restarts > 0
   return {
-    byCrash: mayLose && !isSet && (isForced || isSeen || network.kind === "ordered"),
+    byCrash: mayLose && !isSet && (lossMatters || isSeen || network.kind === "ordered"),
     toDeadNodes: mayPileUp,
-    byMark: mayLose && isSet && isForced,
+    byMark: mayLose && isSet && lossMatters,
     byIgnoring: !mayIgnore ? "never" : mayPileUp || mayOutlastCrash ? "always" : "beforeHeeded"
   }
 }

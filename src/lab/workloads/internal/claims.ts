@@ -33,51 +33,77 @@ export const safetyOf = <P extends Vocabulary>({ promise }: Kind): SystemPropert
   return { name: "reads invent nothing", kind: "always", reads: "history", isLasting: true, holds, explain }
 }
 
+/** Returns the operations of each attempt at the last requests. Reads come first, because a write can hide what was lost. */
+export const lastOperationsOf = ({ promise }: Kind): ReadonlyArray<ReadonlyArray<"read" | "write">> =>
+  promise._tag === "Linearizable"
+    ? Array.from({ length: readAttempts }, () => ["read", "write"])
+    : [...Array.from({ length: readAttempts }, () => ["read"] as const), ["write"], ["write"]]
+
+const readAttempts = 3
+
+type Obstacle = Ending["claims"][number]["obstacle"]
+
 /** The first `regular` clients ask during the faults. Then follow the attempts, with one client for each node. */
-export const progressOf = ({ promise }: Kind, nodes: ReadonlyArray<NodeId>, regular: number): Ending["claims"] => {
-  /** Returns the calls of the latest attempt at each of these nodes. */
-  const lastCalls = (history: unknown, running: ReadonlyArray<NodeId>) => {
-    const byClient = Map.groupBy(historyOf(history as Seen).operations, ({ process }) => clientOf(process) - regular)
+export const progressOf = (
+  { promise }: Kind,
+  nodes: ReadonlyArray<NodeId>,
+  regular: number
+): Pick<Ending, "claims" | "isNeeded"> => {
+  const attemptOf = ({ process }: Calls[number]) => Math.floor((clientOf(process) - regular) / nodes.length)
+  const isReading = (attempt: number) => attempt >= 0 && attempt < readAttempts
+  const isWriting = (attempt: number) => attempt >= readAttempts
+
+  /** Returns the calls of the latest of these attempts at each running node. */
+  const lastCalls = (history: unknown, running: ReadonlyArray<NodeId>, counts: (attempt: number) => boolean) => {
+    const all = historyOf(history as Seen).operations.filter((call) => counts(attemptOf(call)))
     return running.map((node) => {
-      const own = byClient.keys().filter((client) => client >= 0 && nodes[client % nodes.length] === node)
-      const calls: Calls = byClient.get(own.reduce((a, b) => Math.max(a, b), -Infinity)) ?? []
-      return { node, calls }
+      const own = all.filter(({ process }) => nodes[(clientOf(process) - regular) % nodes.length] === node)
+      const latest = Math.max(...own.map(attemptOf))
+      return { node, calls: own.filter((call) => attemptOf(call) === latest) }
     })
   }
 
-  const answered: Ending["claims"][number] = {
-    name: "requests are answered after the faults",
-    obstacle: (history, running) => {
-      const last = lastCalls(history, running)
-      const { events } = history as Seen
-      for (const { calls, node } of last) {
-        const call = calls.at(-1)
-        if (call === undefined) return `no last request has reached ${node}`
-        const isOpen = events.findLast(({ process }) => process === call.process)?.type === "invoke"
-        if (isOpen) return `${node} does not answer ${encode(call.input)}, not even with a refusal`
-      }
-      const isServed = last.some(({ calls }) => calls.every(({ outcome }) => outcome === "ok"))
-      return isServed || running.length === 0 ? undefined : "no node serves its last requests"
+  const unserved = (counts: (attempt: number) => boolean): Obstacle => (history, running) => {
+    const last = lastCalls(history, running, counts)
+    const { events } = history as Seen
+    for (const { calls, node } of last) {
+      const call = calls.at(-1)
+      if (call === undefined) return `no last request has reached ${node}`
+      const isOpen = events.findLast(({ process }) => process === call.process)?.type === "invoke"
+      if (isOpen) return `${node} does not answer ${encode(call.input)}, not even with a refusal`
+    }
+    const isServed = last.some(({ calls }) => calls.every(({ outcome }) => outcome === "ok"))
+    return isServed || running.length === 0 ? undefined : "no node serves its last requests"
+  }
+  const [unread, unwritten] = [unserved(isReading), unserved(isWriting)]
+  const name = "requests are answered after the faults"
+  if (promise._tag === "Linearizable") {
+    return { claims: [{ name, obstacle: unread }], isNeeded: (_, ...now) => unread(...now) !== undefined }
+  }
+
+  const diverged: Obstacle = (history, running) => {
+    const { operations } = historyOf(history as Seen)
+    const confirmed = operations.filter((call) => call.outcome === "ok" && !isRead(call.input) && attemptOf(call) < 0)
+    const lastWritesBegin = Math.min(...operations.flatMap((call) => isWriting(attemptOf(call)) ? call.call : []))
+    const reads = lastCalls(history, running, isReading).flatMap(({ calls, node }) => {
+      const read = calls.at(-1)
+      return read?.outcome === "ok" && read.return < lastWritesBegin ? [{ node, result: read.output }] : []
+    })
+    for (const { node, result } of reads) {
+      const lack = promise.lack(result, confirmed)
+      if (lack !== undefined) return `the last read ${encode(result)} at ${node} ${lack}`
+    }
+    if (new Set(reads.map(({ result }) => promise.content(result))).size <= 1) return undefined
+    return `the last reads differ: ${reads.map(({ node, result }) => `${encode(result)} at ${node}`).join(", ")}`
+  }
+  return {
+    claims: [
+      { name: "all nodes converge after the faults", obstacle: diverged },
+      { name, obstacle: (...now) => unread(...now) ?? unwritten(...now) }
+    ],
+    isNeeded: (attempt, ...now) => {
+      const hasConverged = (unread(...now) ?? diverged(...now)) === undefined
+      return isReading(attempt) ? !hasConverged : hasConverged && unwritten(...now) !== undefined
     }
   }
-  if (promise._tag === "Linearizable") return [answered]
-
-  return [answered, {
-    name: "all nodes converge after the faults",
-    obstacle: (history, running) => {
-      const confirmed = historyOf(history as Seen).operations.filter(({ input, outcome }) =>
-        outcome === "ok" && !isRead(input)
-      )
-      const reads = lastCalls(history, running).flatMap(({ calls, node }) => {
-        const read = calls.at(-1)
-        return read?.outcome === "ok" ? [{ node, result: read.output }] : []
-      })
-      for (const { node, result } of reads) {
-        const lack = promise.lack(result, confirmed)
-        if (lack !== undefined) return `the last read ${encode(result)} at ${node} ${lack}`
-      }
-      if (new Set(reads.map(({ result }) => promise.content(result))).size <= 1) return undefined
-      return `the last reads differ: ${reads.map(({ node, result }) => `${encode(result)} at ${node}`).join(", ")}`
-    }
-  }]
 }

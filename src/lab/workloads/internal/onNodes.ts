@@ -13,6 +13,7 @@ import type { Millis, Outbox, Protocol, Vocabulary } from "../../../core/Protoco
 import * as ProtocolNode from "../../../node/ProtocolNode.js"
 import { plainData } from "../../benchmark/internal/plainData.js"
 import { nameOf } from "../../model/Event.js"
+import { attemptsOf } from "../../model/internal/ending.js"
 import { hooksOf } from "../../model/internal/Hooks.js"
 import { explanationOf } from "../../model/Property.js"
 import { protocolOf, type System, type SystemModel, withLastClients } from "../../model/SystemModel.js"
@@ -23,13 +24,13 @@ class Hosted extends Context.Tag("synod/internal/WorkloadNode")<Hosted, Protocol
 
 const faultMillis = 4_000
 
-/** How long the nodes have before each attempt at the last requests, and for it, in delays of their longest timer. */
-const attemptDelays = [2, 8, 30]
-
 export const onNodes = <P extends Vocabulary>(workload: Ready<P>): Effect.Effect<void, never, Scope.Scope> =>
   Effect.gen(function*() {
     const model = withLastClients(workload as unknown as Ready<Vocabulary>) // all its values come from the workload itself
     const { faults, network } = model
+    if (faults.drops + faults.duplicates > 0) {
+      throw new RangeError("it.sim cannot count `drops` and `duplicates`. Leave them out: the default network has both")
+    }
     const claims = new Claims(model)
     const cluster = yield* Nodes.make({ onEvent: ({ kind, node }) => kind === "kill" && claims.note(node, undefined) })
     const choice = cluster.choice.fork("workload")
@@ -59,16 +60,16 @@ export const onNodes = <P extends Vocabulary>(workload: Ready<P>): Effect.Effect
         for (let state = client.initial, asks = client.asks(state); asks.length > 0; asks = client.asks(state)) {
           yield* Effect.sleep(choice.below(longestPause, "pause"))
           const ask = asks[choice.below(asks.length, "ask")]!
-          claims.history = hooks.onRequest(claims.history, index, ask.request, ask.node)
+          claims.record(hooks.onRequest(claims.history, index, ask.request, ask.node))
           const call = nodes[model.nodes.indexOf(ask.node)]!.run(
             Effect.flatMap(Hosted, (node) => node.request(ask.request))
           )
           const reply = yield* Effect.option(Effect.timeout(call, patience))
           if (reply._tag === "Some") {
-            claims.history = hooks.onReply(claims.history, index, reply.value, ask.request, undefined)
+            claims.record(hooks.onReply(claims.history, index, reply.value, ask.request, undefined))
             state = client.onReply(state, reply.value, ask)
           } else if (index < workload.clients.length) {
-            claims.history = hooks.onLost(claims.history, index, ask.request)
+            claims.record(hooks.onLost(claims.history, index, ask.request))
             state = client.onLost(state, ask)
           } else return
         }
@@ -91,19 +92,29 @@ export const onNodes = <P extends Vocabulary>(workload: Ready<P>): Effect.Effect
     })
     const pause = Math.ceil(faultMillis / [4, 20][choice.below(2, "pace")]!)
     const regular = workload.clients.map((_, index) => runClient(index, 1_000, pause))
-    yield* Effect.all([nemesis, ...regular], { concurrency: "unbounded", discard: true })
+    const running = new Set(model.nodes)
+    const killForGood = Effect.gen(function*() {
+      yield* Effect.sleep(choice.below(faultMillis, "end"))
+      const slot = choice.below(nodes.length, "victim")
+      running.delete(model.nodes[slot]!)
+      yield* nodes[slot]!.kill
+    })
+    const ends = Array.from({ length: faults.crashes - kills }, () => killForGood)
+    yield* Effect.all([nemesis, ...regular, ...ends], { concurrency: "unbounded", discard: true })
     yield* cluster.setLinks(nodes, nodes, {})
     time.isDisordered = false
 
-    let first = workload.clients.length
-    for (const [attempt, clients] of model.ending!.attempts.entries()) {
-      const millis = (attemptDelays[attempt] ?? attemptDelays.at(-1)!) * time.longest
+    const now = () => [claims.history, [...running]] as const
+    for (const { clients, patience } of attemptsOf(model.ending!, workload.clients.length, now)) {
+      const millis = patience(time.longest)
       yield* Effect.sleep(millis)
-      yield* Effect.all(clients.map(() => runClient(first++, millis, 1)), { concurrency: "unbounded", discard: true })
+      yield* Effect.forEach(clients, (client) => runClient(client, millis, 1), { concurrency: "unbounded" })
       claims.judge()
-      if (claims.obstacle() === undefined) return
     }
-    throw new Error(claims.obstacle())
+    for (const { name, obstacle } of model.ending!.claims) {
+      const detail = obstacle(...now())
+      if (detail !== undefined) throw new Error(`${name}: violated: ${detail}`)
+    }
   })
 
 /** The claims of a workload, and what they read. */
@@ -124,7 +135,13 @@ class Claims {
   /** A node has handled a batch, or has crashed. */
   note(node: NodeId, state: unknown): void {
     this.states.set(node, state)
-    this.violation ??= this.violationOf("nodes")
+    if (this.states.size === this.model.nodes.length) this.violation ??= this.violationOf("nodes")
+  }
+
+  /** The history has grown. */
+  record(history: Seen): void {
+    this.history = history
+    this.violation ??= this.violationOf("history", { skipsLasting: true })
   }
 
   /** Throws if a claim of safety is false, or has been. */
@@ -133,16 +150,7 @@ class Claims {
     if (violation !== undefined) throw new Error(violation)
   }
 
-  /** Returns which claim about the last requests is false. */
-  obstacle(): string | undefined {
-    const { ending, nodes } = this.model
-    return ending!.claims.flatMap(({ name, obstacle }) => {
-      const detail = obstacle(this.history, nodes)
-      return detail === undefined ? [] : `${name}: violated: ${detail}`
-    })[0]
-  }
-
-  private violationOf(part: "history" | "nodes"): string | undefined {
+  private violationOf(part: "history" | "nodes", { skipsLasting = false } = {}): string | undefined {
     const nodes = this.model.nodes.map((node) => ({
       up: this.states.get(node) !== undefined,
       state: this.states.get(node),
@@ -152,7 +160,8 @@ class Claims {
     }))
     const system = { history: this.history, nodes } as unknown as System<Vocabulary, Seen> // a claim uses only its `reads`
     const broken = this.model.properties.find((claim) =>
-      claim.reads === part && claim.kind === "always" && !claim.holds(system)
+      claim.reads === part && claim.kind === "always" && !(skipsLasting && claim.isLasting === true) &&
+      !claim.holds(system)
     )
     return broken && [`${broken.name}: violated`, explanationOf(broken, system) ?? []].flat().join("\n")
   }

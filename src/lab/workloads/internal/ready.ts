@@ -8,7 +8,7 @@ import * as ClientHistory from "../../model/ClientHistory.js"
 import * as NetworkModel from "../../model/NetworkModel.js"
 import * as SystemModel from "../../model/SystemModel.js"
 import { type Client, client } from "../../model/Workload.js"
-import { progressOf, safetyOf, type Seen } from "./claims.js"
+import { lastOperationsOf, progressOf, safetyOf, type Seen } from "./claims.js"
 import { isRead, type Kind, type Operation } from "./kinds.js"
 
 export type { Seen } from "./claims.js"
@@ -57,9 +57,6 @@ export interface Ready<P extends Vocabulary> extends SystemModel.SystemModel<P, 
   readonly codecs: Codecs<P> | undefined
   readonly benchmark: Benchmark.Benchmark
 }
-
-/** The number of attempts at the last requests. */
-const attempts = 3
 
 const known = "protocol nodes network faults durability nodeBoundary properties clients requests operations request " +
   "meaning codecs"
@@ -121,13 +118,13 @@ export const make = <P extends Vocabulary, O>(kind: Kind, given: Options<P, O>):
     (_, number) =>
       clientOf(nodes, (done, seen) => done < requests ? [kind.read, ...kind.writes(100 * number + done + 1, seen)] : [])
   )
-  const last = Array.from({ length: attempts }, (_, attempt) =>
+  const last = lastOperationsOf(kind).map((operations, attempt) =>
     nodes.map((node, slot) => {
-      // a write that replaced the value would hide what the faults have done to it
       const [write] = kind.writes(100 * (clients + attempt * nodes.length + slot) + 1, null)
-      const script = kind.promise._tag === "Linearizable" ? [kind.read, write!] : [kind.read]
+      const script = operations.map((operation) => operation === "read" ? kind.read : write!)
       return clientOf([node], (done) => script.slice(done, done + 1))
-    }))
+    })
+  )
 
   const model = SystemModel.make<P, Seen>({
     name: protocol.name,
@@ -148,21 +145,29 @@ export const make = <P extends Vocabulary, O>(kind: Kind, given: Options<P, O>):
     properties: [safetyOf(kind), ...options.properties ?? []],
     ending: {
       attempts: last as unknown as ReadonlyArray<ReadonlyArray<Client<Vocabulary>>>,
-      claims: progressOf(kind, nodes, clients)
+      ...progressOf(kind, nodes, clients)
     }
   })
-  const outcomeOf = (reply: P["reply"], n: number) => meaningOf(reply, kind.measured(n)[0])
-  const benchmark = Benchmark.make<P>({
-    name: protocol.name,
-    nodes,
-    protocol,
+  return {
+    ...model,
     codecs,
-    request: (n) => request(kind.measured(n)[0]),
-    isRefusal: (reply, n) => outcomeOf(reply, n)._tag !== "Ok",
+    benchmark: benchmarkOf(kind, { name: protocol.name, nodes, protocol, codecs }, request, meaningOf)
+  }
+}
+
+const benchmarkOf = <P extends Vocabulary>(
+  { measured }: Kind,
+  system: { name: string; nodes: ReadonlyArray<NodeId.NodeId>; protocol: Protocol<P>; codecs: Codecs<P> | undefined },
+  request: (operation: Operation) => P["request"],
+  meaningOf: (reply: P["reply"], operation: Operation) => ClientHistory.Meaning<unknown>
+): Benchmark.Benchmark =>
+  Benchmark.make<P>({
+    ...system,
+    request: (n) => request(measured(n)[0]),
+    isRefusal: (reply, n) => meaningOf(reply, measured(n)[0])._tag !== "Ok",
     check: (reply, n) => {
-      const meaning = outcomeOf(reply, n)
-      return meaning._tag === "Ok" && kind.measured(n)[1](meaning.output)
+      const [operation, isRight] = measured(n)
+      const meaning = meaningOf(reply, operation)
+      return meaning._tag === "Ok" && isRight(meaning.output)
     }
   })
-  return { ...model, codecs, benchmark }
-}

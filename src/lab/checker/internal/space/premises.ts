@@ -2,6 +2,7 @@
 import type { Vocabulary } from "../../../../core/Protocol.js"
 import { type FairActions, ofSystems } from "../../../model/Fairness.js"
 import { isDelayed, type SystemModel } from "../../../model/SystemModel.js"
+import { fewWrites } from "./writes.js"
 
 /** What a claim is about: states and steps, the states in which runs stop, or whole runs. */
 export type Concern = "states" | "ends" | "runs"
@@ -14,6 +15,7 @@ const undeclaredAtomic = "no crash interrupts a write, which only asynchronous t
 /** The premises that a model has not declared and that can hide a bug, each with its remedy. */
 export const undeclared: ReadonlyMap<string, string> = new Map([
   [forced, "declare the `fairness` of the actions that must happen"],
+  [fewWrites, "search without that bound by `durability: \"delayed\"`"],
   [undeclaredAtomic, "check that too, and declare `durability: \"atomic\"` here"]
 ])
 

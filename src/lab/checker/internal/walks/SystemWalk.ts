@@ -120,6 +120,11 @@ export class SystemWalk<P extends Vocabulary, H> implements Progress<P, H> {
     return nodes[this.model.nodes.indexOf(to)]?.up === true && (cut === undefined || !blocks(cut, from, to))
   }
 
+  /** Whether a crash may have lost a message of a set network, so that it need not arrive. */
+  mayBeLost(envelope: Envelope<P["message"]>): boolean {
+    return this.system.network[this.find(envelope)]?.mayBeLost === true
+  }
+
   deliver(envelope: Envelope<P["message"]>): boolean {
     const at = this.find(envelope)
     return at >= 0 && this.take(this.deliveriesAt(at))

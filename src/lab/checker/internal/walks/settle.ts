@@ -5,6 +5,7 @@
 import { encode } from "../../../../core/Canonical.js"
 import type { Vocabulary } from "../../../../core/Protocol.js"
 import * as Enabled from "../../../model/internal/Enabled.js"
+import { attemptsOf } from "../../../model/internal/ending.js"
 import type { Delay } from "../../../model/internal/Steps.js"
 import type { SystemWalk } from "./SystemWalk.js"
 import { fraction, type Rest } from "./Walk.js"
@@ -12,10 +13,7 @@ import { fraction, type Rest } from "./Walk.js"
 /** A run that needs more steps after its faults is not judged. */
 const maxSteps = 20_000
 
-/** How long an attempt of the model's `ending` may take, in delays of the longest timer. Later ones have the last. */
-const attemptDelays = [2, 8, 30]
-
-/** How long other runs wait for their clients, and for a claim about whole runs. */
+/** How many delays of the longest timer a run waits for its clients, and for a claim about whole runs. */
 const clientDelays = 3
 const claimDelays = 12
 
@@ -23,7 +21,7 @@ export const settle = <P extends Vocabulary, H>(walk: SystemWalk<P, H>, owes: ()
   const calm = new Calm(walk)
   const { ending } = walk.model
   if (ending === undefined) calm.admit(0, walk.regular)
-  calm.wait(clientDelays, () => calm.isAnswered() && !owes())
+  calm.wait((longest) => clientDelays * longest, () => calm.isAnswered() && !owes())
   if (owes()) {
     calm.admit(0, walk.regular)
     const rest = calm.untilRepeated(owes)
@@ -31,24 +29,21 @@ export const settle = <P extends Vocabulary, H>(walk: SystemWalk<P, H>, owes: ()
   }
   if (ending === undefined) return { _tag: "Done" }
 
-  const unmet = (): Rest | undefined => {
+  const now = () => {
     const { history, nodes } = walk.system
-    const running = walk.model.nodes.filter((_, slot) => nodes[slot]!.up)
-    for (const claim of ending.claims) {
-      const obstacle = claim.obstacle(history, running)
-      if (obstacle !== undefined) return { _tag: "Unmet", claim: claim.name, obstacle }
-    }
-    return undefined
+    return [history, walk.model.nodes.filter((_, slot) => nodes[slot]!.up)] as const
   }
-  let first = walk.regular
-  for (const [attempt, clients] of ending.attempts.entries()) {
-    const delays = attemptDelays[attempt] ?? attemptDelays.at(-1)!
-    if (attempt > 0) calm.wait(delays, () => false)
-    calm.admit(first, first += clients.length)
-    calm.wait(delays, () => calm.isAnswered())
-    if (unmet() === undefined) return { _tag: "Done" }
+  for (const { clients, isFirst, patience } of attemptsOf(ending, walk.regular, now)) {
+    if (!isFirst) calm.wait(patience, () => false)
+    calm.admit(clients[0]!, clients.at(-1)! + 1)
+    calm.wait(patience, () => calm.isAnswered())
   }
-  return calm.isCutShort() ? { _tag: "Undecided" } : unmet()!
+  for (const claim of ending.claims) {
+    const obstacle = claim.obstacle(...now())
+    if (obstacle === undefined) continue
+    return calm.isCutShort() ? { _tag: "Undecided" } : { _tag: "Unmet", claim: claim.name, obstacle }
+  }
+  return { _tag: "Done" }
 }
 
 class Calm<P extends Vocabulary, H> {
@@ -63,7 +58,7 @@ class Calm<P extends Vocabulary, H> {
 
   constructor(private readonly walk: SystemWalk<P, H>) {
     this.refusedBefore = walk.refused
-    walk.fresh.unshift(...walk.overdue)
+    for (const envelope of walk.overdue.toReversed()) walk.fresh.unshift(envelope)
   }
 
   /** Lets only these clients ask. */
@@ -83,13 +78,14 @@ class Calm<P extends Vocabulary, H> {
   /** Lets each message in the network arrive once more. */
   private resend(): void {
     const { fresh, system } = this.walk
-    fresh.splice(0, fresh.length, ...system.network.filter(({ mayBeLost }) => mayBeLost !== true))
+    fresh.length = 0
+    for (const envelope of system.network) fresh.push(envelope)
   }
 
-  /** Runs for this many delays of the longest timer, or until `isOver`. Returns false if nothing more can happen. */
-  wait(delays: number, isOver: () => boolean): boolean {
-    for (const began = this.now; this.now <= began + delays * this.longest;) {
-      while (this.steps++ < maxSteps && this.takeUrgent());
+  /** Runs for a time that follows from the longest delay of a timer, or until `isOver`. Returns false if nothing more can happen. */
+  wait(time: (longest: number) => number, isOver: () => boolean): boolean {
+    for (const began = this.now; this.now <= began + time(this.longest);) {
+      for (this.steps++; this.steps < maxSteps && this.takeUrgent();) this.steps++
       if (this.steps >= maxSteps || isOver()) break
       if (!this.passTime()) return false
     }
@@ -102,7 +98,7 @@ class Calm<P extends Vocabulary, H> {
     const seen = new Set<string>()
     for (let delays = 0; delays < claimDelays && this.steps < maxSteps; delays++) {
       if (seen.size > 0) this.resend()
-      const mayGoOn = this.wait(1, () => !owes())
+      const mayGoOn = this.wait((longest) => longest, () => !owes())
       if (!owes()) return { _tag: "Done" }
       const key = encode({ ...walk.system, network: walk.system.network.length })
       if (seen.has(key) || (!mayGoOn && seen.size > 0)) return { _tag: "Stuck" }
@@ -122,7 +118,10 @@ class Calm<P extends Vocabulary, H> {
       }
       if (system.cut !== undefined && this.takeOfWorld("Heal")) return true
       if (model.time.kind === "partiallySynchronous" && !system.isStable && this.takeOfWorld("Stabilise")) return true
-      while (fresh.length > 0) if (walk.deliver(fresh.shift()!)) return true
+      while (fresh.length > 0) {
+        const envelope = fresh.shift()!
+        if (!walk.mayBeLost(envelope) && walk.deliver(envelope)) return true
+      }
       for (const [slot, { endOfBatch = [], timers }] of system.nodes.entries()) {
         if (endOfBatch.some((_, at) => walk.take(Enabled.ofTimer(model, system, slot, timers.length + at)))) return true
       }
