@@ -210,9 +210,7 @@ const shared = {
   ],
   "services/(commit/internal/storeCodec|lock/internal/machine)": ["cluster/internal/backup/"],
   "services/consensus/internal/shared-log/(import|postgres/(statements|tables))": ["cluster/internal/backup/"],
-  "lab/benchmark/internal/plainData": ["lab/workloads/internal/onNodes"],
   "lab/workloads/internal/onNodes": ["lab/testing/Vitest"],
-  "lab/checker/internal/vacuity": ["cli/internal/check/search"],
   "cluster/internal/simulated": [
     "durable/actors/(ActorNode|internal/actor-node/store)",
     "lab/(testing|benchmark)/"
@@ -237,14 +235,15 @@ const shared = {
     "lab/testing/internal/Globals"
   ],
   "lab/testing/internal/": ["lab/applications/", "lab/benchmark/"],
-  "lab/benchmark/internal/": ["cli/"],
+  "lab/benchmark/internal/plainData": ["lab/workloads/internal/onNodes"],
+  "lab/benchmark/internal/(?!plainData)": ["cli/"],
   "server/client/internal/(failures|requests)": ["cli/internal/admin/"],
   "lab/applications/internal/(check|types)": ["lab/testing/Vitest"],
   "lab/applications/internal/portable": ["cli/"],
   "lab/checker/internal/(liveness/|search/|space/Space|tables/)": ["lab/applications/internal/search/"],
   "services/algorithms/internal/sort/replaceFile": ["cli/internal/output/"],
   "lab/checker/internal/space/premises": ["cli/internal/check/"],
-  "lab/checker/internal/vacuity": ["cli/Verify"],
+  "lab/checker/internal/vacuity": ["cli/(Verify|internal/check/search)"],
   "lab/checker/internal/validation": ["cli/internal/models/"],
   "lab/consistency/internal/registerHistory": ["lab/explorer/", "lab/catalogue/published/"],
   "lab/model/internal/Hooks": ["lab/(checker|explorer|simulation|workloads)/"],

@@ -1,7 +1,7 @@
 /** Random runs find what lies too deep for the exhaustive search, and report only runs of the model. */
 import { ActionModel, Checker, Fairness, NetworkModel, SystemModel, SystemTrace, Walks } from "synod/lab"
 import { expect, it } from "vitest"
-import * as Textbook from "../simulation/textbook.js"
+import { outbox, paxos, poll } from "../simulation/textbook.js"
 
 const walked = (model, walks = 300, seed = 1) =>
   Walks.run("actions" in model ? Checker.start(model) : Checker.startSystem(model), { walks, seed })
@@ -47,14 +47,14 @@ it("a function that throws fails the check, with the run that leads there", () =
   expect([failure.cause.name, failure.trace.at(-1).state]).toEqual(["TypeError", { right: 9 }])
 })
 
-it.each(["outbox", "paxos", "poll"])(
+it.each(Object.entries({ outbox, paxos, poll }))(
   "finds the bug of %s in a run that the model allows, and none without it",
-  (name) => {
-    const model = Textbook[name]("buggy")
+  (_, make) => {
+    const model = make("buggy")
     const { loop, trace, verdict } = walked(model).properties[0]
     expect(verdict).toBe("violated")
     expect(SystemTrace.make(model, { steps: trace, loop }).steps).toHaveLength(trace.length)
-    expect(walked(Textbook[name]("correct"), 100).walks.isFailed).toBe(false)
+    expect(walked(make("correct"), 100).walks.isFailed).toBe(false)
   }
 )
 
