@@ -87,8 +87,13 @@ type Serves<Rpcs extends AnyRpc, M extends Tagged> = [Served<M>, Answers<M>] ext
 
 declare const register: Sharding["Type"]["registerEntity"]
 
-/** The services that the Schemas of the requests need. */
-type Needs<Rpcs extends AnyRpc> = Exclude<
+/**
+ * The services that the Schemas of the requests need.
+ *
+ * @since 0.9.0
+ * @category models
+ */
+export type Needs<Rpcs extends AnyRpc> = Exclude<
   Effect.Effect.Context<ReturnType<typeof register<string, Rpcs, Entity.HandlersFrom<Rpcs>, never>>>,
   Scope.Scope
 >

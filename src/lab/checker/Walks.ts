@@ -178,6 +178,7 @@ const systemTerrain = <P extends Vocabulary, H>(given: SystemModel<P, H>): Terra
     starts: Transitions.initial(model).map((system) => pointOf(begun(model, system))),
     describe,
     partsOf: ({ nodes }) => nodes.map(({ state }) => state),
+    crashesOf: ({ used }) => used.crashes,
     search: (states) => {
       const keys = new Set(states.map(textOf))
       const locals = new Set(states.flatMap(({ nodes }) => nodes.map((node) => encode(node))))

@@ -119,6 +119,11 @@ it("a complete search leaves the claims about the last requests unknown", () => 
   expect([complete, ...properties.map(({ verdict }) => verdict)]).toEqual([true, "holds", "unknown"])
 })
 
+it("a malformed `meaning` is reported as such", () => {
+  const model = Workload.log({ protocol: primary(applyLog, []), meaning: (value) => ({ _tag: "Ok", value }) })
+  expect(walked(model, 5).failure.reason).toContain("`meaning` must return")
+})
+
 it("a misspelt option or operation is refused", () => {
   const protocol = primary(applyKeyValue, {})
   expect(() => Workload.keyValue({ protocol, fault: {} })).toThrow("no option fault")

@@ -76,7 +76,11 @@ export const make = <P extends Vocabulary, O>(kind: Kind, given: Options<P, O>):
     const meaning = options.meaning === undefined
       ? { _tag: "Ok" as const, output: reply }
       : options.meaning(reply, operation)
-    if (meaning._tag !== "Ok") return meaning
+    if (meaning?._tag === "Fail" || meaning?._tag === "Unknown") return meaning
+    if (meaning?._tag !== "Ok" || !("output" in meaning)) {
+      const shapes = `{ _tag: "Ok", output }, { _tag: "Fail" } or { _tag: "Unknown" }`
+      throw new RangeError(`\`meaning\` must return ${shapes}, and has returned ${encode(meaning)}`)
+    }
     // a judge would take `undefined` for an unknown result, which explains everything
     return { _tag: "Ok", output: isRead(operation) || operation._tag === "Cas" ? meaning.output ?? null : null }
   }

@@ -16,6 +16,8 @@ export interface Terrain<S, E> {
   readonly describe: (event: E) => string
   /** Returns the parts of a state that tell situations apart. */
   readonly partsOf: (state: S) => ReadonlyArray<unknown>
+  /** Returns the number of crashes so far. A situation before a crash is worth keeping beside the same one after it. */
+  readonly crashesOf?: (state: S) => number
   /** Searches only these states, exhaustively. That decides whether a run that is stuck in them is a fair one. */
   readonly search: (states: ReadonlyArray<S>) => Report<S>
 }
@@ -96,7 +98,7 @@ export class Walker<S, E> {
       let place: Place<S, E> | undefined
       const save = () => place ??= { start, point: walk.save(), judge: judge.copy() }
       for (const situation of situationsOf(partsOf(before), partsOf(after))) {
-        archive.note(situation, walk.events.length, save)
+        archive.note(situation + (this.terrain.crashesOf?.(after) ?? 0), walk.events.length, save)
       }
     })
   }

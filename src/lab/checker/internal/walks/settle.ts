@@ -3,12 +3,13 @@
  * and writes take no time, and timers keep their delays.
  */
 import { encode } from "../../../../core/Canonical.js"
+import type { NodeId } from "../../../../core/NodeId.js"
 import type { Vocabulary } from "../../../../core/Protocol.js"
 import * as Enabled from "../../../model/internal/Enabled.js"
 import { attemptsOf } from "../../../model/internal/ending.js"
 import type { Delay } from "../../../model/internal/Steps.js"
 import type { SystemWalk } from "./SystemWalk.js"
-import { fraction, type Rest } from "./Walk.js"
+import { fraction, pick, type Rest } from "./Walk.js"
 
 /** A run that needs more steps after its faults is not judged. */
 const maxSteps = 20_000
@@ -55,15 +56,19 @@ class Calm<P extends Vocabulary, H> {
   private readonly refusedBefore: number
   /** The longest delay of a timer so far. */
   private longest = 0
+  /** The node whose messages arrive last. The others may lack what it knows, and would otherwise learn it first. */
+  private readonly slowest: NodeId | undefined
 
   constructor(private readonly walk: SystemWalk<P, H>) {
+    this.slowest = pick(walk.choice, walk.model.nodes)
     this.refusedBefore = walk.refused
     for (const envelope of walk.overdue.toReversed()) walk.fresh.unshift(envelope)
   }
 
   /** Lets only these clients ask. */
   admit(from: number, to: number): void {
-    this.clients = Array.from({ length: to - from }, (_, at) => from + at)
+    const first = this.walk.model.nodes.indexOf(this.slowest!) + 1
+    this.clients = Array.from({ length: to - from }, (_, at) => from + (first + at) % (to - from))
   }
 
   isAnswered(): boolean {
@@ -119,7 +124,8 @@ class Calm<P extends Vocabulary, H> {
       if (system.cut !== undefined && this.takeOfWorld("Heal")) return true
       if (model.time.kind === "partiallySynchronous" && !system.isStable && this.takeOfWorld("Stabilise")) return true
       while (fresh.length > 0) {
-        const envelope = fresh.shift()!
+        const early = fresh.findIndex(({ from, to }) => from !== this.slowest && to !== this.slowest)
+        const envelope = fresh.splice(Math.max(early, 0), 1)[0]!
         if (!walk.mayBeLost(envelope) && walk.deliver(envelope)) return true
       }
       for (const [slot, { endOfBatch = [], timers }] of system.nodes.entries()) {

@@ -28,7 +28,11 @@ const ratesOf = (choice: Choice) => {
     heldKinds: one(0, 0.15, 0.3),
     duplicate: one(0, 0.05),
     /** Whether the messages of a held link are given up, instead of arriving afterwards. */
-    losesHeld: one(0, 1) === 1
+    losesHeld: one(0, 1) === 1,
+    /** Whether one node has a disk that hardly finishes a write. */
+    hasSlowDisk: one(0, 0, 0, 1) === 1,
+    /** Whether the run begins with a crash. It mostly goes on from a rare situation, which a node may then forget. */
+    crashesFirst: one(0, 0, 1) === 1
   }
 }
 
@@ -95,13 +99,21 @@ export const wander = <P extends Vocabulary, H>(walk: SystemWalk<P, H>, length: 
     if (happens(0.5)) heldKinds.clear()
     return false
   }
-  /** A crash mostly follows a step of its node, when that has the most to forget. */
-  const crash = () =>
-    walk.take(Enabled.crashesOf(model, walk.system, (happens(0.5) ? walk.stepped : undefined) ?? pick(choice, slots)!))
+  /** A crash mostly hits a node that has much to forget: it has an unfinished write, or has just taken a step. */
+  const crash = () => {
+    const writing = slots.filter((slot) => walk.system.nodes[slot]!.unfinished !== undefined)
+    const aimed = happens(0.5) ? pick(choice, writing) ?? walk.stepped : undefined
+    return walk.take(Enabled.crashesOf(model, walk.system, aimed ?? pick(choice, slots)!))
+  }
   const changeWorld = () =>
     walk.take([...Enabled.ofWorld(model, walk.system), ...Enabled.ofCrashed(model, walk.system)])
 
-  const end = walk.events.length + length
+  const slowDisk = rates.hasSlowDisk ? pick(choice, slots) : undefined
+  let end = walk.events.length + length
+  if (rates.crashesFirst && walk.events.length > 0 && model.time.kind !== "synchronous" && crash()) {
+    end += length // what was forgotten shows only in later requests
+    if (happens(0.5)) atSomeNode(Enabled.restartsOf)
+  }
   for (let failures = 0; walk.events.length < end && failures < patience; failures++) {
     const { isStable, nodes, used } = walk.system
     const weights: Array<number> = []
@@ -128,9 +140,11 @@ export const wander = <P extends Vocabulary, H>(walk: SystemWalk<P, H>, length: 
           offer(timerRates.getOrInsertComputed(kindOf(timer), () => pick(choice, timerWeights)!), fire(at))
         }
         for (const at of endOfBatch.keys()) offer(1, fire(timers.length + at))
-        if (unfinished !== undefined) offer(rates.disk, () => walk.take(Enabled.ofDisk(model, walk.system, slot)))
+        if (unfinished === undefined) continue
+        offer(slot === slowDisk ? 0.02 : rates.disk, () => walk.take(Enabled.ofDisk(model, walk.system, slot)))
       }
     }
     if (steps[weighted(choice, weights)]?.() === true) failures = 0
   }
+  if (rates.losesHeld) for (const envelope of fresh.splice(0)) walk.giveUp(envelope)
 }
