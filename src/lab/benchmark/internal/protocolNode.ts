@@ -46,7 +46,9 @@ export const ofProtocol = (
       Effect.flatMap(
         Effect.flatMap(Hosted, ({ node }) => node.request(request(n))),
         (reply) =>
-          isRefusal?.(reply, n) === true ? Effect.fail(new Error("the node has refused")) : Effect.succeed(reply)
+          isRefusal?.(reply, n) === true
+            ? Effect.fail(new Error("the node has refused, or left the outcome open"))
+            : Effect.succeed(reply)
       ),
     event: operationOf && ((n) => Effect.flatMap(Hosted, ({ events }) => events.take(n)))
   }

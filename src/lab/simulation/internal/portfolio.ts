@@ -74,6 +74,8 @@ const disorder: Profile = {
   reorder: [0.1, 0.5, 1],
   burstHoldNode: [0, 0.03, 0.1],
   burstCrash: [0, 0.03, 0.1],
+  tornFlush: [0, 0.02, 0.1],
+  slowDisk: [0, 1],
   partition: [0, 0.5, 1]
 }
 
@@ -96,6 +98,8 @@ const requires: { readonly [Kind in keyof FaultPlan]?: keyof FaultPlan } = {
   anyOrder: "slowLink",
   partition: "partition",
   burstCrash: "crash",
+  tornFlush: "crash",
+  slowDisk: "slowDisk",
   burstCrashBroadcast: "crash",
   burstRestart: "crash",
   lostInCrash: "crash",

@@ -146,5 +146,5 @@ export const wander = <P extends Vocabulary, H>(walk: SystemWalk<P, H>, length: 
     }
     if (steps[weighted(choice, weights)]?.() === true) failures = 0
   }
-  if (rates.losesHeld) for (const envelope of fresh.splice(0)) walk.giveUp(envelope)
+  if (rates.losesHeld) { for (const envelope of fresh.splice(0)) walk.giveUp(envelope) }
 }
