@@ -83,19 +83,17 @@ export const make = (
       chunk: Math.min(largestChunk, Math.ceil(memory / 8)),
       run: runBytes(memory)
     }
-    return (event) => {
-      const { coordinator } = event
-      run(
-        coordinator,
-        event._tag === "Over" ? tasks.release(coordinator) : tasks.carryOut(place, coordinator, event.order)
-      )
-    }
+    return (event) => void run(event.coordinator, tasks.handle(place, event))
   })
+
+type Wanted = Extract<Event<Plain>, { readonly _tag: "Wanted" }>
 
 /** The tasks in progress. */
 class Tasks {
   private readonly works = new Map<string, Worker.Work>()
   private readonly changing = makeMutex()
+  /** For each coordinator, the last event that begins or ends an attempt. */
+  private readonly latest = new Map<string, Event<Plain>>()
 
   constructor(private readonly options: Pick<Options, "folder" | "tell">) {}
 
@@ -110,9 +108,22 @@ class Tasks {
     )
   }
 
-  /** Forgets the task of a coordinator, and closes its files. */
-  release(coordinator: string): Effect.Effect<void> {
-    return this.alone(this.close(coordinator))
+  /** Returns the work for an event. It must be called in the order of the events, which their fibers need not keep. */
+  handle(place: Worker.Place, event: Event<Plain>): Effect.Effect<void> {
+    if (event._tag === "Over" || event.order.task._tag === "Sample") this.latest.set(event.coordinator, event)
+    return event._tag === "Over" ? this.replace(event, Effect.void) : this.carryOut(place, event)
+  }
+
+  /** Forgets the task of a coordinator, closes its files, and runs `next`, unless a later event has overtaken this one. */
+  private replace<A, E>(event: Event<Plain>, next: Effect.Effect<A, E>): Effect.Effect<A | undefined, E> {
+    const { coordinator } = event
+    return this.alone(
+      Effect.suspend((): Effect.Effect<A | undefined, E> =>
+        this.latest.get(coordinator) === event
+          ? Effect.zipRight(this.close(coordinator), next)
+          : Effect.succeed(undefined)
+      )
+    )
   }
 
   /** A task replaces the one before it at once, while that one may still open or close files. */
@@ -135,11 +146,11 @@ class Tasks {
   }
 
   /** Carries out a task, and reports its result to the coordinator. */
-  carryOut(place: Worker.Place, coordinator: NodeId, order: Order<Plain>): Effect.Effect<void> {
-    const { task } = order
+  private carryOut(place: Worker.Place, event: Wanted): Effect.Effect<void> {
+    const { coordinator, order, order: { task } } = event
     const report = (result: Result<Plain>) => this.report(coordinator, order, result)
     return Effect.suspend(() =>
-      task._tag === "Sample" ? this.begin(coordinator, order) : Effect.succeed(this.works.get(coordinator))
+      task._tag === "Sample" ? this.begin(event) : Effect.succeed(this.works.get(coordinator))
     ).pipe(
       Effect.flatMap((work) =>
         work?.order.job !== order.job || work.order.attempt !== order.attempt ?
@@ -162,28 +173,32 @@ class Tasks {
   }
 
   /** Starts an attempt. It is uninterruptible, so that opened files are always closed. */
-  private begin(coordinator: NodeId, order: Order<Plain>): Effect.Effect<Worker.Work, DatasetError> {
+  private begin(event: Wanted): Effect.Effect<Worker.Work | undefined, DatasetError> {
+    const { coordinator, order } = event
     const { input, isExternal, kind, length, output } = Schema.decodeSync(Details)(order.details)
     const name = path.join(this.options.folder, `synod-sort-${order.job}-${order.attempt}`) // `openTwo` makes it unique
     const files = isExternal ? Scratch.openTwo(name) : Effect.succeed(undefined)
-    return this.alone(Effect.map(Effect.zipRight(this.close(coordinator), files), (files) => {
-      const work: Worker.Work = {
-        coordinator,
-        order,
-        kind: Kinds.find(kind)!, // the codec accepts no other name
-        input,
-        output,
-        length,
-        files,
-        got: { job: order.job, attempt: order.attempt, streams: new Map() },
-        used: 0,
-        sorted: undefined,
-        isCopied: false,
-        wake: () => {}
-      }
-      this.works.set(coordinator, work)
-      return work
-    }))
+    return this.replace(
+      event,
+      Effect.map(files, (files) => {
+        const work: Worker.Work = {
+          coordinator,
+          order,
+          kind: Kinds.find(kind)!, // the codec accepts no other name
+          input,
+          output,
+          length,
+          files,
+          got: { job: order.job, attempt: order.attempt, streams: new Map() },
+          used: 0,
+          sorted: undefined,
+          isCopied: false,
+          wake: () => {}
+        }
+        this.works.set(coordinator, work)
+        return work
+      })
+    )
   }
 
   private report(coordinator: NodeId, order: Order<Plain>, result: Result<Plain>): Effect.Effect<void> {
