@@ -52,6 +52,10 @@ export type Outcome =
 const over: Outcome = { _tag: "Over" }
 const stopped = { reason: "Stopped", detail: undefined } as const
 
+/** Whether the replica has stopped for good. It sends no more keep-alives, so the lease frees what the session holds. */
+const isStopped = (error: { readonly _tag: string; readonly reason?: unknown } | undefined): boolean =>
+  error?._tag === "Unavailable" && error.reason === "Stopped"
+
 /** Whether the detail of a refusal names a size and its limit. */
 const isOfSize = (reason: Unavailable["reason"]): boolean => reason === "TooLarge" || reason === "Full"
 
@@ -308,8 +312,9 @@ export class LockSession {
   }
 
   /**
-   * Releases what was granted, or will be. `onDone` is called when this is certain, or when the session has ended. A
-   * caller need not wait for it: the log sees the next request of the same owner after the release.
+   * Releases what was granted, or will be. `onDone` is called when this is certain, when the session has ended, or when
+   * the replica has stopped. A caller need not wait for it: the log sees the next request of the same owner after the
+   * release.
    */
   release(request: Request, onDone: () => void): void {
     this.unanswered.delete(request.seq)
@@ -333,7 +338,7 @@ export class LockSession {
     const attempt = (): void => {
       if (!leaving.has(request)) return
       this.port.machine.unsafePropose(command, (outcome) => {
-        if (Exit.isSuccess(outcome)) done()
+        if (Exit.isSuccess(outcome) || isStopped(Causes.onlyError(outcome.cause))) done()
         else this.port.later(pauseMillis, attempt)
       })
     }
