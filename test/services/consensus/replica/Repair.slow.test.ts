@@ -154,6 +154,7 @@ const clusterOf = (algorithm: Algorithm, nodes: ReadonlyArray<string>, seed = 1)
         stores.get(node)!.readUnchecked(name).bytes[0]! ^= 4
         flipped.add(node + name)
       },
+      textOf: (node: string, name: PageName) => new TextDecoder().decode(stores.get(node)!.readUnchecked(name).bytes),
       /** Deletes all pages of a node that is down. */
       erase: (node: string) =>
         disk.storage.open({ node: NodeId.make(node), cluster: "synod/counters", journal: "counters" }).pipe(
@@ -326,3 +327,20 @@ describe.each(logs.filter(([name]) => isSoak || name === "Multi-Paxos"))(
       })))
   }
 )
+
+it.live("a member repairs a page that a command needs just after the start", () =>
+  simulated(Effect.gen(function*() {
+    const cluster = yield* clusterOf(MultiPaxos.layer, three)
+    const page = cluster.pagesOf("a").find((name) => cluster.textOf("a", name).includes(valueOf("key 7", 1)))!
+    yield* cluster.count("a", keys[0]!)
+    // too large for the step of the start, so the step after it executes this command
+    yield* cluster.count("a", ...Array.from({ length: 3_000 }, () => "key 7"))
+    // a start knows that everything before a change of the members is decided
+    yield* cluster.at("a").changeMembership([{ _tag: "Remove", id: NodeId.make("c") }])
+    yield* Effect.sleep(500)
+    yield* cluster.kill("a")
+    cluster.flip("a", page)
+    yield* cluster.start("a")
+    yield* cluster.reaches("a", "is repaired", isRepaired)
+    yield* cluster.check("a")
+  })))

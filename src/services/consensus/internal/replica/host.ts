@@ -32,6 +32,10 @@ export class Host<P extends Vocabulary> {
     if (this.earlyCrash !== undefined) this.crashNode(this.earlyCrash.defect)
   }
 
+  get isRunning(): boolean {
+    return this.node !== undefined
+  }
+
   readonly request: ProtocolNode<Remembering<P>>["unsafeRequest"] = (request, onReply) =>
     this.node?.unsafeRequest(request, onReply) ?? "overloaded"
 

@@ -51,7 +51,7 @@ import { make as makeFounding } from "./members/Founding.js"
 import { clusterOf, nodeOptionsOf } from "./nodeOptions.js"
 import { digestExchangeOf } from "./outcomes/DigestExchange.js"
 import type { Repair } from "./repair/Repair.js"
-import { make as makeRepair, refusingJournal, withScrubber } from "./repair/Repair.js"
+import { make as makeRepair, withScrubber } from "./repair/Repair.js"
 import { make as makeSkip } from "./revisionSkip.js"
 import { leave, reachCheckpoint } from "./shutdown.js"
 import type { SnapshotKeeper } from "./snapshot/snapshots.js"
@@ -150,7 +150,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     })
     const node = yield* Node.make(withScrubber(options, repair, settings.scrubMillis)).pipe(
       Effect.provideService(Network, network),
-      Effect.catchTag("StorageCorrupt", (error) => repair === undefined ? error : refusingJournal(error))
+      (start) => repair?.starting(start) ?? start
     )
     host.runs(node, now())
     digests?.begin()

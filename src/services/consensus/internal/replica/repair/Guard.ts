@@ -32,6 +32,8 @@ export interface Watcher<S> {
 
 export class Guard<S> {
   watcher: Watcher<S> | undefined
+  /** If it is set, the next start does not try to use the state. */
+  knownDamage: Damage | undefined
   private placeholder: Versioned<S> | undefined
   /** The damage that was reported since the present call of the machine began. */
   private met: Damage | undefined
@@ -68,9 +70,10 @@ export class Guard<S> {
       ...protocol,
       start: (self, durable, out) => {
         const { watcher } = this
-        this.takeMet()
         this.stage = watcher && "first"
         try {
+          this.met = this.knownDamage
+          if (this.met !== undefined) throw this.met
           return protocol.start(self, durable, out)
         } catch (error) {
           if (watcher === undefined || this.met === undefined) throw error
@@ -78,7 +81,7 @@ export class Guard<S> {
           this.stage = "again"
           return protocol.start(self, durable, out)
         } finally {
-          this.stage = undefined
+          this.stage = this.knownDamage = undefined
         }
       }
     }

@@ -14,7 +14,9 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import type * as Scope from "effect/Scope"
+import * as ExecutionStrategy from "effect/ExecutionStrategy"
+import * as Exit from "effect/Exit"
+import * as Scope from "effect/Scope"
 import type { NodeId } from "../../../../../core/NodeId.js"
 import { PageLost } from "../../../../../core/Pages.js"
 import type { Vocabulary } from "../../../../../core/Protocol.js"
@@ -113,7 +115,7 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
       },
       onDamage: (damage) => this.met(damage),
       ending: () => this.ending && this.ended(),
-      failure: (damage, thrown) => this.ending === undefined ? this.halt(damage, thrown) : this.ended()
+      failure: (damage, thrown) => this.failure(damage, thrown)
     }
     port.disk?.onDamage(guard.report)
   }
@@ -174,6 +176,20 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
         onDamage: ({ message }) => statusLog.alarm(`${message}; ${alone}`)
       }
     ], { scrubMillis, isUnderRepair: this.isDamaged, warn: (text) => statusLog.warn(text) })
+  }
+
+  /** Starts the node. No supervisor restarts one whose first batch meets damage, so that start is repeated here. */
+  starting<A, E, Needs>(
+    start: Effect.Effect<A, E, Needs | Scope.Scope>
+  ): Effect.Effect<A, E | StorageCorrupt, Needs | Scope.Scope> {
+    return Effect.gen(this, function*() {
+      const first = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
+      return yield* Effect.catchIf(
+        Scope.extend(start, first),
+        () => this.guard.knownDamage !== undefined,
+        () => Effect.zipRight(Scope.close(first, Exit.void), start)
+      )
+    }).pipe(Effect.mapError((error) => error instanceof StorageCorrupt ? refusingJournal(error) : error))
   }
 
   /** Called once, when the node has started. Fails if its state is damaged and cannot be repaired. */
@@ -244,6 +260,14 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
     this.status = { damage: damage.message, setAside, isComplete: false }
     statusLog.alarm(`its state is damaged, and it begins a repair: ${damage.message}`)
     this.end(new RepairRestart("the node restarts to set damaged files aside"))
+  }
+
+  private failure(damage: Damage, thrown: unknown): Error | undefined {
+    if (this.ending !== undefined) return this.ended()
+    if (this.host.isRunning) return this.halt(damage, thrown)
+    // The first steps come before the host has the node, whose members decide whether a repair is possible.
+    this.guard.knownDamage = damage
+    return new RepairRestart("the node restarts without its damaged state")
   }
 
   private halt(damage: Damage, thrown: unknown): Error {
@@ -378,7 +402,7 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
 const alone = `no other member has a copy, so ${restore}`
 
 /** Adds the way forward to the refusal of a damaged journal. */
-export const refusingJournal = (error: StorageCorrupt): StorageCorrupt =>
+const refusingJournal = (error: StorageCorrupt): StorageCorrupt =>
   withAdvice(
     error,
     "the journal has the votes of this node, which no other member can give back. If the others have a quorum, move " +
