@@ -98,7 +98,7 @@ export default ActionModel.make<{ readonly n: number }>({
     assert.strictEqual(table.status, 0)
     assert.match(
       table.stdout,
-      /\n\[2\] 1 crash, 1 restart: 30 states\n[^]*printed {2}holds \* {2}holds \*\n(.*network repeats.*\n){2}every cell/
+      /\n\[2\] 1 crash, 1 restart: 73 states\n[^]*printed {2}holds \* {2}holds \*\n(.*network repeats.*\n){2}every cell/
     )
     const simulated = await call(["simulate", queue, "--seeds", "1..20", "--json"])
     assert.deepInclude(JSON.parse(simulated.stdout), { seeds: 20, failedSeeds: 0, operations: 20 })
@@ -125,7 +125,7 @@ export default ActionModel.make<{ readonly n: number }>({
     assert.strictEqual(status, 0)
     assert.match(
       stdout,
-      /^\d{2}00 seeds of the strategy mixed .* passed, .*crashes \d+.*never happened: partitions.*lies; .* synod check \S+\n$/
+      /^\d{2}00 seeds of the strategy wide .* passed, .*crashes \d+.*never happened: partitions.*lies; .* synod check \S+\n$/
     )
     const released = await call(["simulate", queue, "--coverage", "--strategy", "random"])
     assert.match(released.stdout, /^delivered +\d+$[^]*^100 seeds /m)
@@ -185,7 +185,7 @@ export const forgetful = { ...trusting, history: undefined }
     assert.strictEqual(within.status, 1)
     assert.match(
       within.stdout,
-      /crash broker\n[^]*only faults that the model declares\.\n {2}synod replay \S+-mixed-\w+\.json --strategy mixed --model \S+\n$/
+      /crash broker\n[^]*only faults that the model declares\.\n {2}synod replay \S+-wide-\w+\.json --strategy wide --model \S+\n$/
     )
 
     const crashless = file("crashless.ts", text.replace("crashes: 1", "crashes: 0"))
@@ -235,20 +235,25 @@ export default ActionModel.make<{ readonly votes: PersistentMap<string>; readonl
     const text = readFileSync(fileURLToPath(new URL("../../examples/models/queue.ts", import.meta.url)), "utf8")
     const queue = file(
       "queue.ts",
-      text.replace("    else out.persist", "    else if (jobs.length > 5) throw new Error()\n    else out.persist")
+      text.replace("    else if (jobs.includes", "    else if (jobs.length > 5) throw new Error()\n$&")
     )
     const first = await call(["check", queue, "--max-states", "9", "--checkpoint", kept])
-    assert.match(first.stdout, /^queue: 11 states \(not all of them: --max-states was reached\)/)
+    assert.match(first.stdout, /^queue: 9 states \(not all of them: --max-states was reached\)/)
     // a process of its own, which has loaded nothing before
     const { status, stdout } = await synod(["check", queue, "--coverage"])
     assert.strictEqual(status, 0)
     assert.match(
       stdout,
-      /\nsteps: crash \d+, deliver Print \d+, deliver Printed \d+, request \d+, restart \d+, timer send/
+      /\nsteps: crash \d+, deliver Print \d+, deliver Printed \d+, durable \d+, request \d+, restart \d+, timer send/
     )
     assert.match(stdout, /\nnever reached: queue\.ts:41: throw new Error\(\)/)
     const again = await synod(["check", queue, "--checkpoint", kept, "--json"])
-    assert.deepInclude(JSON.parse(again.stdout), { distinctStates: 30, generatedStates: 77, depth: 8, complete: true })
+    assert.deepInclude(JSON.parse(again.stdout), {
+      distinctStates: 73,
+      generatedStates: 195,
+      depth: 10,
+      complete: true
+    })
     assert.match(refusal(await call(["check", counters, "--checkpoint", kept])), /exports/)
     assert.match(refusal(await call(["check", `${counters}#small`, "--checkpoint", kept])), /belongs to another model/)
   })

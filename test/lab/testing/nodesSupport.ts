@@ -2,8 +2,8 @@ import { Cause, Effect, Exit, type Scope } from "effect"
 import * as Deterministic from "synod/lab/testing/Deterministic"
 
 /** Runs a program under one seed, and returns its result. Throws its failure. */
-export const simulate = async <A, E>(program: Effect.Effect<A, E, Scope.Scope>, seed = 1): Promise<A> => {
-  const { exit } = await Effect.runPromise(Deterministic.run(program, { seed }))
+export const simulate = async <A, E>(program: Effect.Effect<A, E, Scope.Scope>, seed = 1, options = {}): Promise<A> => {
+  const { exit } = await Effect.runPromise(Deterministic.run(program, { seed, ...options }))
   if (Exit.isFailure(exit)) throw new Error(`seed ${seed}: ${Cause.pretty(exit.cause)}`)
   return exit.value
 }

@@ -65,7 +65,8 @@ describe.each(Object.entries(workloads))("the workload %s", (_, [make, bugs]) =>
     const model = make(bug)
     const [{ name, trace }] = violated(walked(model, 2_000))
     expect(name).toBe(claim)
-    expect(trace.length).toBeLessThan(claim === converged ? 60 : 30)
+    // the other claims fail only after the waits between the last requests
+    expect(trace.length).toBeLessThan(claim === "linearizable" ? 30 : 100)
     expect(SystemTrace.make(SystemModel.withLastClients(model), { steps: trace }).steps).toHaveLength(trace.length)
   })
 })

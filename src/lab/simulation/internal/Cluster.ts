@@ -204,7 +204,7 @@ export class Cluster<P extends Vocabulary> implements Target<P> {
     const { incarnation } = node
     this.at(choice.below(micros, "moment"), () => {
       if (node.incarnation !== incarnation || this.healed) return
-      this.counters.tornFlushes++
+      if (this.limits.allows("crashes")) this.counters.tornFlushes++
       this.nemesis.crash(node, choice)
     })
   }

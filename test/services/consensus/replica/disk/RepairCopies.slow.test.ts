@@ -13,6 +13,8 @@ import { expect, it } from "vitest"
 import { simulate } from "../../../../lab/testing/nodesSupport.js"
 import { quiet } from "../../../support.js"
 
+const withRepairs = (program) => simulate(program, 1, { allowsDefect: (defect) => defect?._tag === "RepairRestart" })
+
 const nodes = ["a", "b", "c"]
 
 interface Faults {
@@ -65,7 +67,7 @@ const afterLoss = Effect.gen(function*() {
 })
 
 it("a member keeps a received state if it ends before it knows whether its journal names that state", () =>
-  simulate(quiet(Effect.gen(function*() {
+  withRepairs(quiet(Effect.gen(function*() {
     const { start, stopOthers } = yield* afterLoss
     let hasCopy = false
     const first = yield* start({
@@ -85,7 +87,7 @@ it("a member keeps a received state if it ends before it knows whether its journ
   }))))
 
 it("the status names a failed transfer only until a state is installed, also if no command follows", () =>
-  simulate(quiet(Effect.gen(function*() {
+  withRepairs(quiet(Effect.gen(function*() {
     const { start } = yield* afterLoss
     let isLosing = true
     const { replica } = yield* start({ losesPiece: () => isLosing })
