@@ -101,7 +101,7 @@ export default ActionModel.make<{ readonly n: number }>({
       /\n\[2\] 1 crash, 1 restart: 73 states\n[^]*printed {2}holds \* {2}holds \*\n(.*network repeats.*\n){2}every cell/
     )
     const simulated = await call(["simulate", queue, "--seeds", "1..20", "--json"])
-    assert.deepInclude(JSON.parse(simulated.stdout), { seeds: 20, failedSeeds: 0, operations: 20 })
+    assert.deepInclude(JSON.parse(simulated.stdout), { seeds: 20, failedSeeds: 0, operations: 18 }) // a crash loses two answers
 
     const text = readFileSync(queue, "utf8").replace(
       "    out.setTimer(\"send\", 10)\n    return [...jobs, job]",

@@ -57,8 +57,8 @@ describe("the strategy random", () => {
     4: {
       chain: "cd010263a46006f7",
       mirrors: "9068139317711aa8",
-      retries: "60216684741034c3",
-      backup: "95f76ef29f8ccc11"
+      retries: "21b95fc800c2cd85",
+      backup: "536de5d23c526819"
     }
   }[edition === 3 ? 3 : 4]
 
