@@ -168,7 +168,7 @@ story("a lookup joins no read that has begun before it", function*({ host }) {
 story("a fiber that gives up waiting for its turn lets nobody pass", function*() {
   const env = {}
   const ended = []
-  const turn = (name, millis) => inTurn(env, Effect.map(Effect.sleep(millis), () => ended.push(name)))
+  const turn = (name, millis) => inTurn(env, "polls", Effect.map(Effect.sleep(millis), () => ended.push(name)))
   yield* Effect.all([
     turn("first", 100),
     Effect.delay(Effect.timeoutOption(turn("impatient", 1), 10), 1),

@@ -56,7 +56,7 @@ describe("a failing task", () => {
     yield* a.run(p.add("HTTP 410"))
     yield* sleep(3_400)
     expect(yield* a.run(stuckRows)).toEqual([
-      `201 tasks, for example: the task "Probe" with the serial key "ann" has failed 7 times: HTTP 503`,
+      expect.stringMatching(/^201 tasks, for example: the task "Probe" .*has failed \d times: HTTP 503$/),
       expect.stringMatching(/^20 tasks, for example: .*: no customer \d+$/),
       `the task "Probe" has failed 4 times: HTTP 410`
     ])

@@ -54,7 +54,10 @@ story("a waiting task with a later literal forbids no rollback, and is listed", 
   const { items } = yield* b.run(
     Effect.flatMap(operator, (one) => one.rows({ type: "Mail", id: "0", collection: "tasks" }))
   )
-  expect(items.map(({ value }) => JSON.parse(value))).toMatchObject([{ serialKey, payload: { kind: "sms" } }])
+  expect(items.map(({ value }) => JSON.parse(value))).toMatchObject([
+    { serialKey, payload: { kind: "sms" }, earlier: { cause: expect.stringContaining("cannot be read") } },
+    { serialKey, payload: { kind: "sms" } }
+  ])
 })
 
 story("jobs that cannot be read leave the window", function*({ host }) {

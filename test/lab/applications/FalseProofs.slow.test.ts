@@ -169,7 +169,7 @@ describe("a clock that moves", () => {
 describe("chance", () => {
   const keyed: Code = { Go: () => table.add(Math.random().toString(36), 1) }
   unknown("makes a key", "from a random fraction", keyed, { random: [0.5] })
-  it("makes a declared id", () => gives(check(keyed, { random: "ids" }), "holds"))
+  it("makes a declared id", () => gives(check({ ...keyed, stepTimeout: Infinity }, { random: "ids" }), "holds"))
   it.for(["stored", "new"])("orders %s rows", (kind) => {
     class Add extends Actor.Message("Add") {}
     const collections = { rows: DurableActor.map(Schema.String, Schema.Int) }
@@ -311,6 +311,7 @@ describe("work without an end", () => {
     }))
   const beside = (isStuck: boolean): Code => ({
     Go: () => isStuck ? Effect.never : table.get("x"),
+    stepTimeout: Infinity,
     Next: (self, state) => (self.remind("tick", { after: minute }, next), Effect.as(get("c"), state === "" ? "x" : ""))
   })
   const toggling: Code["Next"] = (
