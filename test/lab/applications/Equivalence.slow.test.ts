@@ -65,9 +65,9 @@ it.each([
     0
   ],
   [
-    "a race of names that were used before",
-    step("a").pipe(Effect.zipRight(wait("x")), Effect.zipRight(Effect.race(step("a"), wait("x")))),
-    signal("x"),
+    "a race with a name that was used before",
+    step("a").pipe(Effect.zipRight(wait("x")), Effect.zipRight(Effect.race(step("a"), wait("y")))),
+    Effect.zipRight(signal("x"), signal("y")),
     0
   ]
 ])("%s", async (_, work, others, faults) => {
