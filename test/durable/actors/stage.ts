@@ -147,6 +147,6 @@ export const keysOf = (store, table) =>
 export const story = (name, body, { from = 1, maxTurns, seeds = 1, timeout, ...options } = {}) =>
   it.sim(
     name,
-    { from, seeds, maxTurns, timeout },
+    { from, seeds, maxTurns, timeout, allowsDefect: options.allowsDefect },
     Effect.flatMap(stage(options), (given) => Effect.gen(() => body(given)))
   )

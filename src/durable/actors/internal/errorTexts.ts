@@ -34,6 +34,12 @@ const fieldOf = (value: object, name: string): unknown => orElse(() => Reflect.g
 
 const isError = (value: unknown): value is Error => orElse(() => value instanceof Error, false)
 
+/** A decoded defect has its own encoded form as its cause, which would repeat its message. */
+const isEncodedFormOf = (error: object, cause: unknown): cause is object =>
+  isError(error) && typeof cause === "object" && cause !== null && !isError(cause)
+  && fieldOf(cause, "message") === error.message
+  && Object.keys(cause).every((name) => ["name", "message", "stack", "cause"].includes(name))
+
 const unprintable = "an error that cannot be printed"
 
 const chainOf = (error: unknown, seen: Set<unknown>): string =>
@@ -44,7 +50,8 @@ const chainOf = (error: unknown, seen: Set<unknown>): string =>
     const all = (errors: ReadonlyArray<unknown>) =>
       errors.slice(0, maxErrors).map((one) => chainOf(one, seen)).filter(Boolean).join("; ")
     if (Cause.isCause(error)) return all([...Cause.failures(error), ...Cause.defects(error)]) || "it was interrupted"
-    const cause = fieldOf(error, "cause")
+    const given = fieldOf(error, "cause")
+    const cause = isEncodedFormOf(error, given) ? fieldOf(given, "cause") : given
     const errors = error instanceof AggregateError ? fieldOf(error, "errors") : undefined
     const causes = all([...Array.isArray(errors) ? errors : [], ...cause === undefined ? [] : [cause]])
     // a long text leaves room for its causes

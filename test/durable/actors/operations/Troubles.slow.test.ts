@@ -423,7 +423,7 @@ describe("a send", () => {
 describe("a job", () => {
   story("that takes long is a problem only if it has no timeout", function*({ host }) {
     const Shop = shop({ mail: (self) => self.run(mail("hang")) }, { jobOptions: { Work: { timeout: "1 hour" } } })
-    const a = yield* host("a", [Shop])
+    const a = yield* host("a", [Shop], { jobTimeout: Infinity })
     yield* a.run(call(Shop, "x", "run hang"))
     expect(yield* reportAfter(a, 40_000)).toMatchObject({ stuck: [], slow: [x] })
     expect(yield* problemsAt(a)).toEqual([])
