@@ -267,6 +267,7 @@ export const actorSessionEntry: Entry = actionEntry({
   }
   return {
     name: "actor session",
+    strict: false, // a budget of 0 turns its action off
     initial: [initial],
     actions: [...names.flatMap((name) => actionsOfNode(session, name)), ...actionsOfPrograms(session)],
     properties: propertiesOf(initial),

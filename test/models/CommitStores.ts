@@ -313,6 +313,7 @@ const model = (values: ValuesOf<typeof parameters>, mutant: Mutant | undefined):
     participants.every((id) => holds(world, id))
   return {
     name: "commit-stores",
+    strict: false, // a budget of 0 turns its action off
     initial: flush(rules, world),
     actions: [
       ...nodes.flatMap((id) => actionsOf(rules, id)),

@@ -288,6 +288,7 @@ export const durableActorsEntry: Entry = actionEntry({
   const code = planted(production(partitions), mutant)
   return {
     name: "durable actors",
+    strict: false, // a budget of 0 turns its action off
     initial: [settled(code, partitions, budgets)],
     actions: [
       ...actionsOfTasks(code),

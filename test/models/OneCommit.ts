@@ -125,6 +125,7 @@ export const oneCommitEntry: Entry = actionEntry({
   const { accidents, work } = actionsOf(setup, budgets)
   return {
     name: "one-commit",
+    strict: false, // a budget of 0 turns its action off
     initial: [{ ...System.initial(setup), faults: budgets }],
     actions: [...work, ...accidents],
     properties: [...claimsOf(setup), ...budgets.crashes + budgets.expulsions > 0 ? recoveries : []],

@@ -171,6 +171,7 @@ export const transactionsEntry: Entry = actionEntry({
   const work = workOf(setup, members, used)
   return {
     name: "transactions",
+    strict: false, // a budget of 0 turns its action off
     initial: [{ ...System.initial(setup), faults: budgets }],
     actions: [...work, ...faultsOf(setup, members, used, budgets)],
     properties: [...claimsOf(setup), ...witnessesOf(setup, budgets)],

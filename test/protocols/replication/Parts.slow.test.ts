@@ -127,6 +127,8 @@ describe("every claim holds in every state", () => {
         protocol: (node) => protocolOf(nodes.indexOf(node)),
         network: NetworkModels.ordered(),
         faults: { crashes: 1, restarts: 1, timers: { progress: 0, status: 2 } },
+        durability: "atomic",
+        strict: false, // the status timer would fire without end
         history: noHistory,
         properties: [
           ...Invariants.all.map(({ name, violated }) => ({

@@ -72,10 +72,8 @@ export const unreadIn = (variables: Variables, names: ReadonlyArray<Name>): Vari
     known.includes(plainName(spelling)) &&
     (spellingIn(variables, plainName(spelling)) === spelling || !/^SYNOD_/i.test(spelling))
   const unread = Object.keys(variables).filter((spelling) => variables[spelling] !== undefined && !isRead(spelling))
-  // the lines before a name may have a secret that was commented out
-  // and a line such as `NAME: value` has its value in the name
-  const named = (spelling: string) =>
-    spelling.split("\n").at(-1)!.replace(/(SYNOD_\w*[:\s]).+/is, "$1...").replace(/^.*\W.*$/s, visible)
+  // a line such as `NAME: value` has its value in the name
+  const named = (spelling: string) => spelling.replace(/(SYNOD_\w*[:\s]).+/is, "$1...").replace(/^.*\W.*$/s, visible)
   return Object.fromEntries(unread.map((spelling) => [named(spelling), ""]))
 }
 

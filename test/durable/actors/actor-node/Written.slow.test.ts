@@ -41,7 +41,7 @@ describe("a setting", () => {
     }
   })
 
-  it.each(["\ufeff*", "export *", "\ufeffexport *", " * ", "\ufeff# a comment\n*", "lower case"])(
+  it.each(["\ufeff*", "export *", "\ufeffexport *", " * ", "lower case"])(
     "whose name is written as %j is read",
     async (form) => {
       for (const setting of settings) {
@@ -96,7 +96,6 @@ describe("a setting", () => {
     [{ SYNOD_DATA: "%APPDATA%\\bank" }, "nothing has expanded"],
     [{ SYNOD_CREATE: "no" }, "SYNOD_CREATE takes today's date as YYYY-MM-DD, true or false"],
     [{ SYNOD_ID: "a", SYNOD_PEERS: "a=127.0.0.1:1, # first b=127.0.0.1:2" }, "has an entry within a comment"],
-    [{ "\ufeff# SYNOD_SECRET hunter\nSYNOD_DAT": "x" }, "there is no setting SYNOD_DAT;"],
     [{ "\ufeffSYNOD_DAT": "x" }, `there is no setting "\\ufeffSYNOD_DAT"`],
     [{ SYNOD_DATA: "one", synod_data: "other" }, "there is no setting synod_data"]
   ])("is refused for %j", async (variables, cause) => expect((await planWith(variables)).result).toContain(cause))

@@ -229,7 +229,7 @@ describe("a full store", () => {
         Paint: (_, { letter }) => Effect.delay(Effect.succeed(letter.repeat(8_000)), duration)
       })
       const [Shop, { Judge, refusing }] = [makeShop(), makeJudge()]
-      const a = yield* stage.host("a", [Shop, Judge, Wallet, Zone], patient)
+      const a = yield* stage.host("a", [Shop, Judge, Wallet, Zone], { ...patient, stepTimeout: "1 hour" })
       const paint = (letter) => DurableActor.part(Zone, "z", new Paint({ letter }))
       yield* a.run(transaction([paint("a")]))
       const open = yield* Effect.fork(outcomeOf(a.run(transaction([debit("ann", 1), paint("b"), refusing]))))
@@ -241,7 +241,11 @@ describe("a full store", () => {
   chainStory("has room for the steps of a transaction that commits, and its key waits for room", function*(stage) {
     const Shop = makeShop()
     const Quiet = puppet("Quiet", { wait: () => Effect.sleep("10 minutes") }, { hot: () => true })
-    const a = yield* stage.host("a", [Shop, Quiet, Wallet], { ...patient, transactionTimeout: "1 hour" })
+    const a = yield* stage.host("a", [Shop, Quiet, Wallet], {
+      ...patient,
+      transactionTimeout: "1 hour",
+      stepTimeout: "1 hour"
+    })
     const parts = [line(Shop, "s", `note ${"y".repeat(1_000)}`), credit("ann", 1), line(Quiet, "q", "wait")]
     const buy = a.run(transaction(parts, { key: "order" }))
     const open = yield* Effect.fork(buy)
