@@ -34,5 +34,12 @@ export const hasFinalizers = (scope: Scope.Scope): boolean => {
   return state.finalizer !== undefined || [...state.finalizers?.keys() ?? []].some((key) => key !== scope)
 }
 
+/** Closes a Scope at once. Returns false if it has finalizers, and then leaves it open. */
+export const closeIfEmpty = (scope: Scope.Scope, exit: Exit.Exit<unknown, unknown>): boolean => {
+  if (hasFinalizers(scope)) return false
+  Object.assign(scope, { state: { _tag: "Closed", exit } })
+  return true
+}
+
 /** The end of a fiber interrupts its children, which runs their finalizers. Both editions keep them in the same private set. */
 export const hasChildren = (fiber: object): boolean => Reflect.get(fiber, "_children")?.size > 0

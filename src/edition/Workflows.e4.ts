@@ -1,6 +1,7 @@
 import * as Cause from "effect/Cause"
 import type * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
+import { WebCrypto } from "effect/crypto/WebCrypto"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -16,7 +17,7 @@ import * as DurableDeferred from "effect/workflow/DurableDeferred"
 import * as Workflow from "effect/workflow/Workflow"
 import { makeUnsafe, WorkflowEngine, WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import * as Clocks from "./Clocks.js"
-import { type FiberObserver, observing } from "./Surroundings.js"
+import { type FiberObserver, observing, type Services } from "./Surroundings.js"
 
 export { CaptureDefects, Complete, intoResult, SuspendOnFailure } from "effect/workflow/Workflow"
 export { WorkflowEngine, WorkflowInstance }
@@ -36,6 +37,31 @@ export const nameOf = (workflow: AnyWorkflow): string => workflow._tag
 
 export const idempotencyKeyOf = (workflow: AnyWorkflow, payload: unknown): string | undefined =>
   workflow.idempotencyKey(payload)
+
+const decoder = new TextDecoder()
+
+/** Returns an object that differs from `real` in one member. The methods of WebCrypto need their own object as `this`. */
+const withMember = <A extends object, K extends keyof A>(real: A, name: K, member: A[K]): A =>
+  new Proxy(real, {
+    get: (_, key) => {
+      const found: unknown = key === name ? member : Reflect.get(real, key)
+      return typeof found === "function" ? found.bind(real) : found
+    }
+  })
+
+export const watchingKeys = (
+  context: Context.Context<never>,
+  executionId: string,
+  onKey: (text: string) => void
+): Services => {
+  const real = Context.get(context, WebCrypto)
+  const digest: typeof real.subtle.digest = (algorithm, data) => {
+    const isKey = data instanceof Uint8Array && decoder.decode(data.subarray(0, executionId.length)) === executionId
+    if (isKey) onKey(decoder.decode(data))
+    return real.subtle.digest(algorithm, data)
+  }
+  return [[WebCrypto, withMember(real, "subtle", withMember(real.subtle, "digest", digest))]]
+}
 
 export const parseToken = (token: string): Record<"deferredName" | "executionId" | "workflowName", string> =>
   DurableDeferred.TokenParsed.fromString(token)

@@ -19,7 +19,7 @@ import * as Scope from "effect/Scope"
 import * as Tracer from "effect/Tracer"
 import * as Clocks from "./Clocks.js"
 import * as Fibers from "./Fibers.js"
-import { type FiberObserver, observing } from "./Surroundings.js"
+import { type FiberObserver, observing, type Services } from "./Surroundings.js"
 
 export { CaptureDefects, Complete, intoResult, SuspendOnFailure } from "@effect/workflow/Workflow"
 export { WorkflowEngine, WorkflowInstance }
@@ -40,6 +40,16 @@ export const nameOf = (workflow: AnyWorkflow): string => workflow.name
 
 /** Effect 3 keeps the function to itself. */
 export const idempotencyKeyOf: (workflow: AnyWorkflow, payload: unknown) => string | undefined = () => undefined
+
+/**
+ * Returns services under which `Activity.idempotencyKey` calls `onKey` with the text that it hashes, and dies if that throws.
+ * Effect 3 has no service that sees this text.
+ */
+export const watchingKeys: (
+  context: Context.Context<never>,
+  executionId: string,
+  onKey: (text: string) => void
+) => Services = () => []
 
 /** Returns the execution and the deferred that a token names. Throws if it is no token. */
 export const parseToken = (token: string): Record<"deferredName" | "executionId" | "workflowName", string> =>

@@ -25,6 +25,7 @@ import {
   protectFinalizers,
   release,
   SuspendOnFailure,
+  watchingKeys,
   WorkflowEngine,
   WorkflowInstance
 } from "../../../../edition/Workflows.js"
@@ -47,7 +48,8 @@ import {
 import { holdingDefects } from "../heldDefects.js"
 import { originOfBody } from "./calls.js"
 import { Compensations } from "./Compensations.js"
-import type { Stop } from "./phases.js"
+import { DerivedKeys } from "./DerivedKeys.js"
+import { blockFor, type Stop } from "./phases.js"
 import { CurrentScene, type Run, sceneOf, scopeOf } from "./Run.js"
 import { guardScopeOf } from "./scopes.js"
 import { Time } from "./Time.js"
@@ -63,6 +65,7 @@ export class Body {
   readonly compensations: Compensations
   private readonly fibers: Array<AnyFiber> = []
   private readonly origin: Origin
+  private readonly keys: DerivedKeys
   /** Lets a body that has stopped close its own Scope. */
   private unwind = (): void => {}
   /** The failure of a finalizer of the interrupted body. Effect 3 drops it from the exit if the fiber yields while it unwinds. */
@@ -70,6 +73,7 @@ export class Body {
 
   constructor(private readonly run: Run, readonly registration: Registration) {
     this.origin = originOfBody(run)
+    this.keys = new DerivedKeys(run)
     this.time = new Time(run)
     this.compensations = new Compensations(run, this.origin)
     protectFinalizers(run.setup.instance)
@@ -86,7 +90,8 @@ export class Body {
       [WorkflowEngine, engine],
       [CurrentScene, { run, within: undefined }],
       [CurrentOrigin, origin],
-      outsideOfLoops
+      outsideOfLoops,
+      ...watchingKeys(context, instance.executionId, this.keys.onDerived)
     ] as const
     const counted = Effect.suspend(() => {
       tasks.pending--
@@ -192,7 +197,7 @@ export class Body {
     if (exit._tag === "Success" || !run.isRunning) return Effect.void
     const stop = this.stopFor(exit)
     // an interruption goes before a defect, so no next run comes
-    if (stop === undefined || (stop._tag === "Crash" && run.course === "interrupted")) return Effect.void
+    if (stop === undefined || (stop._tag !== "Suspend" && run.course === "interrupted")) return Effect.void
     if (stop._tag === "Suspend") this.markSuspended(exit.cause)
     return Effect.async((resume) => {
       this.exit = exit
@@ -221,6 +226,8 @@ export class Body {
   private stopFor(exit: AnyExit | undefined): Stop | undefined {
     const { annotations } = this.run.setup.instance.workflow
     if (exit?._tag !== "Failure" || isInterruption(exit)) return undefined
+    const block = blockFor(exit.cause)
+    if (block !== undefined) return block
     if (Context.get(annotations, SuspendOnFailure)) {
       return { _tag: "Suspend", failure: failureText(exit.cause, this.run.detail), isDefect: Cause.isDie(exit.cause) }
     }

@@ -48,7 +48,7 @@ export interface Pins {
 const isPatch = (key: string): boolean => key.startsWith(keys.patch(""))
 
 /** An activity counts once, with its result. An interruption and an ending must not take the room of compensations. */
-const uncounted = new Set<Entry["kind"]>(["begin", "cut", "use", "postpone", "cancel", "interrupt", "ending"])
+const uncounted = new Set<Entry["kind"]>(["begin", "cut", "use", "key", "postpone", "cancel", "interrupt", "ending"])
 
 export class History {
   length = 0
@@ -61,6 +61,8 @@ export class History {
   /** The names that uses have got where a replay may not count them (`Uses.ts`), by their places. */
   readonly uses = new Map<string, string>()
   readonly namesOfUses = new Set<string>()
+  /** The activities that have derived idempotency keys, by the hashes of those. */
+  readonly keyOwners = new Map<string, string>()
   /** The keys whose turns wait for running work (`Postponement.ts`), and all that have ever done so. */
   readonly postponed = new Set<string>()
   readonly everPostponed = new Set<string>()
@@ -131,6 +133,9 @@ export class History {
       case "use":
         this.uses.set(name, value)
         this.namesOfUses.add(value)
+        return
+      case "key":
+        this.keyOwners.set(name, value)
         return
       case "postpone":
         return this.takeBack(name)

@@ -148,6 +148,11 @@ export class Run {
     return this.phase._tag === "Abandoned" || this.phase._tag === "Over"
   }
 
+  /** False if code that may be a mistake must run: in a compensation, under earlier rules, or after a resume with force. */
+  get refusesDoubts(): boolean {
+    return this.history.hasPresentRules && !this.isEnding && this.history.latest.force < 0
+  }
+
   get course(): Course {
     const { ending, interruption } = this.history
     if (!this.isRunning) return "open"

@@ -6,11 +6,13 @@ import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import { type AnyFiber, withFiber } from "../../../../actor/internal/fiber.js"
 import * as Fibers from "../../../../edition/Fibers.js"
+import { intercept } from "../../../../edition/Finalizers.js"
 import { betweenTries } from "../../../../edition/Loops.js"
 import { wantsTransaction } from "../../../../edition/OpenTransactions.js"
 import type { Services } from "../../../../edition/Surroundings.js"
 import {
   type AnyActivity,
+  CaptureDefects,
   checkExit,
   Complete,
   type Instance,
@@ -27,7 +29,7 @@ import { isForced, originOfActivity } from "./calls.js"
 import type { Result } from "./History.js"
 import { instanceWithin, isolated } from "./isolation.js"
 import { blockForOrder, decoded, inTask, nested, resultOf } from "./operations.js"
-import { BlockingDefect, type Stop } from "./phases.js"
+import { blockFor, BlockingDefect, type Stop } from "./phases.js"
 import { CurrentScene, type Run, type Running, type Scene } from "./Run.js"
 import { assertKeys, type Use } from "./Uses.js"
 
@@ -62,17 +64,33 @@ const executeEncoded = (activity: AnyActivity): Effect.Effect<unknown, unknown, 
   })
 }
 
-/** Dies if an activity has relied on a call that an earlier attempt may have undone. */
-const assertWhole = (run: Run, { name, origin }: Running): Effect.Effect<void> => {
+/** Returns a defect if an activity has relied on a call that an earlier attempt may have undone. */
+const assertWhole = (run: Run, { name, origin }: Running): Effect.Effect<never> | undefined => {
   const omission = origin.repetitions?.omission
-  if (omission === undefined || isForced(run, name)) return Effect.void
+  if (omission === undefined || isForced(run, name)) return undefined
   const remedy = "If nothing was undone, resume the execution with force. The activity then runs once more"
   return Effect.die(new BlockingDefect(`the activity ${name} has run, but ${omission}. ${remedy}`))
 }
 
-const stopFor = (cause: Cause.Cause<unknown>): Stop => {
-  const defect = [...Cause.defects(cause)].find((one) => one instanceof BlockingDefect)
-  return defect === undefined ? { _tag: "Crash", cause } : { _tag: "Block", cause: defect.message }
+/**
+ * Returns a check that dies if an activity has added a compensation. A replay skips the code of a recorded activity, so nothing
+ * could run that compensation when the workflow fails.
+ */
+const watchCompensations = (run: Run, { instance, name }: Running): Effect.Effect<void> => {
+  let hasCompensation = false
+  intercept(instance.scope, (finalizer, isInterruptible) => {
+    if (isInterruptible) return finalizer // that of `Workflow.addFinalizer`
+    hasCompensation = true
+    return (exit) => runsAgain(run, exit) ? Effect.void : finalizer(exit)
+  })
+  return Effect.suspend(() => {
+    if (!hasCompensation || !run.refusesDoubts) return Effect.void
+    const cause =
+      `the activity ${name} has run with Workflow.withCompensation inside it, which would not run if the workflow fails`
+    const remedy = "Put withCompensation around the activity, or use Effect.onError to undo a part of it. " +
+      "A resume with force goes on without that compensation"
+    return Effect.die(new BlockingDefect(`${cause}. ${remedy}`))
+  })
 }
 
 /** Returns the work of an activity. With `WithTransaction`, its result commits together with its statements. */
@@ -114,6 +132,11 @@ interface Asked {
 /** After an interruption, a defect is the result of an activity. One that has come first does not end the retries of compensations. */
 const recordsDefects = ({ history: { ending, interruption }, isRunning }: Run): boolean =>
   interruption !== undefined && (isRunning || ending?.isInterrupted !== true)
+
+/** True if a defect ends this attempt without a result. The next run relies on the activities inside it, so none may be undone. */
+const runsAgain = (run: Run, exit: AnyExit): boolean =>
+  exit._tag === "Failure" && Cause.isDie(exit.cause) && !recordsDefects(run) &&
+  !Context.get(run.setup.instance.workflow.annotations, CaptureDefects)
 
 /** Runs an activity, and queues its result. Returns a reason to end the run instead, if its workflow's annotations give one. */
 const perform = (
@@ -167,8 +190,9 @@ const perform = (
         return undefined
       })
     const isGivenUp = () => running.isGivenUp && ownExit !== undefined
+    const assertNoCompensation = watchCompensations(run, running)
     const execute = withFiber((fiber) => (running.fiber = fiber, origin.enter(encodedOf(run, activity, fiber)))).pipe(
-      Effect.tap(() => assertWhole(run, running)),
+      Effect.tap(() => assertWhole(run, running) ?? assertNoCompensation),
       Effect.catchAllCause((cause) => {
         ownExit = Exit.failCause(cause)
         // Effect compares this id with that of the instance around it, to see whether `Activity.retry` handles the failure
@@ -188,7 +212,7 @@ const perform = (
             // an interruption waits for the activity, which would otherwise be repeated without an end
             : recordsDefects(run)
             ? record(Exit.failCause(cause))
-            : Effect.succeed(stopFor(cause)),
+            : Effect.succeed(blockFor(cause) ?? { _tag: "Crash", cause }),
         onSuccess: (result): Effect.Effect<Stop | undefined> => {
           if (isGivenUp()) return record(ownExit!)
           if (result._tag === "Suspended") {

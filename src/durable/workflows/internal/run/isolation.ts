@@ -8,6 +8,7 @@ import * as Exit from "effect/Exit"
 import * as FiberRef from "effect/FiberRef"
 import * as Scope from "effect/Scope"
 import { type AnyFiber, closeEmpty, interruptAll, makeScope, withFiber } from "../../../../actor/internal/fiber.js"
+import { closeIfEmpty } from "../../../../edition/Finalizers.js"
 import { type Services, surrounded } from "../../../../edition/Surroundings.js"
 import { Complete, type Instance, intoResult, type Result } from "../../../../edition/Workflows.js"
 import type { AnyExit } from "../exits.js"
@@ -41,7 +42,7 @@ export const isolated = (
   withFiber((parent) => {
     const scope = makeScope()
     const conclude = (exit: AnyExit): Effect.Effect<Result> => {
-      if (exit._tag === "Success" && closeEmpty(scope, exit) && closeEmpty(instance.scope, exit)) {
+      if (exit._tag === "Success" && closeEmpty(scope, exit) && closeIfEmpty(instance.scope, exit)) {
         return Effect.succeed(new Complete({ exit }))
       }
       const closing = intoResult(Effect.zipRight(Effect.addFinalizer((last) => Scope.close(scope, last)), exit))

@@ -1,5 +1,5 @@
 /** The phases of a run, and the ways in which it ends. `docs/internals/workflows.md` has the diagram. */
-import type * as Cause from "effect/Cause"
+import * as Cause from "effect/Cause"
 import type { endings } from "../execution/data.js"
 
 export interface Outcome {
@@ -43,8 +43,13 @@ export type Stop =
   | { readonly _tag: "Crash"; readonly cause: Cause.Cause<unknown> }
   | { readonly _tag: "Again" }
 
-/** A defect of an activity that blocks its execution. A held one would only repeat the activity's effects, and die again. */
+/** A defect that blocks its execution. A held one would only repeat the effects of its activity, and die again. */
 export class BlockingDefect extends Error {}
+
+export const blockFor = (cause: Cause.Cause<unknown>): Stop | undefined => {
+  const defect = [...Cause.defects(cause)].find((one) => one instanceof BlockingDefect)
+  return defect && { _tag: "Block", cause: defect.message }
+}
 
 /** The body still works where it waits. The next run begins at once, and does not leave the memory at that place. */
 export interface Stay {
