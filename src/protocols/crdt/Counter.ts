@@ -4,6 +4,7 @@
  *
  * Guarantee: no count is lost or added twice, however often and in which order states arrive. For a grow-only counter,
  * do not add negative numbers. Size: two numbers for each node that has ever counted.
+ * Cost: a change and the join of its delta take constant time (see `Lattice`). `value` visits each node.
  * Non-goals: a limit on the value, which needs consensus.
  * Source: Shapiro and others, "A comprehensive study of convergent and commutative replicated data types", INRIA 7506,
  * 2011: G-counter and PN-counter.

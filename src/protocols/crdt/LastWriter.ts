@@ -4,6 +4,7 @@
  * Guarantee: all replicas keep the same write: the one with the greatest time, and for equal times the one of the
  * greatest node id. A write is later than everything that its node had seen, even if its clock is behind. Size: one
  * value. A map also keeps the time of each removed key.
+ * Cost: a write and the join of its delta take constant time, also in a map (see `Lattice`).
  * Non-goals: preserving concurrent writes. All but one are lost silently (`MultiValue` keeps them).
  * Source: Johnson and Thomas, RFC 677, 1975; Shapiro and others, INRIA 7506, 2011: LWW-register.
  *

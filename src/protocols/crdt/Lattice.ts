@@ -3,10 +3,15 @@
  *
  * Laws: `join` is associative, commutative and idempotent, and `empty` is neutral. If the second value adds nothing,
  * `join` returns the first one itself, so a replica sees that a message changes nothing.
+ * Cost: a join of sets or maps takes amortised time for the smaller one, and shares the rest with the larger one. That
+ * one is copied once if it was decoded, and each time that it is changed again after a newer value was made from it.
+ * From 64 entries on, a result may be a read-only view that acts as a `Map` or `Set`. `structuredClone` refuses it, so
+ * encode it with a Schema.
  * Source: Shapiro, Preguica, Baquero and Zawirski, "Conflict-free replicated data types", SSS 2011.
  *
  * @since 0.1.0
  */
+import { changedMap, changedSet, isLarge } from "./internal/collections.js"
 
 /**
  * @since 0.1.0
@@ -40,8 +45,8 @@ export const greatest: Lattice<number> = { empty: 0, join: (one, other) => Math.
 export const union = <A>(): Lattice<ReadonlySet<A>> => ({
   empty: new Set(),
   join: (one, other) => {
-    const more = [...other].filter((member) => !one.has(member))
-    return more.length === 0 ? one : new Set([...one, ...more])
+    const [base, delta] = isLarge(other) && other.size > one.size ? [other, one] : [one, other]
+    return changedSet(base, [...delta].filter((member) => !base.has(member)))
   }
 })
 
@@ -62,13 +67,13 @@ export const union = <A>(): Lattice<ReadonlySet<A>> => ({
 export const map = <K, S>({ empty, join }: Lattice<S>): Lattice<ReadonlyMap<K, S>> => ({
   empty: new Map(),
   join: (one, other) => {
+    const [base, delta] = isLarge(other) && other.size > one.size ? [other, one] : [one, other]
     const changed: Array<readonly [K, S]> = []
-    for (const [key, theirs] of other) {
-      const own = one.get(key)
-      const both = join(own ?? empty, theirs)
-      if (both !== own) changed.push([key, both])
+    for (const key of delta.keys()) {
+      const both = join(one.get(key) ?? empty, other.get(key) ?? empty)
+      if (both !== base.get(key)) changed.push([key, both])
     }
-    return changed.length === 0 ? one : new Map([...one, ...changed])
+    return changedMap(base, changed)
   }
 })
 

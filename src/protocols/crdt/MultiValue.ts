@@ -3,6 +3,7 @@
  *
  * Guarantee: no write is lost silently. If there are several values, the application chooses, and writes its choice.
  * Size: the concurrent values, and one number for each node.
+ * Cost: a write and a join take time for the concurrent values and the nodes.
  * Source: Shapiro and others, INRIA 7506, 2011: MV-register; Dynamo's shopping cart, SOSP 2007.
  *
  * @since 0.1.0

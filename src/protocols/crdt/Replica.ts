@@ -7,6 +7,7 @@
  * others, but must not make changes under its old id before that.
  * Message flow: the delta of a change to all others, N - 1 messages. With `gossip`, the whole state to one other
  * replica at intervals, which repairs losses.
+ * Cost: a request and a delta cost one join of a delta. A message of `gossip` takes time for the whole state.
  * Non-goals: consensus. A request is answered before any other replica knows of it.
  * Source: Almeida, Shoker and Baquero, "Delta state replicated data types", JPDC 111, 2018; Demers and others,
  * "Epidemic algorithms for replicated database maintenance", 1987.

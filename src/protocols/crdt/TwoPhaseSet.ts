@@ -3,6 +3,7 @@
  *
  * Guarantee: removal wins forever: a member that was removed anywhere never returns. For a grow-only set, do not
  * remove. Size: every member that was ever added or removed.
+ * Cost: a change and the join of its delta take constant time (see `Lattice`). `members` visits all that were added.
  * Non-goals: adding a removed member again (`ObservedRemoveSet`).
  * Source: Shapiro and others, INRIA 7506, 2011: 2P-set.
  *
