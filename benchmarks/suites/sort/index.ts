@@ -1,11 +1,12 @@
 /**
- * Sorting: the kernel compared with the sort of the JavaScript engine and with polars, files of records compared with
- * GNU sort, and two nodes compared with one.
+ * Sorting: the kernel compared with the sort of the JavaScript engine and with polars, files of records and CSV files
+ * compared with GNU sort, and two nodes compared with one.
  */
 import process from "node:process"
 import * as Radix from "../../../src/protocols/sort/Radix.js"
 import { versionOf } from "../../harness/Checkout.js"
-import type { Group, Suite } from "../../harness/Suite.js"
+import type { Group, Implementation, Suite } from "../../harness/Suite.js"
+import * as Csv from "./csv.js"
 import { start as startNodes } from "./nodes.js"
 import { expected, timed } from "./numbers.js"
 import * as Polars from "./polars.js"
@@ -49,6 +50,15 @@ const kernel: Group = {
   ]
 }
 
+const gnuSort = (start: Implementation["start"]): Implementation => ({
+  name: "GNU sort",
+  role: "external",
+  peer: "gnu-sort",
+  version: "installed",
+  requires: { installed: Records.hasGnu, hint: "GNU coreutils" },
+  start
+})
+
 const records: Group = {
   name: "a million records, from file to file",
   unit: "records per CPU second",
@@ -59,15 +69,19 @@ const records: Group = {
   settings: { "record bytes": 100, "key bytes": 10 },
   implementations: [
     { name: "Records.sort", role: "ours", version, start: Records.ours },
-    {
-      name: "GNU sort",
-      role: "external",
-      peer: "gnu-sort",
-      version: "installed",
-      requires: { installed: Records.hasGnu, hint: "GNU coreutils" },
-      start: Records.gnu
-    }
+    gnuSort(Records.gnu)
   ]
+}
+
+const csv: Group = {
+  name: "CSV file against GNU sort",
+  unit: "rows per second",
+  basis: "wall",
+  operations: 900_000,
+  quickOperations: 2_000,
+  expected: Csv.expected,
+  settings: { columns: 4, threads: 2, memory: "1 GiB" },
+  implementations: [{ name: "synod sort", role: "ours", version, start: Csv.ours }, gnuSort(Csv.gnu)]
 }
 
 const nodes: Group = {
@@ -88,5 +102,5 @@ export const sort: Suite = {
   name: "sort",
   about: "sorting numbers and records",
   usesDisk: false,
-  groups: [kernel, records, nodes]
+  groups: [kernel, records, csv, nodes]
 }

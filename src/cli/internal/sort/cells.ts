@@ -4,7 +4,7 @@ import { keyBytes, type NumberType, writeKey } from "./numberLines.js"
 
 export type CellType = NumberType | "text"
 
-interface Keys {
+export interface Keys {
   readonly type: CellType
   readonly width: number
   /** Why the guessed type may give another order than the user expects. */
