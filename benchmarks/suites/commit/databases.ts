@@ -81,14 +81,24 @@ const byHand = (folder: string, both: readonly [Sql, Sql]) =>
       )
   })
 
+/** Each round has new connections and a new node. Both sides open and warm them with this many transfers, untimed. */
+const warmUpTransfers = 400
+
 const round = (n: number, inFlight: number, both: readonly [Sql, Sql], transfer: Transfer) =>
   Effect.gen(function*() {
     const fork = Runtime.runFork(yield* Effect.runtime<never>())
-    const { latencies, seconds } = yield* Effect.promise(() =>
-      closedLoop(n, inFlight, (i, done) => {
-        fork(transfer(i)).addObserver((exit) => exit._tag === "Success" ? done() : done(new Error(String(exit.cause))))
-      })
-    )
+    const transfers = (count: number) =>
+      Effect.promise(() =>
+        closedLoop(count, inFlight, (i, done) => {
+          fork(transfer(i)).addObserver((exit) =>
+            exit._tag === "Success" ? done() : done(new Error(String(exit.cause)))
+          )
+        })
+      )
+    yield* transfers(Math.min(n, warmUpTransfers))
+    for (const sql of both) yield* sql`UPDATE counter SET total = 0`
+
+    const { latencies, seconds } = yield* transfers(n)
     const sums = yield* Effect.forEach(
       both,
       (sql) => Effect.map(sql<{ readonly sum: string }>`SELECT sum(total) FROM counter`, ([row]) => row?.sum)
