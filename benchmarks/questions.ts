@@ -222,6 +222,7 @@ export const questions: { readonly [name: string]: Question } = {
     cases: { "10 million doubles, one thread": {} },
     only: ["Radix.sort", "Float64Array.sort"]
   },
+  "sort-csv": { suite: "sort", cases: { "CSV file against GNU sort": {} } },
   "scaling-nodes": {
     suite: "scaling",
     cases: { "asks by replicas": {}, "asks by hosts": {} },
