@@ -105,6 +105,20 @@ describe("the keys of a KeyValue store", () => {
 })
 
 describe("leases of a KeyValue store", () => {
+  it.scoped.each([1_000, 10_000])(
+    "law: %i leases that run out together share commits, and end within a second",
+    (count) =>
+      going(Effect.gen(function*() {
+        const cluster = yield* memoryCluster({}, { faults: { delay: { _tag: "Constant", millis: 2 } } })
+        const { leases, replica } = cluster.stores[yield* cluster.leader]
+        yield* Effect.replicateEffect(leases.grant("2 seconds"), count, { concurrency: "unbounded", discard: true })
+        const before = yield* replica.stats
+        yield* Effect.sleep("3 seconds")
+        expect((yield* replica.read(leasesOf)).length).toBe(0)
+        expect((yield* replica.stats).entries - before.entries).toBeLessThan(count / 50)
+      }))
+  )
+
   it.scoped("are ended by the leader alone, which reads only those that have changed", () =>
     Effect.gen(function*() {
       let role: "leader" | "follower" = "follower"

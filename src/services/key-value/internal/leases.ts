@@ -77,6 +77,9 @@ export const grantTo = (
 
 const lookMillis = 500
 
+/** The most expiries that are proposed at once. They share commits, and leave most of `maxPending` to clients. */
+const maxExpiring = 1_024
+
 /** What the leader knows of a lease: the number of renewals, and the time at which it ends without another one. */
 interface Term {
   readonly id: number
@@ -121,6 +124,7 @@ export const expire = (replica: Pick<StoreReplica, "propose" | "read" | "status"
     let paused = 0
     const now = () => elapsed() - paused
     const backups = Option.getOrUndefined(yield* Effect.serviceOption(ClusterNode))?.backups
+    const end = ({ id, renewals }: Term) => Effect.ignore(ask(replica, { _tag: "Expire", lease: id, renewals }))
     let watched = new Watched()
     for (;;) {
       yield* Effect.sleep(lookMillis)
@@ -133,8 +137,7 @@ export const expire = (replica: Pick<StoreReplica, "propose" | "read" | "status"
         continue
       }
       const look = replica.read((store) => watched.late(store, now()), { level: "stale" })
-      for (const { id, renewals } of yield* Effect.orElseSucceed(look, () => [])) {
-        yield* Effect.ignore(ask(replica, { _tag: "Expire", lease: id, renewals }))
-      }
+      const late = yield* Effect.orElseSucceed(look, () => [])
+      if (late.length > 0) yield* Effect.forEach(late, end, { concurrency: maxExpiring, discard: true })
     }
   })
