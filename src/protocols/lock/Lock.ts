@@ -21,6 +21,7 @@
 import type { Draft } from "../../core/PersistentMap.js"
 import { PersistentMap } from "../../core/PersistentMap.js"
 import { cycleOf, isSame } from "./Deadlock.js"
+import { replace } from "./Holds.js"
 import { fits, isReentrant, unitsOf } from "./Mode.js"
 import type {
   Acquire,
@@ -30,7 +31,6 @@ import type {
   Hold,
   Lock,
   Lost,
-  Mode,
   Owner,
   Refusal,
   Request,
@@ -109,7 +109,7 @@ const grantsIn = (
   { names, seq }: Request
 ): ReadonlyArray<Grant> =>
   names.map((name) => {
-    const hold = lockOf(name)!.holds.find((one) =>
+    const hold = lockOf(name)!.holds.findLast((one) =>
       isSame(one, owner) && one.requests.some((request) => request.seq === seq)
     )!
     return { name, at: hold.at, holds: hold.requests.length }
@@ -118,6 +118,9 @@ const grantsIn = (
 const gone: Refusal = { _tag: "Gone" }
 const noSession: Answer = { _tag: "NoSession" }
 const none: ReadonlyArray<never> = []
+
+/** A request, before or after it was queued. */
+type Asking = Omit<Waiter, "at">
 
 /** The state while commands change it. */
 class Step {
@@ -203,8 +206,8 @@ class Step {
       this.remember(command, answer)
       return answer
     }
-    const closed = names.filter((name) => !this.isOpen(name, command, mode))
-    if (names.some((name) => (this.holdOf(name, command, mode)?.requests.length ?? 0) >= maxHolds)) {
+    const closed = names.filter((name) => !this.isOpen(name, command))
+    if (names.some((name) => (this.holdOf(name, command)?.requests.length ?? 0) >= maxHolds)) {
       return refuse({ _tag: "HoldLimit" })
     }
     if (closed.length > 0) {
@@ -219,7 +222,7 @@ class Step {
       if (!closed.includes(name)) this.enter(name, waiter)
       else {
         const lock = this.lockOf(name)!
-        this.locks.set(name, { holds: lock.holds, queue: [...lock.queue, waiter] })
+        this.locks.set(name, { holds: lock.holds, queue: lock.queue.concat(waiter) })
       }
     }
     this.setRequests(command, [...this.requestsOf(command), request])
@@ -233,26 +236,29 @@ class Step {
   }
 
   /** Whether an owner enters at once: because it holds the name, or because nobody waits and all holds permit it. */
-  private isOpen(name: string, owner: Owner, mode: Mode): boolean {
+  private isOpen(name: string, asking: Asking): boolean {
+    const { mode } = asking
     const lock = this.lockOf(name)
     if (lock === undefined) return true
-    const own = this.holdOf(name, owner, mode)
+    const own = this.holdOf(name, asking)
     if (own !== undefined) return unitsOf(own) >= mode.units
     return lock.queue.length === 0 && fits(lock.holds, mode)
   }
 
-  /** The hold that a request of this mode would re-enter. */
-  private holdOf(name: string, owner: Owner, mode: Mode): Hold | undefined {
-    if (!isReentrant(mode)) return undefined
-    return this.lockOf(name)?.holds.find((hold) => isSame(hold, owner) && isReentrant(hold.requests[0]!.mode))
+  /** The hold that a request would re-enter. Only an owner with another request for the name can have one. */
+  private holdOf(name: string, asking: Asking): Hold | undefined {
+    if (!isReentrant(asking.mode)) return undefined
+    if (!this.requestsOf(asking).some(({ names, seq }) => seq !== asking.seq && names.includes(name))) return undefined
+    return this.lockOf(name)?.holds.findLast((hold) => isSame(hold, asking) && isReentrant(hold.requests[0]!.mode))
   }
 
-  private enter(name: string, { at, holder, mode, seq, session }: Waiter): void {
+  private enter(name: string, waiter: Waiter): void {
+    const { at, holder, mode, seq, session } = waiter
     const { holds, queue } = this.lockOf(name) ?? { holds: none, queue: none }
-    const own = this.holdOf(name, { session, holder }, mode)
+    const own = this.holdOf(name, waiter)
     const next = own === undefined
-      ? [...holds, { session, holder, at, requests: [{ seq, mode }] }]
-      : holds.map((hold) => hold === own ? { ...hold, requests: [...hold.requests, { seq, mode }] } : hold)
+      ? replace(holds, holds.length, { session, holder, at, requests: [{ seq, mode }] })
+      : replace(holds, holds.lastIndexOf(own), { ...own, requests: [...own.requests, { seq, mode }] })
     this.locks.set(name, { holds: next, queue })
   }
 
@@ -273,17 +279,18 @@ class Step {
   private leave(name: string, owner: Owner, seq: number): boolean {
     const lock = this.lockOf(name)
     if (lock === undefined) return false
-    const isIt = (of: Owner) => (one: { readonly seq: number }) => one.seq === seq && isSame(of, owner)
-    const hold = lock.holds.find((one) => one.requests.some(isIt(one)))
+    const index = lock.holds.findIndex((one) => isSame(one, owner) && one.requests.some((entry) => entry.seq === seq))
+    const hold = lock.holds[index]
     if (hold === undefined) {
-      this.setLock(name, lock.holds, lock.queue.filter((one) => !isIt(one)(one)))
+      this.setLock(name, lock.holds, lock.queue.filter((one) => one.seq !== seq || !isSame(one, owner)))
       return false
     }
     const requests = hold.requests.filter((one) => one.seq !== seq)
-    const holds = requests.length === 0
-      ? lock.holds.filter((one) => one !== hold)
-      : lock.holds.map((one) => one === hold ? { ...hold, requests } : one)
-    this.setLock(name, holds, lock.queue)
+    this.setLock(
+      name,
+      replace(lock.holds, index, requests.length === 0 ? undefined : { ...hold, requests }),
+      lock.queue
+    )
     return requests.length === 0
   }
 
@@ -300,7 +307,8 @@ class Step {
           one !== head && isSame(one, head) && isReentrant(one.mode) && one.mode.units <= head.mode.units
         )
         : none
-      this.locks.set(name, { holds, queue: queue.filter((one) => one !== head && !again.includes(one)) })
+      const rest = queue.slice(1)
+      this.locks.set(name, { holds, queue: again.length === 0 ? rest : rest.filter((one) => !again.includes(one)) })
       for (const one of [head, ...again]) this.letIn(name, one)
     }
   }
@@ -336,7 +344,7 @@ class Step {
 
   private ahead(owner: Owner, { names, seq }: Request): number {
     const positions = names.map((name) =>
-      this.lockOf(name)!.queue.findIndex((one) => one.seq === seq && isSame(one, owner))
+      this.lockOf(name)!.queue.findLastIndex((one) => one.seq === seq && isSame(one, owner))
     )
     return Math.max(0, ...positions)
   }

@@ -4,6 +4,7 @@
  *
  * @since 0.1.0
  */
+import * as Holds from "./Holds.js"
 import type { Hold, Lock, Mode } from "./Types.js"
 
 const all = 2 ** 31
@@ -53,7 +54,7 @@ export const isReentrant = (mode: Mode): boolean => mode.limit === all
  * @since 0.1.0
  * @category modes
  */
-export const unitsOf = (hold: Hold): number => hold.requests.reduce((units, { mode }) => Math.max(units, mode.units), 0)
+export const unitsOf: (hold: Hold) => number = Holds.unitsOf
 
 /**
  * Whether all present holds permit a request.
@@ -61,8 +62,7 @@ export const unitsOf = (hold: Hold): number => hold.requests.reduce((units, { mo
  * @since 0.1.0
  * @category modes
  */
-export const fits = (holds: Lock["holds"], mode: Mode): boolean =>
-  holds.reduce((units, hold) => units + unitsOf(hold), mode.units) <= mode.limit
+export const fits = (holds: Lock["holds"], mode: Mode): boolean => Holds.unitsIn(holds) + mode.units <= mode.limit
 
 /**
  * Whether a request cannot be granted before this hold has ended, whatever the other owners do.

@@ -24,6 +24,34 @@ const three = () => {
 }
 
 describe("the lock machine", () => {
+  it.each(["at once", "behind a writer"])(
+    "law: readers that enter %s do not read the holds of earlier ones",
+    (when) => {
+      /** Counts how often the machine reads the first reader's mode, or a field of its hold. */
+      const readsBeside = (readers: number): number => {
+        const { a, it, session } = three()
+        let reads = 0
+        const counted = <A extends object>(value: A): A =>
+          new Proxy(value, {
+            get: (target, key) => {
+              reads++
+              return Reflect.get(target, key)
+            }
+          })
+        const owners = Array.from({ length: readers }, (_, n): Owner => ({ session, holder: `reader ${n}` }))
+        if (when === "behind a writer") it.acquire(a, "x")
+        it.acquire(owners[0]!, "x", { mode: counted(shared) })
+        const { holds, queue } = it.state.locks.get("x")!
+        it.state = { ...it.state, locks: it.state.locks.set("x", { holds: holds.map(counted), queue }) }
+        for (const owner of owners.slice(1)) it.acquire(owner, "x", { mode: shared })
+        it.release(a)
+        expect(it.state.locks.get("x")?.holds).toHaveLength(readers)
+        return reads
+      }
+      expect(readsBeside(200)).toBe(readsBeside(20))
+    }
+  )
+
   it("law: release and the next grant are one step, in the order of the log", () => {
     const { a, b, c, it } = three()
     expect(it.acquire(a, "x")).toBe("x x1")
