@@ -201,6 +201,13 @@ export const headline: ReadonlyArray<Row> = [
     others: ["etcd, JSON gateway"]
   },
   {
+    text: "the same beside 200 watchers of other keys",
+    suite: "replicated",
+    cases: [{ group: "put over HTTP beside 200 idle watchers" }],
+    ours: "synod node",
+    others: ["etcd, JSON gateway"]
+  },
+  {
     text: "`withLock` in a loop at a follower of three nodes, without contention: locks a second",
     brief: "`withLock`, one caller",
     suite: "lock",

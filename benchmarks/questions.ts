@@ -162,6 +162,7 @@ export const questions: { readonly [name: string]: Question } = {
     suite: "replicated",
     cases: {
       "put over HTTP": { operations: 20_000, shares: { [json]: 0.3 } },
+      "put over HTTP beside 200 idle watchers": { operations: 20_000, shares: { [json]: 0.3 } },
       "put by fibers": { operations: 50_000, shares: { [grpc]: 0.15 } },
       "get by fibers": { shares: { [grpc]: 0.1 } }
     },

@@ -21,6 +21,8 @@ export interface Dialect {
   /** The first `limit` keys behind this one, in order: a linearizable read. */
   readonly list: (after: string, limit: number) => string
   readonly pairsOf: (body: string) => ReadonlyArray<Pair>
+  /** Watches the keys with a prefix, which ends with a slash. */
+  readonly watch: (prefix: string) => string
 }
 
 export const synod: Dialect = {
@@ -30,7 +32,8 @@ export const synod: Dialect = {
   get: (key) => requestOf("GET", `/kv/${key}`),
   valueOf: (body) => (JSON.parse(body) as Pair).value,
   list: (after, limit) => requestOf("GET", `/kv?after=${after}&limit=${limit}`),
-  pairsOf: (body) => (JSON.parse(body) as { readonly entries: ReadonlyArray<Pair> }).entries
+  pairsOf: (body) => (JSON.parse(body) as { readonly entries: ReadonlyArray<Pair> }).entries,
+  watch: (prefix) => requestOf("GET", `/watch?prefix=${prefix}`)
 }
 
 const encoded = (text: string): string => Buffer.from(text, "latin1").toString("base64")
@@ -52,5 +55,8 @@ export const etcd: Dialect = {
   get: (key) => post("/v3/kv/range", { key: encoded(key) }),
   valueOf: (body) => found(body)[0]?.value,
   list: (after, limit) => post("/v3/kv/range", { key: encoded(`${after}\0`), range_end: encoded("\0"), limit }),
-  pairsOf: found
+  pairsOf: found,
+  // "0" is the character after the slash
+  watch: (prefix) =>
+    post("/v3/watch", { create_request: { key: encoded(prefix), range_end: encoded(`${prefix.slice(0, -1)}0`) } })
 }

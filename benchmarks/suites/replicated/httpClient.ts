@@ -2,6 +2,7 @@
  * An HTTP/1.1 client with little overhead: it reuses connections, and writes requests as text. Both sides of a
  * comparison use it.
  */
+import { once } from "node:events"
 import { connect, type Socket } from "node:net"
 
 type OnAnswer = (error: Error | undefined, body: string) => void
@@ -33,6 +34,16 @@ export const open = (ports: ReadonlyArray<number>, count: number): Connections =
     },
     close: () => all.forEach((connection) => connection.close())
   }
+}
+
+/** Sends a request whose answer is a stream, and returns its connection once the answer has begun. */
+export const openStream = async (port: number, request: string): Promise<Socket> => {
+  const socket = connect({ host: "127.0.0.1", port }).setEncoding("latin1")
+  socket.write(request, "latin1")
+  const [head] = await once(socket, "data") as [string]
+  if (head.startsWith("HTTP/1.1 200 ")) return socket.on("error", () => {})
+  socket.destroy()
+  throw new Error(head)
 }
 
 /**

@@ -79,12 +79,14 @@ const overHttp = (
   operations: number,
   expected: (n: number, data: Data) => string,
   workload: typeof puts,
-  data: Data
+  data: Data,
+  watchers = 0
 ): Group => {
   const inFlight = 256
-  const load = (connect: (inFlight: number) => Promise<Client>) => workload(() => connect(inFlight), inFlight, data)()
+  const load = (connect: (inFlight: number, watchers: number) => Promise<Client>) =>
+    workload(() => connect(inFlight, watchers), inFlight, data)()
   return {
-    name: `${name} over HTTP`,
+    name: watchers === 0 ? `${name} over HTTP` : `${name} over HTTP beside ${watchers} idle watchers`,
     unit: `${unit} per second`,
     basis: "wall",
     operations,
@@ -160,6 +162,7 @@ export const replicated: Suite = {
       ]
     }),
     overHttp("put", "puts", large.keys, expectedPuts, puts, large),
+    overHttp("put", "puts", large.keys, expectedPuts, puts, large, 200),
     overHttp("linearizable get", "gets", 100_000, expectedGets, gets, small),
     fibers("put", expectedPuts),
     fibers("get", expectedGets)

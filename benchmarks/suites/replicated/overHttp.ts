@@ -16,7 +16,7 @@ import * as Dialects from "./dialects.js"
 import type { Members } from "./etcd.js"
 import * as Etcd from "./etcd.js"
 import { callAll } from "./fibers.js"
-import { open } from "./httpClient.js"
+import { open, openStream } from "./httpClient.js"
 import { commandOf, memoryOf, nodes, ready, spawnLeashed } from "./processes.js"
 
 const startNodes = async (): Promise<Members> => {
@@ -36,27 +36,38 @@ const startNodes = async (): Promise<Members> => {
 const clientOf = async (
   { clientPorts, pids, stop }: Members,
   inFlight: number,
+  watchers: number,
   dialect: Dialect
 ): Promise<Client> => {
   await Promise.all(clientPorts.map(ready))
   const { ask, close } = open(clientPorts, inFlight)
+  // each has its own connection, and a prefix that no workload writes
+  const watches = await Promise.all(
+    Array.from(
+      { length: watchers },
+      (_, i) => openStream(clientPorts[i % clientPorts.length]!, dialect.watch(`idle/${i}/`))
+    )
+  )
   return {
     put: (key, value, done) => ask(dialect.put({ key, value }), (error) => done(error)),
     get: (key, done) =>
       ask(dialect.get(key), (error, body) => done(error, error === undefined ? dialect.valueOf(body) : undefined)),
     figures: () => ({ "peak MB a node": pids.reduce((sum, pid) => sum + memoryOf(pid).peak, 0) / pids.length / 1e6 }),
     stop: async () => {
+      const ended = watches.filter((watch) => watch.destroyed).length
       close()
+      for (const watch of watches) watch.destroy()
       await stop()
+      if (ended > 0) throw new Error(`${ended} watches have ended before the last round`)
     }
   }
 }
 
-export const connectNodes = async (inFlight: number): Promise<Client> =>
-  clientOf(await startNodes(), inFlight, Dialects.synod)
+export const connectNodes = async (inFlight: number, watchers = 0): Promise<Client> =>
+  clientOf(await startNodes(), inFlight, watchers, Dialects.synod)
 
-export const connectEtcd = async (inFlight: number): Promise<Client> =>
-  clientOf(await Etcd.startMembers(), inFlight, Dialects.etcd)
+export const connectEtcd = async (inFlight: number, watchers = 0): Promise<Client> =>
+  clientOf(await Etcd.startMembers(), inFlight, watchers, Dialects.etcd)
 
 /** `synod/client` in this process. It stays with the leader, whose own calls are the other side of the comparison. */
 export const connectEffect = async (): Promise<Client> => {
