@@ -14,7 +14,6 @@
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import { eventsOf } from "../../protocols/key-value/Changes.js"
 import { claimKey } from "../../protocols/key-value/Claims.js"
 import type { Entry } from "../../protocols/key-value/Entries.js"
 import { entryOf, EntryStore } from "../../protocols/key-value/Entries.js"
@@ -27,6 +26,7 @@ import type {
   Unavailable
 } from "../../services/consensus/ReplicatedStateMachine.js"
 import { claimType, isClaim } from "../../services/key-value/internal/claimMarks.js"
+import { cursorOf } from "../../services/key-value/internal/watch.js"
 import type { KeyValueService } from "../../services/key-value/KeyValue.js"
 import { LeaseNotFound } from "../../services/key-value/KeyValue.js"
 
@@ -64,10 +64,6 @@ const claimsOf = (store: Store, name: string): ReadonlyArray<Claim> =>
 
 /** The queues, as one member serves them. */
 export class LockQueue {
-  /** What to call when a key has changed. */
-  private readonly awaited = new Map<string, Set<() => void>>()
-  private watching: Watching | undefined
-
   constructor(private readonly store: Pick<KeyValueService, "replica" | "transact">) {}
 
   /** Claims a lock. A lease that has a claim keeps it. After `KeyTaken`, try a new lease. */
@@ -156,7 +152,12 @@ export class LockQueue {
           // registered at the revision that was read, so that no change is missed
           if (at > 0) {
             const keys = [claims[at - 1]!.lease, lease].map((one) => claimKey(name, one))
-            forget = this.onChange(keys, revision, () => resume(again))
+            const cursor = cursorOf(this.store.replica, revision + 1, { keys })
+            const wake = (): void => {
+              cursor.close()
+              resume(again)
+            }
+            forget = cursor.listen(wake, wake) // after a gap, or if the member stops, it also reads again
           }
           return at
         },
@@ -170,67 +171,6 @@ export class LockQueue {
       return Effect.sync(() => forget())
     })
   }
-
-  /** Calls back once, after a change of one of the keys behind a revision. Returns a function that forgets the call. */
-  private onChange(keys: ReadonlyArray<string>, revision: number, onChange: () => void): () => void {
-    const forget = (): void => {
-      for (const key of keys) {
-        const waiting = this.awaited.get(key)
-        if (waiting?.delete(call) === true && waiting.size === 0) this.awaited.delete(key)
-      }
-      if (this.awaited.size === 0) this.watching?.end()
-    }
-    const call = (): void => {
-      forget()
-      onChange()
-    }
-    for (const key of keys) this.awaited.set(key, (this.awaited.get(key) ?? new Set()).add(call))
-    this.watching ??= this.watch(revision)
-    if (this.watching.reached > revision) queueMicrotask(call) // the change may have been told already
-    return forget
-  }
-
-  /** One watch for all that wait here. */
-  private watch(revision: number): Watching {
-    const watching: Watching = {
-      reached: revision,
-      end: () => {
-        if (this.watching === watching) this.watching = undefined
-        stop()
-      }
-    }
-    let stop = () => {}
-    // it may call back at once
-    queueMicrotask(() => {
-      if (this.watching !== watching) return
-      stop = this.store.replica.unsafeWatch(
-        watching.reached + 1,
-        (applied) => {
-          watching.reached = applied.at(-1)!.revision
-          for (const { command, result } of applied) {
-            for (const { key } of eventsOf(command, result)) this.wake(key)
-          }
-        },
-        () => {
-          // too slow, or the member stops: whatever has changed, all look again
-          watching.end()
-          for (const key of this.awaited.keys()) this.wake(key)
-        }
-      )
-    })
-    return watching
-  }
-
-  /** Each call forgets itself, and a fiber continues later. So nothing is added meanwhile. */
-  private wake(key: string): void {
-    for (const call of this.awaited.get(key) ?? []) call()
-  }
-}
-
-/** The watch of a member, and the last revision that it has seen. */
-interface Watching {
-  reached: number
-  readonly end: () => void
 }
 
 const held = Effect.succeed(true)

@@ -4,13 +4,17 @@
  */
 import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import type * as Api from "../../cluster/contract/api.js"
 import { areApart } from "../../node/internal/identity/rules.js"
+import type { Command, Result } from "../../protocols/key-value/KeyValue.js"
+import { type Cursor, withCursor } from "../../services/consensus/internal/replica/client/Cursor.js"
+import type { Selection } from "../../services/consensus/internal/replica/client/KeyIndex.js"
 import { Compacted } from "../../services/consensus/ReplicatedStateMachine.js"
-import type { Change, WatchOptions } from "../../services/key-value/internal/watch.js"
-import { progressing } from "../../services/key-value/internal/watch.js"
+import type { WatchOptions } from "../../services/key-value/internal/watch.js"
+import { changesIn, cursorOf, selectionOf, watch as watchKeys } from "../../services/key-value/internal/watch.js"
 import type { KeyValueService } from "../../services/key-value/KeyValue.js"
 import type { Freshness } from "../freshness.js"
 import { notExecuted } from "../http/refusals.js"
@@ -63,9 +67,14 @@ export const watch = (source: Source, request: Request, options: WatchOptions) =
   return Effect.matchEffect(source.freshness.confirm, {
     onSuccess: (revision) => {
       const wanted = from ?? revision + 1
-      const events = areApart(theirs?.split(".").map(Number) ?? [], source.replica.unsafeHistory?.() ?? [])
+      const selection = selectionOf(options)
+      const history = source.replica.unsafeHistory?.() ?? []
+      const events = areApart(theirs?.split(".").map(Number) ?? [], history)
         ? Stream.make(event("compacted", { _tag: "Compacted", wanted, floor: revision, message: ofOtherCluster }))
-        : changes(source, { ...options, from: wanted }, revision)
+        : withCursor(
+          () => cursorOf(source.replica, wanted, selection),
+          (cursor) => changes(source, new Position(cursor, selection, revision, history.join(".")))
+        )
       return Effect.succeed(respond(source, request, events))
     },
     // the `EventSource` of a browser connects again after the end of a stream, and gives up after a status 503
@@ -78,7 +87,8 @@ export const watch = (source: Source, request: Request, options: WatchOptions) =
 
 /** What happens to a watch. */
 type Signal =
-  | { readonly _tag: "Change"; readonly change: Change }
+  /** Its cursor has something to take. */
+  | { readonly _tag: "Ready" }
   /** The watch reports its progress when it has reached this revision. */
   | { readonly _tag: "Report"; readonly revision: number }
   /** The member has no commands up to this revision, because it got their effect in a snapshot. */
@@ -94,94 +104,97 @@ class Position {
   isOver = false
   private report = Infinity
   private close = Infinity
+  /** The revision before the first one of the watch. */
+  private readonly start: number
 
   /** `latest` is the highest revision that is known to exist. A watch may begin after it. */
-  constructor(public reached: number, private latest: number, private readonly history: string) {}
+  constructor(
+    readonly cursor: Cursor<Command, Result>,
+    private readonly selection: Selection,
+    private latest: number,
+    private readonly history: string
+  ) {
+    this.start = cursor.reached
+  }
 
-  private get id(): string {
-    return this.history === "" ? String(this.reached) : `${this.reached}@${this.history}`
+  private idOf(revision: number): string {
+    return this.history === "" ? String(revision) : `${revision}@${this.history}`
   }
 
   progress(): string {
+    const { reached } = this.cursor
     // with an id, a browser would continue before the first revision of the watch
-    if (this.latest < this.reached) return event("progress", { revision: this.latest })
-    return event("progress", { revision: this.reached }, this.id)
+    if (reached === this.start && this.latest < reached) return event("progress", { revision: this.latest })
+    return event("progress", { revision: reached }, this.idOf(reached))
   }
 
   textOf(signal: Signal): string {
     if (this.isOver) return ""
-    const revision = signal._tag === "Change" ? signal.change.revision : signal._tag === "End" ? 0 : signal.revision
-    this.latest = Math.max(this.latest, revision)
+    if ("revision" in signal) this.latest = Math.max(this.latest, signal.revision)
     switch (signal._tag) {
-      case "Change": {
-        const { change } = signal
-        this.reached = change.revision
-        return (change.events.length === 0 ? "" : event("change", change, this.id)) + this.due()
-      }
+      case "Ready":
+        return this.take()
       case "Report":
         this.report = Math.min(this.report, signal.revision)
         return this.due()
       case "Close":
         this.close = signal.revision
         return this.due()
-      case "Gap":
-        this.isOver = this.reached < signal.revision
-        return this.isOver ? compacted(new Compacted({ wanted: this.reached + 1, floor: signal.revision })) : ""
+      case "Gap": {
+        const { reached } = this.cursor
+        if (reached >= signal.revision) return ""
+        return this.end(compacted(new Compacted({ wanted: reached + 1, floor: signal.revision })))
+      }
       case "End":
-        this.isOver = true
-        return signal.text
+        return this.end(signal.text)
     }
   }
 
+  private take(): string {
+    const taken = this.cursor.take()
+    if (!Array.isArray(taken)) return this.end(taken._tag === "Compacted" ? compacted(taken) : this.progress())
+    const events = changesIn(taken, this.selection).map((change) => event("change", change, this.idOf(change.revision)))
+    return events.join("") + this.due()
+  }
+
   private due(): string {
-    if (this.reached < Math.min(this.report, this.close)) return ""
+    const { reached } = this.cursor
+    if (reached < Math.min(this.report, this.close)) return ""
     this.report = Infinity
-    this.isOver = this.reached >= this.close
+    this.isOver = reached >= this.close
     return this.progress()
+  }
+
+  private end(text: string): string {
+    this.isOver = true
+    return text
   }
 }
 
-/** Whether the member has told its watchers of a revision, or that it lacks it. */
-const hasTold = ({ replica }: Source, revision: number): boolean => {
-  let isTold = revision === 0
-  const tell = () => void (isTold = true)
-  if (!isTold) replica.unsafeWatch(revision, tell, tell)()
-  return isTold
-}
-
-const changes = (
-  source: Source,
-  options: WatchOptions & { readonly from: number },
-  latest: number
-): Stream.Stream<string> => {
-  const { freshness, gate, replica } = source
-  const position = new Position(options.from - 1, latest, replica.unsafeHistory?.().join(".") ?? "")
-  const applied = progressing(replica, options).pipe(
-    Stream.map((change): Signal => ({ _tag: "Change", change })),
-    Stream.catchAll((error) =>
-      Stream.succeed<Signal>(
-        error._tag === "Compacted" ? { _tag: "End", text: compacted(error) } : { _tag: "Close", revision: -1 }
-      )
-    )
-  )
+const changes = ({ freshness, gate, replica }: Source, position: Position): Stream.Stream<string> => {
+  const { cursor } = position
+  /** Waits until the member has told its watchers of a revision, or that it lacks it. Reads can be ahead of them. */
+  const told = (revision: number): Effect.Effect<void> =>
+    cursor.reached >= revision ? Effect.void : Effect.ignore(Stream.runHead(replica.watch({ from: revision })))
   // a member that stops in order first sends all its changes
   const refused = (refusal: Api.NotExecuted): Effect.Effect<Signal> =>
     gate.isDraining ? Effect.never : Effect.succeed({ _tag: "End", text: unavailable(refusal) })
   const report = Effect.gen(function*() {
     const revision = yield* freshness.confirm
-    const isTold = () => position.reached >= revision || hasTold(source, revision)
-    if (!isTold()) yield* Effect.sleep("1 second")
-    return { _tag: isTold() ? "Report" : "Gap", revision } satisfies Signal
+    const isTold = Option.isSome(yield* Effect.timeoutOption(told(revision), "1 second"))
+    return { _tag: isTold ? "Report" : "Gap", revision } satisfies Signal
   })
   const closed = gate.closing.pipe(
-    Effect.zipRight(replica.read((_, revision): Signal => ({ _tag: "Close", revision }), { level: "stale" })),
+    Effect.zipRight(replica.read((_, revision) => revision, { level: "stale" })),
+    Effect.flatMap((revision) => Effect.as(told(revision), { _tag: "Close", revision } satisfies Signal)),
     Effect.orElse(() => Effect.never)
   )
   const others = Stream.merge(
     Stream.mapEffect(ticks, () => Effect.catchAll(report, refused)),
     Stream.fromEffect(Effect.race(Effect.flatMap(freshness.lost, refused), closed))
   )
-  const later = Stream.merge(applied, others).pipe(
+  const ready = Stream.repeatEffect(Effect.as(cursor.ready, { _tag: "Ready" } satisfies Signal))
+  const later = Stream.merge(ready, others).pipe(
     Stream.map((signal) => ({ text: position.textOf(signal), isLast: position.isOver })),
     Stream.takeUntil(({ isLast }) => isLast),
     Stream.map(({ text }) => text),
@@ -194,8 +207,7 @@ const changes = (
 export const observe = (source: Source, request: Request, queue: LockQueue, key: string) =>
   Effect.map(source.freshness.confirm, (revision) => {
     const { freshness, gate, replica } = source
-    const changed = progressing(replica, { prefix: `${key}/`, from: revision + 1 }).pipe(
-      Stream.filter(({ events }) => events.length > 0),
+    const changed = watchKeys(replica, { prefix: `${key}/`, from: revision + 1 }).pipe(
       Stream.catchAll(() => Stream.empty), // too slow, or the member has stopped: the client asks again
       Stream.as("changed" as const)
     )

@@ -8,7 +8,10 @@ import * as Stream from "effect/Stream"
 import type { Event } from "../../../protocols/key-value/Changes.js"
 import { eventsOf } from "../../../protocols/key-value/Changes.js"
 import type { Command, Result, Store } from "../../../protocols/key-value/KeyValue.js"
-import type { Compacted, Replica, Unavailable } from "../../consensus/ReplicatedStateMachine.js"
+import type { Cursor } from "../../consensus/internal/replica/client/Cursor.js"
+import { type HasFeed, openCursor, watchSome } from "../../consensus/internal/replica/client/Feed.js"
+import { type Selection, selects } from "../../consensus/internal/replica/client/KeyIndex.js"
+import type { Applied, Compacted, Replica, Unavailable } from "../../consensus/ReplicatedStateMachine.js"
 
 /** The changes of one revision, in their order. */
 export interface Change {
@@ -25,25 +28,35 @@ export interface WatchOptions {
   readonly from?: number | undefined
 }
 
-/**
- * Like `watch`, but also emits changes without events. They report the revision that the watch has reached if no
- * watched key has changed.
- */
-export const progressing = (
-  replica: Pick<Replica<Store, Command, Result>, "watch">,
-  { from, key, prefix = "" }: WatchOptions = {}
-): Stream.Stream<Change, Compacted | Unavailable> => {
-  const isWatched = (event: Event): boolean => key === undefined ? event.key.startsWith(prefix) : event.key === key
-  return Stream.mapChunks(replica.watch({ from }), (applied) => {
-    const changes: Array<Change> = []
-    for (const { command, result, revision } of applied) {
-      const events = eventsOf(command, result).filter(isWatched)
-      if (events.length > 0) changes.push({ revision, events })
-    }
-    const { revision } = Chunk.unsafeLast(applied)
-    if (changes.at(-1)?.revision !== revision) changes.push({ revision, events: [] })
-    return Chunk.unsafeFromArray(changes)
-  })
+/** The keys that a command has changed. */
+const keysOf = (command: Command, result: Result): ReadonlyArray<string> =>
+  eventsOf(command, result).map(({ key }) => key)
+
+export const selectionOf = ({ key, prefix = "" }: WatchOptions): Selection =>
+  key === undefined ? { prefix } : { keys: [key] }
+
+/** Opens a cursor for some keys, at a replica of one of our algorithms. The caller must close it. */
+export const cursorOf = (
+  replica: Replica<Store, Command, Result> & HasFeed<Command, Result>,
+  from: number,
+  selection: Selection
+): Cursor<Command, Result> => {
+  const open = replica[openCursor]
+  if (open === undefined) throw new Error("the replica of the key-value store has no feed")
+  return open(from, { ...selection, keysOf })
+}
+
+/** Returns what commands have changed of the watched keys. */
+export const changesIn = (
+  applied: Iterable<Applied<Command, Result>>,
+  selection: Selection
+): Array<Change> => {
+  const changes: Array<Change> = []
+  for (const { command, result, revision } of applied) {
+    const events = eventsOf(command, result).filter(({ key }) => selects(selection, key))
+    if (events.length > 0) changes.push({ revision, events })
+  }
+  return changes
 }
 
 /**
@@ -52,6 +65,11 @@ export const progressing = (
  */
 export const watch = (
   replica: Pick<Replica<Store, Command, Result>, "watch">,
-  options?: WatchOptions
-): Stream.Stream<Change, Compacted | Unavailable> =>
-  Stream.filter(progressing(replica, options), ({ events }) => events.length > 0)
+  options: WatchOptions = {}
+): Stream.Stream<Change, Compacted | Unavailable> => {
+  const selection = selectionOf(options)
+  return Stream.mapChunks(
+    watchSome(replica, options.from, { ...selection, keysOf }),
+    (applied) => Chunk.unsafeFromArray(changesIn(applied, selection))
+  )
+}

@@ -16,6 +16,7 @@ import * as Standstill from "../../../edition/time/Standstill.js"
 import {
   type Command,
   exclusive,
+  type Grant,
   isReentrant,
   type Mode,
   type Owner,
@@ -25,6 +26,7 @@ import {
   type State,
   tokenOf
 } from "../../../protocols/lock/index.js"
+import { watchSome } from "../../consensus/internal/replica/client/Feed.js"
 import type { Applied } from "../../consensus/ReplicatedStateMachine.js"
 import { noteAcquired } from "../../internal/heldLocks.js"
 import { type LockError, SessionLost } from "../LockError.js"
@@ -54,44 +56,54 @@ const infoOf = (state: State, name: string): LockInfo => {
   }
 }
 
-/** Returns the effects of a command on a name, first the one on its own owner. @internal */
-const eventsOf = (
-  { command, result: { answer, woken }, revision }: Applied<Command, Result>,
-  name: string
-): ReadonlyArray<LockEvent> => {
-  const event = (_tag: LockEvent["_tag"], { holder, session }: Owner, token?: bigint): LockEvent => ({
-    _tag,
-    revision,
-    owner: { session, holder },
-    token
-  })
-  const own = (): ReadonlyArray<LockEvent> => {
+/** What a command has done to an owner of a name. */
+interface Outcome {
+  readonly _tag: LockEvent["_tag"]
+  readonly name: string
+  readonly owner: Owner
+  readonly grant?: Grant
+}
+
+/** Returns the outcomes of a command, first those for its own owner. */
+const outcomesOf = (command: Command, { answer, woken }: Result): ReadonlyArray<Outcome> => {
+  const each = (_tag: Outcome["_tag"], owner: Owner, names: ReadonlyArray<string>) =>
+    names.map((name): Outcome => ({ _tag, name, owner }))
+  const granted = (owner: Owner, grants: ReadonlyArray<Grant>) =>
+    grants.map((grant): Outcome => ({ _tag: "Granted", name: grant.name, owner, grant }))
+  const own = (): ReadonlyArray<Outcome> => {
     switch (command._tag) {
-      case "Acquire": {
-        if (!command.names.includes(name)) return []
-        if (answer._tag === "Queued") return [event("Queued", command)]
-        const grant = answer._tag === "Granted" ? answer.grants.find((one) => one.name === name) : undefined
-        return grant === undefined ? [] : [event("Granted", command, tokenOf(grant))]
-      }
+      case "Acquire":
+        if (answer._tag === "Queued") return each("Queued", command, command.names)
+        return answer._tag === "Granted" ? granted(command, answer.grants) : []
       case "Cancel":
-        return answer._tag === "Cancelled" && answer.names.includes(name) ? [event("Cancelled", command)] : []
+        return answer._tag === "Cancelled" ? each("Cancelled", command, answer.names) : []
       case "Release":
-        return answer._tag === "Released" && answer.freed.includes(name) ? [event("Released", command)] : []
+        return answer._tag === "Released" ? each("Released", command, answer.freed) : []
       case "Close":
       case "Expire": {
         const { session } = command
-        const lost = answer._tag === "Ended" ? answer.lost.filter(({ names }) => names.includes(name)) : []
-        return lost.map(({ holder }) => event("Expired", { session, holder }))
+        const lost = answer._tag === "Ended" ? answer.lost : []
+        return lost.flatMap(({ holder, names }) => each("Expired", { session, holder }, names))
       }
       default:
         return []
     }
   }
-  const granted = woken.flatMap((one) =>
-    one.grants.filter((grant) => grant.name === name).map((grant) => event("Granted", one, tokenOf(grant)))
-  )
-  return [...own(), ...granted]
+  return [...own(), ...woken.flatMap((one) => granted(one, one.grants))]
 }
+
+const keysOf = (command: Command, result: Result): ReadonlyArray<string> =>
+  outcomesOf(command, result).map(({ name }) => name)
+
+const eventsOf = ({ command, result, revision }: Applied<Command, Result>, name: string): ReadonlyArray<LockEvent> =>
+  outcomesOf(command, result)
+    .filter((outcome) => outcome.name === name)
+    .map(({ _tag, grant, owner: { holder, session } }) => ({
+      _tag,
+      revision,
+      owner: { session, holder },
+      token: grant && tokenOf(grant)
+    }))
 
 /** How long a stopping node waits for the release of its locks. After that its lease ends them. */
 const closeMillis = 1_000
@@ -146,7 +158,11 @@ export const make = (client: LockClient, node?: object): Effect.Effect<Distribut
           Callers.callback<void>((resume) => client.afterReleases(name, () => resume(Effect.void))),
           client.port.machine.read((state) => infoOf(state, name))
         ),
-      watch: (name, from) => Stream.mapConcat(client.port.machine.watch({ from }), (applied) => eventsOf(applied, name))
+      watch: (name, from) =>
+        Stream.mapConcat(
+          watchSome(client.port.machine, from, { keysOf, keys: [name] }),
+          (applied) => eventsOf(applied, name)
+        )
     }
   )
 }

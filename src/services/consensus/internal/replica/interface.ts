@@ -26,7 +26,7 @@ import {
 } from "../../ReplicatedStateMachine.js"
 import type { Algorithm, Replicating, Settings } from "./algorithm.js"
 import type { Client } from "./client/Client.js"
-import type { Feed } from "./client/Feed.js"
+import { type Feed, type HasFeed, openCursor } from "./client/Feed.js"
 import type { BriefOptions } from "./client/Reads.js"
 import { backoff } from "./client/timing.js"
 import type { UnderLocks } from "./client/underLocks.js"
@@ -120,7 +120,8 @@ export const replicaOf = <S, C, R, P extends Replicating<S, C, R>>(
   { attemptMillis, timeout: patience }: Pick<Settings, "attemptMillis" | "timeout">,
   { isAdministrable }: Pick<Algorithm<P>, "isAdministrable">,
   { changes, client, feed, liveMajority, node, rest, separation, status, stored, tail, underLocks }: Parts<S, C, R, P>
-): Replica<S, C, R> & HasRest & HasStored<S, C> & HasTail<C> => {
+): Replica<S, C, R> & HasFeed<C, R> & HasRest & HasStored<S, C> & HasTail<C> => {
+  const shown = () => client.reads.shown()?.machine.revision ?? 0
   const operate = (request: Administration, timeout: Duration.DurationInput | undefined) =>
     isAdministrable
       ? administer(node.unsafeRequest, request, { attemptMillis, timeoutMillis: millisOf(timeout) ?? patience })
@@ -154,8 +155,9 @@ export const replicaOf = <S, C, R, P extends Replicating<S, C, R>>(
       level?: Parameters<Replica<S, C, R>["unsafeRead"]>[2],
       timeoutMillis?: number
     ) => client.reads.read(f, onDone, level, timeoutMillis),
-    watch: (options) => feed.watch(options?.from, () => client.reads.shown()?.machine.revision ?? 0),
-    unsafeWatch: (from, onApplied, onEnd) => feed.listen(from, onApplied, onEnd),
+    watch: (options) => feed.watch(options?.from, shown),
+    [openCursor]: (from, interest) => feed.cursor(from, interest, shown),
+    unsafeWatch: (from, onApplied, onEnd) => feed.cursor(from).listen(onApplied, onEnd),
     unsafeHistory: () => separation?.own ?? [],
     changeMembership: (changes, options) =>
       Effect.gen(function*() {

@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type { Machine, Replica } from "../../ReplicatedStateMachine.js"
 import { Batch, Results } from "./batch.js"
-import { Feed } from "./client/Feed.js"
+import { Feed, type HasFeed, openCursor } from "./client/Feed.js"
 
 /** @internal */
 export type LocalReplica<S, C, R> = Pick<
@@ -19,7 +19,10 @@ export type LocalReplica<S, C, R> = Pick<
 const noBytes = new Uint8Array(0)
 
 /** @internal */
-export const sole = <S, C, R>(machine: Machine<S, C, R>, watchCapacity = 16_384): LocalReplica<S, C, R> => {
+export const sole = <S, C, R>(
+  machine: Machine<S, C, R>,
+  watchCapacity = 16_384
+): LocalReplica<S, C, R> & HasFeed<C, R> => {
   const feed = new Feed<C, R>(watchCapacity)
   let state = machine.initial
   let revision = 0
@@ -37,6 +40,7 @@ export const sole = <S, C, R>(machine: Machine<S, C, R>, watchCapacity = 16_384)
     unsafeRead: (f, onDone) => onDone(Exit.succeed(f(state, revision))),
     read: (f) => Effect.sync(() => f(state, revision)),
     watch: (options) => feed.watch(options?.from),
-    unsafeWatch: (from, onApplied, onEnd) => feed.listen(from, onApplied, onEnd)
+    [openCursor]: (from, interest) => feed.cursor(from, interest),
+    unsafeWatch: (from, onApplied, onEnd) => feed.cursor(from).listen(onApplied, onEnd)
   }
 }

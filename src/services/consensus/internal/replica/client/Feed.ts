@@ -3,20 +3,26 @@
  * repeats nothing, and a snapshot that skipped commands is visible as a gap. The number of commands is limited. A
  * watcher that needs a removed command fails with `Compacted`.
  *
+ * Watchers of some keys are in an index, so a command costs nothing for those that it does not concern.
+ *
  * @internal
  */
-import * as Chunk from "effect/Chunk"
-import * as Effect from "effect/Effect"
 import { identity } from "effect/Function"
-import * as Option from "effect/Option"
-import * as Stream from "effect/Stream"
-import * as Callers from "../../../../../edition/Callers.js"
+import type * as Stream from "effect/Stream"
 import type { Codec } from "../../../../../network/Codec.js"
-import type { Applied } from "../../../ReplicatedStateMachine.js"
-import { Compacted, Unavailable } from "../../../ReplicatedStateMachine.js"
+import type { Applied, Compacted, Replica, Unavailable } from "../../../ReplicatedStateMachine.js"
 import type { Batch, Results } from "../batch.js"
 import { Thrown, Unreadable } from "../batch.js"
 import { copier } from "../values/copies.js"
+import { commandsOf, Cursor, withCursor } from "./Cursor.js"
+import type { Selection } from "./KeyIndex.js"
+import { KeyIndex, selects } from "./KeyIndex.js"
+
+/** The keys that a command has changed. It must neither throw nor change its arguments. */
+type KeysOf<C, R> = (command: C, result: R) => ReadonlyArray<string>
+
+/** The commands that concern a watcher. Watchers with the same function `keysOf` share its calls. */
+export type Interest<C, R> = Selection & { readonly keysOf: KeysOf<C, R> }
 
 interface Executed<C, R> {
   readonly index: number
@@ -33,10 +39,14 @@ interface Kept<C, R> extends Executed<C, R> {
 export class Feed<C, R> {
   private batches: Array<Kept<C, R>> = []
   /** Revisions up to this one are not kept. */
-  private floor = 0
-  private last = 0
-  private isClosed = false
-  private waiting = new Set<() => void>()
+  floor = 0
+  last = 0
+  isClosed = false
+
+  private readonly cursors = new Set<Cursor<C, R>>()
+  /** Each cursor is also in one of these: it follows all commands, or has an `Interest`. */
+  private readonly unfiltered = new Set<Cursor<C, R>>()
+  private readonly indexes = new Map<KeysOf<C, R>, KeyIndex<Cursor<C, R>>>()
 
   private bytes = 0
 
@@ -55,32 +65,39 @@ export class Feed<C, R> {
 
   /** The state of a node that has not reported any command yet. */
   begin(revision: number): void {
-    if (this.batches.length === 0 && revision > this.last) this.floor = this.last = revision
+    if (this.batches.length === 0) this.skip(revision)
   }
 
   /** No command has the revisions up to this one. A watcher that waits for one of them fails. */
   skip(revision: number): void {
-    if (revision <= this.last) return
+    if (revision > this.last) this.restartAfter(revision)
+  }
+
+  /** Nobody knows the keys of missing commands, so a gap concerns every watcher. */
+  private restartAfter(revision: number): void {
+    const first = this.last + 1
     this.batches = []
     this.bytes = 0
     this.floor = this.last = revision
-    this.wake()
+    for (const cursor of this.cursors) cursor.notify(first, revision)
   }
 
   push({ command, index, result }: Executed<C, R>): void {
     const first = result.revision
     const last = first + result.executed - 1
     if (last <= this.last || last < first) return // a restarted node executes again what it executed before
-    if (first !== this.last + 1) {
-      this.batches = []
-      this.bytes = 0
-      this.floor = first - 1
-    }
-    this.batches.push({ index, command, result, first, last })
+    if (first !== this.last + 1) this.restartAfter(first - 1)
+    const batch = { index, command, result, first, last }
+    this.batches.push(batch)
     this.last = last
     this.bytes += command.bytes.length
     if (this.last - this.floor > 2 * this.capacity || this.bytes > 2 * this.maxBytes) this.trim()
-    if (this.waiting.size > 0) this.wake()
+    for (const cursor of this.unfiltered) cursor.notify(first, last)
+    for (const [keysOf, cursors] of this.indexes) {
+      forEachIn(batch, (command, result, revision) => {
+        for (const key of keysOf(command, result)) cursors.forEach(key, (cursor) => cursor.notify(revision, revision))
+      })
+    }
   }
 
   /**
@@ -99,15 +116,9 @@ export class Feed<C, R> {
     this.bytes = this.batches.reduce((sum, { command }) => sum + command.bytes.length, 0)
   }
 
-  private wake(): void {
-    const { waiting } = this
-    this.waiting = new Set()
-    for (const resume of waiting) resume()
-  }
-
   close(): void {
     this.isClosed = true
-    this.wake()
+    for (const cursor of this.cursors) cursor.wakeIfReady()
   }
 
   /**
@@ -115,84 +126,83 @@ export class Feed<C, R> {
    * returns the revision that readers get. It is ahead after an installed snapshot, which reaches the feed only with
    * the next command.
    */
-  watch(from: number | undefined, shown = () => 0): Stream.Stream<Applied<C, R>, Compacted | Unavailable> {
-    return Stream.suspend(() => {
-      let next = from ?? Math.max(this.last, shown()) + 1
-      const pull: Effect.Effect<Chunk.Chunk<Applied<C, R>>, Option.Option<Compacted | Unavailable>> = Effect.suspend(
-        () => {
-          if (next <= this.floor) return Effect.fail(Option.some(new Compacted({ wanted: next, floor: this.floor })))
-          if (next <= this.last) {
-            const some = this.slice(next)
-            next += some.length
-            return Effect.succeed(Chunk.unsafeFromArray(some))
-          }
-          if (this.isClosed) return Effect.fail(Option.some(new Unavailable({ reason: "Stopped" })))
-          return Effect.zipRight(this.until(next), pull)
-        }
-      )
-      return Stream.repeatEffectChunkOption(pull)
+  watch(from: number | undefined, shown?: () => number): Stream.Stream<Applied<C, R>, Compacted | Unavailable> {
+    return withCursor(() => this.cursor(from, undefined, shown), commandsOf)
+  }
+
+  /** Opens a cursor where `watch` begins. The caller must close it. */
+  cursor(from: number | undefined, interest?: Interest<C, R>, shown = () => 0): Cursor<C, R> {
+    const cursor: Cursor<C, R> = new Cursor(from ?? Math.max(this.last, shown()) + 1, {
+      feed: this,
+      slice: (from, to) => this.slice(from, to, interest),
+      close: () => this.forget(cursor, interest)
     })
-  }
-
-  /** `watch` without a fiber and a Stream. The callback runs in a microtask after each batch. */
-  listen(
-    from: number,
-    onApplied: (applied: ReadonlyArray<Applied<C, R>>) => void,
-    onEnd: (compacted: Compacted | undefined) => void
-  ): () => void {
-    let next = from
-    let isStopped = false
-    const go = (): void => {
-      while (next <= this.last) {
-        if (isStopped) return
-        if (next <= this.floor) return onEnd(new Compacted({ wanted: next, floor: this.floor }))
-        const some = this.slice(next)
-        next += some.length
-        onApplied(some)
-      }
-      if (isStopped) return
-      if (this.isClosed) return onEnd(undefined)
-      this.waiting.add(wake)
+    this.cursors.add(cursor)
+    if (interest === undefined) this.unfiltered.add(cursor)
+    else {
+      const index = this.indexes.get(interest.keysOf) ?? new KeyIndex()
+      this.indexes.set(interest.keysOf, index)
+      index.add(interest, cursor)
     }
-    const wake = () => queueMicrotask(go)
-    go()
-    return () => {
-      isStopped = true
-      this.waiting.delete(wake)
-    }
+    return cursor
   }
 
-  private until(revision: number): Effect.Effect<void> {
-    return Callers.callback<void>((resume) => {
-      const wake = () => resume(Effect.void)
-      if (revision <= this.last || this.isClosed) return wake() // Effect may have run other fibers in between
-      this.waiting.add(wake)
-      return Effect.sync(() => this.waiting.delete(wake))
-    })
+  private forget(cursor: Cursor<C, R>, interest: Interest<C, R> | undefined): void {
+    this.cursors.delete(cursor)
+    this.unfiltered.delete(cursor)
+    if (interest === undefined) return
+    const index = this.indexes.get(interest.keysOf)
+    index?.delete(interest, cursor)
+    if (index?.isEmpty === true) this.indexes.delete(interest.keysOf)
   }
 
-  /** The rest of the batch that contains a revision, which is kept. */
-  private slice(revision: number): Array<Applied<C, R>> {
+  /** Copies a watcher's commands between two revisions, from the batch that contains the first, which is kept. */
+  private slice(from: number, to: number, interest: Interest<C, R> | undefined) {
     let low = 0
     let high = this.batches.length - 1
     while (low < high) {
       const middle = (low + high) >> 1
-      if (this.batches[middle]!.last < revision) low = middle + 1
+      if (this.batches[middle]!.last < from) low = middle + 1
       else high = middle
     }
-    const { command: { commands }, first, index, result } = this.batches[low]!
-    const found: Array<Applied<C, R>> = []
-    let next = first
-    for (let i = 0; i < commands.length; i++) {
-      const given = result.results[i]
-      const one = given instanceof Unreadable ? given.value : given
-      if (one instanceof Thrown) continue // it has no revision
-      if (next >= revision) {
-        const command = this.copyOfCommand(commands[i]!)
-        found.push({ revision: next, index, command, result: this.copyOfResult(one as R) }) // one result per command
-      }
-      next++
-    }
-    return found
+    const batch = this.batches[low]!
+    const applied: Array<Applied<C, R>> = []
+    forEachIn(batch, (command, result, revision) => {
+      if (revision < from || revision > to) return
+      if (interest?.keysOf(command, result).some((key) => selects(interest, key)) === false) return
+      const { index } = batch
+      applied.push({ revision, index, command: this.copyOfCommand(command), result: this.copyOfResult(result) })
+    })
+    return { applied, end: Math.min(to, batch.last) }
+  }
+}
+
+/** The member by which a replica opens a cursor in its feed. */
+export const openCursor: unique symbol = Symbol("synod/openCursor")
+
+export interface HasFeed<C, R> {
+  readonly [openCursor]?: (from: number | undefined, interest: Interest<C, R>) => Cursor<C, R>
+}
+
+/** `replica.watch` for the commands of an interest. A replica that an application has built reports all commands. */
+export const watchSome = <C, R>(
+  replica: Pick<Replica<unknown, C, R>, "watch"> & HasFeed<C, R>,
+  from: number | undefined,
+  interest: Interest<C, R>
+): Stream.Stream<Applied<C, R>, Compacted | Unavailable> => {
+  const open = replica[openCursor]
+  return open === undefined ? replica.watch({ from }) : withCursor(() => open(from, interest), commandsOf)
+}
+
+const forEachIn = <C, R>(
+  { command: { commands }, first, result: { results } }: Kept<C, R>,
+  visit: (command: C, result: R, revision: number) => void
+): void => {
+  let revision = first
+  for (let i = 0; i < commands.length; i++) {
+    const given = results[i]
+    const result = given instanceof Unreadable ? given.value : given
+    if (result instanceof Thrown) continue // it has no revision
+    visit(commands[i]!, result as R, revision++) // one result per command
   }
 }
