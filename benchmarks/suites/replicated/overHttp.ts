@@ -5,6 +5,7 @@ import * as Layer from "effect/Layer"
 import * as ManagedRuntime from "effect/ManagedRuntime"
 import * as Option from "effect/Option"
 import { rmSync } from "node:fs"
+import type { Socket } from "node:net"
 import process from "node:process"
 import { Client as SynodClient } from "synod/client"
 import * as NodeHttp from "synod/client/NodeHttp"
@@ -41,13 +42,11 @@ const clientOf = async (
 ): Promise<Client> => {
   await Promise.all(clientPorts.map(ready))
   const { ask, close } = open(clientPorts, inFlight)
-  // each has its own connection, and a prefix that no workload writes
-  const watches = await Promise.all(
-    Array.from(
-      { length: watchers },
-      (_, i) => openStream(clientPorts[i % clientPorts.length]!, dialect.watch(`idle/${i}/`))
-    )
-  )
+  // one at a time, because a burst can cost a new cluster its leader; no workload writes their prefixes
+  const watches: Array<Socket> = []
+  for (let i = 0; i < watchers; i++) {
+    watches.push(await openStream(clientPorts[i % clientPorts.length]!, dialect.watch(`idle/${i}/`)))
+  }
   return {
     put: (key, value, done) => ask(dialect.put({ key, value }), (error) => done(error)),
     get: (key, done) =>

@@ -15,7 +15,7 @@ import type { Applied } from "../../../ReplicatedStateMachine.js"
 import { Compacted, Unavailable } from "../../../ReplicatedStateMachine.js"
 
 /** What a cursor reads from its feed. */
-export interface Source<C, R> {
+interface Source<C, R> {
   /** Revisions up to `floor` are not kept. */
   readonly feed: { readonly floor: number; readonly last: number; readonly isClosed: boolean }
   /** The watcher's commands from revision `from` on. It stops at the end of a batch, or at `to`, and returns where. */

@@ -22,7 +22,7 @@ import { KeyIndex, selects } from "./KeyIndex.js"
 type KeysOf<C, R> = (command: C, result: R) => ReadonlyArray<string>
 
 /** The commands that concern a watcher. Watchers with the same function `keysOf` share its calls. */
-export type Interest<C, R> = Selection & { readonly keysOf: KeysOf<C, R> }
+type Interest<C, R> = Selection & { readonly keysOf: KeysOf<C, R> }
 
 interface Executed<C, R> {
   readonly index: number
