@@ -28,6 +28,7 @@ import { Quarantine } from "./quarantine/Quarantine.js"
 import { Rechecks } from "./rechecks/Rechecks.js"
 import { Reminders } from "./reminders/Reminders.js"
 import { Results } from "./results/Results.js"
+import { hasWaitingResult } from "./results/waiting.js"
 import { Transactions } from "./transactions/Transactions.js"
 
 export const featuresOf = (host: Host, caller: Caller, figures: () => NodeFigures) => {
@@ -38,7 +39,7 @@ export const featuresOf = (host: Host, caller: Caller, figures: () => NodeFigure
   const events = new Events(host, reminders, collections)
   const keys = new Keys(host, caller)
   const order = new Order(host)
-  const jobs = new Jobs(host, quarantine, keys, caller)
+  const jobs = new Jobs(host, quarantine, keys, caller, hasWaitingResult)
   const transactions = new Transactions(host, keys, caller)
   const history = new History(host)
   const failures = new Failures(host)

@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import { type ActorRow, reminderNameRow } from "../rows/records.js"
 import { generationPrefix, part } from "../rows/rowKeys.js"
 import { nameOf } from "../runtime/Waits.js"
+import type { Draft } from "../step/Draft.js"
 import type { Subject } from "../step/Subject.js"
 import { ActorRows } from "./ActorRows.js"
 import { Changes } from "./Changes.js"
@@ -64,8 +65,8 @@ export class ActorCollections {
     this.setMoves([])
   }
 
-  open({ collections = [] }: ActorRow): Changes {
-    return new Changes(this.actor, this.rows, [...collections, ...this.moves.map(({ head }) => head)])
+  open({ before: { collections = [] }, footprint }: Draft): Changes {
+    return new Changes(this.actor, this.rows, footprint, [...collections, ...this.moves.map(({ head }) => head)])
   }
 
   /** Reads the key of a reminder whose name is not in the row of the actor. The `next` names share a call of the store. */

@@ -4,6 +4,7 @@ import type { CollectionHead } from "../rows/records.js"
 import { reminderNames } from "../rows/rowKeys.js"
 import type { Entry } from "../schemas/ActorType.js"
 import { cached } from "../schemas/manifests.js"
+import type { Footprint } from "../step/Footprint.js"
 import type { Subject } from "../step/Subject.js"
 import type { ActorRows } from "./ActorRows.js"
 import { CollectionDraft } from "./CollectionDraft.js"
@@ -28,6 +29,7 @@ export class Changes {
   constructor(
     private readonly subject: Subject,
     readonly rows: ActorRows,
+    readonly footprint: Footprint,
     private heads: ReadonlyArray<CollectionHead>
   ) {}
 
@@ -57,7 +59,7 @@ export class Changes {
     return cached(this.drafts, name, () => {
       const head = this.heads.find((one) => one.name === name) ??
         { name, generation: this.subject.epoch.unique(), size: 0, last: "", format: this.subject.type.format }
-      return new CollectionDraft(head, this.rows, (row) => {
+      return new CollectionDraft(head, this.rows, this.footprint, (row) => {
         const read = name === reminderNames ? undefined : this.codecOf(name).prepare(row)
         return read && this.rows.insist(read)
       })
@@ -91,26 +93,16 @@ export class Changes {
         this.fixedRows.push(store)
       }
       if (unfixed.length > 0) {
-        this.checkSize("read fewer at once, or run DurableActors.migrate to store their new default")
+        this.footprint.check("read fewer at once, or run DurableActors.migrate to store their new default")
       }
       return result
     }
     return Effect.map(read(decode), fix)
   }
 
-  /** Throws as soon as the writes cannot fit into a step. */
-  checkSize(advice = "write them in several steps"): void {
-    const { maxStepBytes } = this.subject.epoch.env.settings
-    let bytes = 0
-    for (const draft of this.drafts.values()) bytes += draft.bytes
-    if (bytes <= maxStepBytes) return
-    throw new RangeError(
-      `the rows of the step have more than ${maxStepBytes} bytes (maxStepBytes); ${advice}`
-    )
-  }
-
   clear(name: string): void {
     const head = this.heads.find((one) => one.name === name)
+    this.drafts.get(name)?.drop()
     this.drafts.delete(name)
     this.codecs.get(name)?.forget()
     this.heads = this.heads.filter((one) => one !== head)

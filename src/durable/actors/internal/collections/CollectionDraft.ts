@@ -12,6 +12,7 @@ import type { CollectionHead } from "../rows/records.js"
 import { generationPrefix } from "../rows/rowKeys.js"
 import { behind, type Interval, maxSortKeyLength } from "../rows/sortKeys.js"
 import { nextCount } from "../runtime/Reads.js"
+import type { Footprint } from "../step/Footprint.js"
 import { type ActorRows, overlaid } from "./ActorRows.js"
 import { rowOverheadBytes, type Stored } from "./RowCache.js"
 
@@ -39,8 +40,6 @@ const isSame = (a: Stored, b: Stored): boolean => a === b || (a !== null && b !=
 export class CollectionDraft {
   /** The writes by the keys of the store. */
   readonly edits = new Map<string, Edit>()
-  /** The size of the writes. */
-  bytes = 0
   private readonly waiting = new Map<string, Waiting>()
   /** The writes that are no removals. */
   private readonly written = new Map<string, Uint8Array>()
@@ -50,7 +49,12 @@ export class CollectionDraft {
   private size: number
   private last: string
 
-  constructor(readonly before: CollectionHead, private readonly rows: ActorRows, private readonly prepare: Prepare) {
+  constructor(
+    readonly before: CollectionHead,
+    private readonly rows: ActorRows,
+    private footprint: Pick<Footprint, "bytes" | "tentativeBytes">,
+    private readonly prepare: Prepare
+  ) {
     this.prefix = generationPrefix(before.generation)
     this.size = before.size
     this.last = before.last
@@ -90,7 +94,7 @@ export class CollectionDraft {
     this.forget(key)
     const waiting = { bytes: overheadBytes + key.length + bytes, change, removal }
     this.waiting.set(key, waiting)
-    this.bytes += waiting.bytes
+    this.footprint.tentativeBytes += waiting.bytes
   }
 
   /** True if this step has written the row with this sort key. */
@@ -105,7 +109,7 @@ export class CollectionDraft {
   }
 
   private forget(key: string): void {
-    this.bytes -= this.waiting.get(key)?.bytes ?? 0
+    this.footprint.tentativeBytes -= this.waiting.get(key)?.bytes ?? 0
     this.waiting.delete(key)
   }
 
@@ -113,13 +117,28 @@ export class CollectionDraft {
     this.forget(key)
     if (isSame(present, value)) return
     const earlier = this.edits.get(this.prefix + key)
-    this.edits.set(this.prefix + key, { value, replacedBytes: earlier?.replacedBytes ?? present?.length ?? 0 })
-    this.bytes += sizeWithoutJson(value) +
-      (earlier === undefined ? overheadBytes + key.length : -sizeWithoutJson(present))
+    const edit = { value, replacedBytes: earlier?.replacedBytes ?? present?.length ?? 0 }
+    this.edits.set(this.prefix + key, edit)
+    if (earlier !== undefined) this.count(key, earlier, -1)
+    this.count(key, edit, 1)
     this.size += Number(value !== null) - Number(present !== null)
     if (value === null) this.written.delete(this.prefix + key)
     else this.written.set(this.prefix + key, value)
     if (key > this.last) this.last = key
+  }
+
+  /** The removal of a row that the step itself has added does not reach the store. */
+  private count(key: string, { replacedBytes, value }: Edit, sign: 1 | -1): void {
+    const bytes = sign * (overheadBytes + key.length + sizeWithoutJson(value))
+    if (value === null && replacedBytes === 0) this.footprint.tentativeBytes += bytes
+    else this.footprint.bytes += bytes
+  }
+
+  /** Takes its writes out of the size of the step, because the collection is cleared. A read may still be under way. */
+  drop(): void {
+    for (const [key, edit] of this.edits) this.count(key.slice(this.prefix.length), edit, -1)
+    for (const { bytes } of this.waiting.values()) this.footprint.tentativeBytes -= bytes
+    this.footprint = { bytes: 0, tentativeBytes: 0 }
   }
 
   private prepareAll(rows: ReadonlyArray<Stored>): Effect.Effect<void> {

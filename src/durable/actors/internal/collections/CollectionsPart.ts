@@ -27,7 +27,7 @@ export class CollectionsPart implements StepPart {
     private readonly keptStates: KeptStates,
     private readonly owner: PartOwner<CollectionsPart>
   ) {
-    this.changes = collections.open(draft.before)
+    this.changes = collections.open(draft)
     collections.rows.stalls.reset()
   }
 

@@ -35,7 +35,7 @@ export const collectionOf = (
       const { bytes, change, sortKey } = changes.codecOf(name).write(draft.before.generation, [key, value])
       draft.update(sortKey, bytes, change)
       recording()?.write(name, key, value)
-      changes.checkSize()
+      changes.footprint.check()
     },
     remove: (key) => {
       const changes = writing()
@@ -43,7 +43,7 @@ export const collectionOf = (
       const sortKey = codec.sortKeyOf(key)
       changes.of(name).remove(sortKey, (present) => codec.remove(sortKey, present))
       recording()?.write(name, key)
-      changes.checkSize()
+      changes.footprint.check()
     },
     clear: () => {
       writing().clear(name)

@@ -46,6 +46,7 @@ export class EventsPart implements StepPart {
     draft.rows.push({ table: "events", key: eventKey(key, lastEvent), value: records.eventRow.encode(value) })
     draft.row = { ...draft.row, lastEvent, ...eventOffsets && { eventOffsets } }
     this.trim(type.keptEvents, 2) // two, so that a lower `keptEvents` is reached in time
+    draft.footprint.check()
     return numberAt(eventOffsets, lastEvent)
   }
 

@@ -1,6 +1,7 @@
 /** Jobs: work that a step starts, and that runs outside of the actor's mailbox until it has succeeded or is given up. */
 import type { Tagged } from "../../../../actor/internal/types.js"
 import { tagOf } from "../../../../edition/Schemas.js"
+import { overheadBytes } from "../../../../protocols/durable-actors/Rows.js"
 import type { Caller } from "../calls/Caller.js"
 import { briefOf } from "../errors.js"
 import type { Feature, Host, Partition, RequestHandlers, Self, Trouble } from "../Feature.js"
@@ -40,6 +41,9 @@ const isSameJob = ({ epoch: { env: { formats } }, type }: Subject, earlier: reco
     (formats.has(type, earlier) && readable(() => type.convert(earlier, formats.of(type, earlier))).some(isSame))
 }
 
+/** Tells whether the result of the job with this escaped name has not been handled yet. */
+type HasWaitingResult = (draft: Draft, name: string) => boolean
+
 /** What one step does to the jobs of its actor. */
 class JobsPart implements StepPart {
   readonly hasEffects = true
@@ -47,13 +51,23 @@ class JobsPart implements StepPart {
   cancelledNames: Array<string> = []
   /** Those among them that the handler has cancelled, and not only replaced. */
   readonly withdrawnNames: Array<string> = []
-  private added: Array<Addition> = []
+  /** The new jobs by their escaped names, or else by a number. Those that count against the limits of the step have `bytes`. */
+  private readonly additions = new Map<string | number, Addition & { readonly bytes: number | undefined }>()
+  private unnamed = 0
   /** The writes to the marks of the jobs that are rows of a shard. */
   private readonly marks: Array<Row> = []
   /** Set in the stage `write`. */
   private changes: JobChanges | undefined = undefined
 
-  constructor(private readonly draft: Draft, private readonly runner: JobRunner) {}
+  constructor(
+    private readonly draft: Draft,
+    private readonly runner: JobRunner,
+    private readonly hasWaitingResult: HasWaitingResult
+  ) {}
+
+  private get added(): ReadonlyArray<Addition> {
+    return [...this.additions.values()]
+  }
 
   run(job: Tagged, options: { readonly name?: string | undefined } = {}): void {
     const { draft, draft: { actor: { epoch, id, type } } } = this
@@ -66,7 +80,31 @@ class JobsPart implements StepPart {
     const key = newJobKey(epoch)
     const row = { type: type.name, id, key, job: encodeMessage(epoch, type, job), ...storedTrace(draft) }
     if (name !== undefined) this.replace(name)
-    this.added.push({ key: rowKeyOf(epoch.epoch, row, name === undefined ? undefined : part(name)), row })
+    this.add({ key: rowKeyOf(epoch.epoch, row, name === undefined ? undefined : part(name)), row })
+  }
+
+  private add(addition: Addition): void {
+    const { footprint } = this.draft
+    const { key, row: { job } } = addition
+    const name = nameIn(key)
+    const isTakenBack = this.draft.input.source === "wake" && name !== undefined && this.hasEarlier(name, job)
+    const bytes = isTakenBack ? undefined : overheadBytes + key.length + job.bytes.length
+    this.additions.set(name ?? this.unnamed++, { ...addition, bytes })
+    if (bytes === undefined) return
+
+    footprint.bytes += bytes
+    footprint.jobs++
+    footprint.check()
+  }
+
+  private takeBack(name: string): void {
+    const { footprint } = this.draft
+    const bytes = this.additions.get(name)?.bytes
+    this.additions.delete(name)
+    if (bytes === undefined) return
+
+    footprint.bytes -= bytes
+    footprint.jobs--
   }
 
   /** Returns what a shard must store of a job that its step cancels, in order to `resume` it. */
@@ -81,7 +119,7 @@ class JobsPart implements StepPart {
     const row = { type: type.name, id, key: earlier.job, job, ...earlier.trace && { trace: earlier.trace } }
     const note = this.runner.shelf.unpack(epoch, earlier)
     this.replace(name)
-    this.added.push({ key: rowKeyOf(epoch.epoch, row, part(name)), row, earlier, note })
+    this.add({ key: rowKeyOf(epoch.epoch, row, part(name)), row, earlier, note })
   }
 
   /** Ends a job that has been shelved. */
@@ -97,32 +135,29 @@ class JobsPart implements StepPart {
   private replace(name: string): void {
     assertName("the name of a job", name)
     this.cancelledNames.push(part(name))
-    this.added = this.added.filter(({ key }) => nameIn(key) !== part(name))
+    this.takeBack(part(name))
   }
 
   /**
    * Takes back each `run` whose name has an equal job, or a result that waits. Call it after `onWake`. Otherwise each wake would
    * begin the work again with new keys, and so would the wake that the result itself causes.
    */
-  keepEarlier(hasWaitingResult: (name: string) => boolean): void {
-    const { draft: { actor }, runner } = this
-    for (const { key, row: { job } } of this.added) {
-      const name = nameIn(key)
-      if (name === undefined || this.withdrawnNames.includes(name)) continue
-      const earlier = runner.named(actor.key, name)?.row.job
-      // a new job would delete the dead letter that a migration has left to an operator, and repeat its calls
-      const migration = migrationSince(
-        actor.epoch.env,
-        runner.letters.get(actor.epoch)?.named(actor.key, name)?.formats
-      )
-      if (
-        earlier === undefined
-          ? migration === undefined && !hasWaitingResult(name)
-          : !isSameJob(actor, earlier, job)
-      ) continue
-      this.added = this.added.filter((other) => other.key !== key)
+  keepEarlier(): void {
+    for (const [name, { row }] of this.additions) {
+      if (typeof name !== "string" || !this.hasEarlier(name, row.job)) continue
+      this.takeBack(name)
       this.cancelledNames = this.cancelledNames.filter((other) => other !== name)
     }
+  }
+
+  private hasEarlier(name: string, job: records.Value): boolean {
+    const { draft, draft: { actor }, runner } = this
+    if (this.withdrawnNames.includes(name)) return false
+    const earlier = runner.named(actor.key, name)?.row.job
+    if (earlier !== undefined) return isSameJob(actor, earlier, job)
+    // a new job would delete the dead letter that a migration has left to an operator, and repeat its calls
+    const formats = runner.letters.get(actor.epoch)?.named(actor.key, name)?.formats
+    return migrationSince(actor.epoch.env, formats) !== undefined || this.hasWaitingResult(draft, name)
   }
 
   withdraws(kind: string, mark: string): boolean {
@@ -175,7 +210,13 @@ export class Jobs implements Feature {
     Attempt: ({ epoch }, delivery, body) => this.leases.onReport(epoch, delivery, body)
   }
 
-  constructor(host: Host, { suspects }: Quarantine, { spentKeys }: Keys, caller: Caller) {
+  constructor(
+    host: Host,
+    { suspects }: Quarantine,
+    { spentKeys }: Keys,
+    caller: Caller,
+    private readonly hasWaitingResult: HasWaitingResult
+  ) {
     const { env, outbox } = host
     // an attempt that begins during a handover must be able to have all its time at this node
     const mayStart = (epoch: Epoch) => epoch.handover === undefined || !env.driver.isStopping
@@ -316,6 +357,6 @@ export class Jobs implements Feature {
   }
 
   newPart(draft: Draft): JobsPart {
-    return new JobsPart(draft, this.runner)
+    return new JobsPart(draft, this.runner, this.hasWaitingResult)
   }
 }

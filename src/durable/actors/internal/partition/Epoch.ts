@@ -56,10 +56,15 @@ export const callIdOf = (
 /** Returns an upper bound of the bytes that a step adds to a commit, with its receipt and the rows of its sends. */
 export const sizeOf = (rows: ReadonlyArray<Row>, sends: ReadonlyArray<Send>, outcome: Uint8Array): number => {
   let bytes = 4 * overheadBytes + outcome.length
-  for (const { key, value } of rows) bytes += overheadBytes + key.length + (value?.length ?? 0)
-  for (const { body, from, to } of sends) bytes += 4 * overheadBytes + body.length + from.length + to.length
+  for (const row of rows) bytes += sizeOfRow(row)
+  for (const send of sends) bytes += sizeOfSend(send)
   return bytes
 }
+
+export const sizeOfRow = ({ key, value }: Row): number => overheadBytes + key.length + (value?.length ?? 0)
+
+export const sizeOfSend = ({ body, from, to }: Send): number =>
+  4 * overheadBytes + body.length + from.length + to.length
 
 export const removal = (table: Table, key: string): Row => ({ table, key, value: undefined })
 

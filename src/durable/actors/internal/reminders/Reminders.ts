@@ -90,6 +90,7 @@ export class Reminders implements Context, Feature {
         const draft = current()
         draft.part(this).cancel(`:${name}`)
         draft.recording?.cancel(name)
+        draft.footprint.check()
       }
     }
   }

@@ -106,6 +106,7 @@ export class RemindersPart implements StepPart {
       scheduledAt: hasDelay ? now : undefined,
       ...storedTrace(step)
     })
+    step.footprint.check()
   }
 
   /**
@@ -128,13 +129,12 @@ export class RemindersPart implements StepPart {
     const hasRoom = reminders.length < maxInRow && !(this.usesCollections && this.changes.has(reminderNames))
     if (inRow === undefined && !hasRoom && name.startsWith(":")) {
       const { decode, encode } = records.reminderNameRow
-      this.changes.of(reminderNames).update(part(name), bytes, (row) => {
+      return this.changes.of(reminderNames).update(part(name), bytes, (row) => {
         const key = row === null ? undefined : decode(row)
         if (!this.earlier.has(name)) this.earlier.set(name, key)
         const next = replace(key)
         return next === undefined ? null : encode(next)
       }, known === undefined ? undefined : encode(known))
-      return this.changes.checkSize()
     }
     const next = replace(inRow)
     if (next === inRow) return

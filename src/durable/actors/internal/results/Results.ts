@@ -22,7 +22,6 @@ import { migrated } from "../step/messages.js"
 import type { Restored, RestoredPart } from "../step/prepared.js"
 import type { Subject } from "../step/Subject.js"
 import { isLoaded, loadResults, ResultsPart, type Waiting } from "./ResultsPart.js"
-import { hasWaitingResult } from "./waiting.js"
 
 const isResultItem = (input: Input): input is SendItem => input instanceof SendItem && isResult(input.body.origin)
 
@@ -73,7 +72,7 @@ export class Results implements Feature {
 
   afterHandler(draft: Draft): void {
     const { before: { reminders }, input } = draft
-    if (input.source === "wake") draft.find(this.jobs)?.keepEarlier((name) => hasWaitingResult(draft, name))
+    if (input.source === "wake") draft.find(this.jobs)?.keepEarlier()
     if (reminders.length === 0) return
     const cancelled = draft.find(this.jobs)?.cancelledNames.map(jobMarkOf) ?? []
     if (cancelled.length === 0 && !isResultItem(input)) return

@@ -141,6 +141,7 @@ export class Attempts {
     const { cause } = exit
     const draft = this.draft!
     draft.origin!.isCutOff = isAbandoned(exit)
+    if (draft.excess !== undefined) return this.undo(crashed(draft.excess))
     // a concurrent operator adds the interruptions of its other fibers to a failure
     const failure = Cause.isDie(cause) ? Option.none() : Cause.failureOption(cause)
     const crash = this.undo({ _tag: "Crashed", cause })

@@ -8,6 +8,7 @@ import { invariant } from "../errors.js"
 import type { Row, Send } from "../partition/Epoch.js"
 import type * as records from "../rows/records.js"
 import type { Intents, PreparedStep } from "../rows/transactions.js"
+import { Footprint } from "./Footprint.js"
 import type { Input } from "./Input.js"
 import type { Origin } from "./Origin.js"
 import type { Charge } from "./Outbox.js"
@@ -119,6 +120,7 @@ export class Draft {
   private ownParts: Array<StepPart | undefined> | undefined = undefined
   private ownPreceding: Array<ReadonlyArray<Row>> | undefined = undefined
   private ownCharges: Array<Charge> | undefined = undefined
+  private ownFootprint: Footprint | undefined = undefined
   private replacedBytes: Map<Row, number> | undefined = undefined
 
   constructor(
@@ -140,6 +142,15 @@ export class Draft {
 
   private assertWritable(): void {
     invariant(stages[this.stage] <= stages.write, "a draft does not change after it has been checked")
+  }
+
+  get footprint(): Footprint {
+    return this.ownFootprint ??= new Footprint(this)
+  }
+
+  /** The error with which a limit has stopped the handler, if one has. */
+  get excess(): RangeError | undefined {
+    return this.ownFootprint?.excess
   }
 
   /** Deletes the actor with this step, whatever its handler returns. */

@@ -49,6 +49,7 @@ export const open = (actor: Stepper, input: Input): Draft =>
 
 /** Ends the stage `handle`. It may throw. */
 export const endHandling = ({ services }: Stepper, draft: Draft): void => {
+  if (draft.excess !== undefined) throw draft.excess
   for (const feature of services.features) feature.afterHandler?.(draft)
   draft.enter("load")
 }

@@ -3,9 +3,9 @@ import { overheadBytes } from "../../../../protocols/durable-actors/Rows.js"
 import { type Row, sizeOf } from "../partition/Epoch.js"
 import { fitted, jsonBytesOf } from "../partition/json.js"
 import { fullDetail } from "../runtime/Capacity.js"
-import { nameOf } from "../runtime/Waits.js"
 import { reservedBytes } from "../settings.js"
 import { type Draft, rowIdOf } from "./Draft.js"
+import { fullOutboxOf, outboxCapacityOf } from "./Footprint.js"
 import type { Memory } from "./Memory.js"
 import { chargeOfSend, type Outbox } from "./Outbox.js"
 import { type Crashed, crashed, type Refused } from "./Result.js"
@@ -59,21 +59,19 @@ const withShorterJson = ({ actor, rows, sends }: Draft, outcome: Uint8Array): Re
 }
 
 const checkOutbox = (memory: Memory, outbox: Outbox, draft: Draft): Refused | Crashed | undefined => {
-  const { actor: { epoch, id, key, type }, charges, input, sends } = draft
-  const { settings: { outboxCapacity }, tasks } = epoch.env
+  const { actor: { epoch, key, type }, charges, input, sends } = draft
+  const { tasks } = epoch.env
   const added = sends.length + charges.length
   const relay = input.source === "send" && input.delivery !== undefined
     ? { type: type.name, bytes: input.delivery.call.body.length }
     : undefined
-  // the result of a job and a send to the actor itself are in its outbox until their step ends, so they need room beyond it
-  const capacity = input.call === undefined ? 2 * outboxCapacity : outboxCapacity
+  const capacity = outboxCapacityOf(draft)
   const isFull = added + outbox.countOf(epoch, key) > capacity
   // actors in a cycle may wait for each other, and a step that takes one send and adds one leaves the total as it is
   const isStuck = relay !== undefined && added === 1 &&
     tasks.now() - (memory.outboxFullSince ?? Infinity) >= stuckMillis
   if (isFull && !isStuck) {
-    const name = nameOf(type.name, id)
-    const detail = `${name} would have more than ${outboxCapacity} unfinished sends and jobs (outboxCapacity)`
+    const detail = fullOutboxOf(draft.actor)
     if (added > capacity) return crashed(new RangeError(detail))
     return { _tag: "Refused", reason: "OutboxFull", detail, isOwn: true }
   }

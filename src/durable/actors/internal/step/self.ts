@@ -38,6 +38,7 @@ const send = (draft: Draft, to: Type<never>, id: string, message: Tagged): void 
   assertListed(epoch.env, type)
   draft.sends.push(epoch.sendOf(key, { type: to.name, id, message: encodeMessage(epoch, type, message), trace }))
   draft.recording?.send(type, id, message)
+  draft.footprint.check()
 }
 
 const currentDraft = Symbol("draft")
@@ -49,7 +50,11 @@ export const selfOf = (actor: Stepper, running: { readonly draft: Draft | undefi
   const { services: { features }, type } = actor
   const current = (): Draft => {
     const { draft } = running
-    if (draft !== undefined && isInside(draft)) return draft
+    if (draft !== undefined && isInside(draft)) {
+      // a handler that has caught this error must not go on adding to its step
+      if (draft.excess !== undefined) throw draft.excess
+      return draft
+    }
     if (originHere()?.isCutOff === true) {
       throw new StepCutOff({ message: `the step of ${type.name} has been interrupted` })
     }

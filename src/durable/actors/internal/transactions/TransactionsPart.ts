@@ -30,6 +30,7 @@ export class TransactionsPart implements StepPart {
     this.started.push(entry)
     // the keys decide before this part writes whether the step has changed anything
     this.draft.rows.push(entry.row)
+    this.draft.footprint.check()
   }
 
   write(outcome: Uint8Array): Refused | undefined {
