@@ -24,10 +24,10 @@ export interface Slice {
 
 const maxAheadBytes = 4 * 2 ** 20
 
-type Overlay = Iterable<readonly [key: string, value: Stored]>
+type Writes = Iterable<readonly [key: string, value: Stored]>
 
 /** Applies later writes to a slice. */
-export const overlaid = (interval: Interval, slice: Slice, writes: Overlay): Slice => {
+export const overlaid = (interval: Interval, slice: Slice, writes: Writes): Slice => {
   const order = orderOf(interval)
   let rows: Map<string, Uint8Array> | undefined
   for (const [key, value] of writes) {

@@ -13,7 +13,8 @@ import { generationPrefix } from "../rows/rowKeys.js"
 import { behind, type Interval, maxSortKeyLength } from "../rows/sortKeys.js"
 import { nextCount } from "../runtime/Reads.js"
 import type { Footprint } from "../step/Footprint.js"
-import { type ActorRows, overlaid } from "./ActorRows.js"
+import { type ActorRows, overlaid, type Slice } from "./ActorRows.js"
+import { Overlay } from "./Overlay.js"
 import { rowOverheadBytes, type Stored } from "./RowCache.js"
 
 export interface Edit {
@@ -41,10 +42,8 @@ export class CollectionDraft {
   /** The writes by the keys of the store. */
   readonly edits = new Map<string, Edit>()
   private readonly waiting = new Map<string, Waiting>()
-  /** The writes that are no removals. */
-  private readonly written = new Map<string, Uint8Array>()
-  /** For the start of a range, the key up to which the step has replaced all stored rows. A queue is emptied like that. */
-  private readonly replacedUpTo = new Map<string, string>()
+  /** The edits in the order of their keys. Only a step that reads a range pays for that. */
+  private ownOverlay: Overlay | undefined = undefined
   private readonly prefix: string
   private size: number
   private last: string
@@ -122,8 +121,7 @@ export class CollectionDraft {
     if (earlier !== undefined) this.count(key, earlier, -1)
     this.count(key, edit, 1)
     this.size += Number(value !== null) - Number(present !== null)
-    if (value === null) this.written.delete(this.prefix + key)
-    else this.written.set(this.prefix + key, value)
+    this.ownOverlay?.write(this.prefix + key, value)
     if (key > this.last) this.last = key
   }
 
@@ -185,19 +183,19 @@ export class CollectionDraft {
       // no stored key is as long, so the rest of a bound decides nothing
       const boundOf = (text: string) => prefix + text.slice(0, maxSortKeyLength + 1)
       let rest = { ...interval, after: boundOf(interval.after), before: boundOf(interval.before) }
-      const start = interval.isReversed ? `<${interval.before}` : `>${interval.after}`
-      let [bytes, isReplaced] = [0, true]
+      let bytes = 0
       yield* this.load()
+      const { overlay } = this
       // rows that were removed a moment ago may fill a page, so each further one is larger
       for (let spare = 1; found.length < interval.limit; spare *= 8) {
         const wanted = interval.limit - found.length
-        const skipped = spare === 1 ? this.replacedUpTo.get(start) : undefined
-        const unread = skipped === undefined ? rest : behind(rest, skipped)
+        const unread = overlay.skip(rest)
+        if (unread !== rest) spare = 1
         const stored = interval.after >= head.last || unread.after >= unread.before
           ? { rows: [], end: undefined }
           : yield* this.rows.scan({ ...unread, limit: Math.min(wanted + spare - 1, maxPageRows) })
-        for (const [key] of stored.rows) if ((isReplaced &&= edits.has(key))) this.replacedUpTo.set(start, key)
-        const slice = overlaid(rest, { ...stored, rows: stored.rows.filter(([key]) => !edits.has(key)) }, this.written)
+        const written = overlay.first({ ...rest, limit: wanted }, stored.end)
+        const slice = overlaid(rest, this.withoutEdited(unread, stored), written)
         const rows = slice.rows.slice(0, wanted)
         yield* this.prepareAll(rows.map(([, row]) => row))
         for (const [key, row] of rows) {
@@ -214,5 +212,27 @@ export class CollectionDraft {
       }
       return found
     })
+  }
+
+  private get overlay(): Overlay {
+    if (this.ownOverlay === undefined) {
+      this.ownOverlay = new Overlay()
+      for (const [key, { value }] of this.edits) this.ownOverlay.write(key, value)
+    }
+    return this.ownOverlay
+  }
+
+  /** Takes the rows that the step has written out of the first stored rows of an interval. Later ranges pass over them. */
+  private withoutEdited(interval: Interval, { end, rows }: Slice): Slice {
+    const { edits, overlay } = this
+    const kept: Array<Slice["rows"][number]> = []
+    for (const [i, row] of rows.entries()) {
+      const next = rows[i + 1]
+      if (!edits.has(row[0])) kept.push(row)
+      else if (next === undefined || !edits.has(next[0])) {
+        overlay.noteReplaced(kept.length === 0 ? interval : behind(interval, kept.at(-1)![0]), row[0])
+      }
+    }
+    return { rows: kept, end }
   }
 }
