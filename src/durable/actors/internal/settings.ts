@@ -51,7 +51,10 @@ export interface Options {
   readonly outboxCapacity?: number | undefined
   /** Maximum size of the unfinished sends and jobs at this node. One actor can take half. Defaults to 64 MiB. */
   readonly maxOutboxBytes?: number | undefined
-  /** Maximum number of calls that this node waits for. Defaults to 65,536. */
+  /**
+   * Maximum number of calls that this node waits for. Defaults to 65,536. Calls above 2 KiB also share 128 MiB, at a caller and
+   * in the mailboxes of a host, and a higher number raises that in proportion.
+   */
   readonly maxCalls?: number | undefined
   /** Maximum size of all that one step writes. A message may have half of it. Defaults to the limit of the store. */
   readonly maxStepBytes?: number | undefined
@@ -104,13 +107,15 @@ const durations = {
   sessionLifetime: 300_000
 }
 
+export const defaultMaxCalls = 65_536
+
 const counts = {
   maxAwakeActors: 15_000,
   maxAwakeBytes: 32 * 2 ** 20,
   mailboxCapacity: 10_000,
   outboxCapacity: 10_000,
   maxOutboxBytes: 64 * 2 ** 20,
-  maxCalls: 65_536,
+  maxCalls: defaultMaxCalls,
   maxStepBytes: Infinity,
   maxRemindersPerSecond: 2_000,
   // `Places` holds back up to three eighths, which leaves 200 for one class at one actor

@@ -11,6 +11,7 @@ import type { Epoch } from "../partition/Epoch.js"
 import * as records from "../rows/records.js"
 import { purgedKey } from "../rows/rowKeys.js"
 import type { PreparedStep } from "../rows/transactions.js"
+import type { CallBytes } from "../runtime/CallBytes.js"
 import type { Runnable } from "../runtime/Scheduler.js"
 import { nameOf } from "../runtime/Waits.js"
 import type { ActorType } from "../schemas/ActorType.js"
@@ -41,6 +42,8 @@ export interface ActorServices extends StepServices {
     onBegin(actor: Activation, tag: string): void
     poke(epoch: Epoch): void
   }
+  /** The memory of the calls in all mailboxes. A model check runs one call at a time, and has none. */
+  readonly callBytes?: CallBytes
   readonly onResize: (bytes: number) => void
 }
 
@@ -77,7 +80,7 @@ export class Activation implements Actor, Runnable {
     this.loadingSince = this.epoch.env.tasks.now()
     this.memory = new Memory(this, services.onResize)
     this.attempts = new Attempts(this, code)
-    this.mailbox = new Mailbox(this.epoch.env, this)
+    this.mailbox = new Mailbox(this.epoch.env, this, services.callBytes)
     this.lifecycle = new Lifecycle(
       this,
       () => `the wake of ${this.name}${this.ownWaiters?.predecessor === undefined ? "" : ", behind its last stop,"}`
@@ -305,6 +308,7 @@ export class Activation implements Actor, Runnable {
   finish(item: MailboxItem): void {
     invariant(!item.hasEnded, "an item of a mailbox ends once")
     item.hasEnded = true
+    this.mailbox.release(item)
     if (this.current === item) this.current = undefined
     if (item.call?.blocked !== undefined) this.waiters.remove(item.call)
     for (const feature of this.services.features) feature.onEnd?.(this, item)
@@ -374,6 +378,7 @@ export class Activation implements Actor, Runnable {
     // the handler is cut off before it is interrupted, so that its finalizers can no longer use `self`
     attempts.stop()
     this.memory.state.release()
+    this.mailbox.releaseAll()
     for (const feature of this.services.features) feature.stop?.(this)
     if (retryTimer !== undefined) interrupt(retryTimer)
     if (fiber === undefined) return attempts.resources?.close()

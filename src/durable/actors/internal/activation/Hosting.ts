@@ -8,6 +8,7 @@ import { type Delivery, Epoch } from "../partition/Epoch.js"
 import { RowLocks } from "../partition/RowLocks.js"
 import * as records from "../rows/records.js"
 import { actorKey, partitionOf } from "../rows/rowKeys.js"
+import { CallBytes } from "../runtime/CallBytes.js"
 import { noteDelivery } from "../step/gate.js"
 import { chargeOfSend, Outbox } from "../step/Outbox.js"
 import { Activation, type ActorServices } from "./Activation.js"
@@ -39,6 +40,7 @@ export class Hosting<Features extends Record<string, Feature> = Record<string, F
   readonly partitions = new Map<number, Owned>()
   readonly backlogged = new Set<Activation>()
   readonly outbox: Outbox
+  readonly callBytes: CallBytes
   readonly stops: Stops
   readonly handovers = new Handovers(this)
   readonly named: Features
@@ -49,6 +51,7 @@ export class Hosting<Features extends Record<string, Feature> = Record<string, F
 
   constructor(readonly env: Environment, featuresOf: (host: Host) => Features) {
     this.outbox = new Outbox(env)
+    this.callBytes = new CallBytes(env.settings)
     this.awake = new Awake(env, (actor) => this.stop(actor))
     this.stops = new Stops(env, (epoch) => this.handovers.poke(epoch))
     this.named = featuresOf(this)

@@ -5,6 +5,7 @@
 import { Ring } from "../../../../actor/internal/Ring.js"
 import type { Environment } from "../partition/Environment.js"
 import type { Delivery } from "../partition/Epoch.js"
+import { type CallBytes, isLarge } from "../runtime/CallBytes.js"
 import { secondsOf } from "../runtime/Waits.js"
 import { waitOf } from "./Lifecycle.js"
 import type { Actor, MailboxItem, MailboxView, WaitingCall } from "./types.js"
@@ -30,6 +31,8 @@ const lock = Symbol("lock")
 
 type Kind = string | undefined | typeof lock
 
+const bytesOf = ({ message }: MailboxItem): number => message?.bytes.length ?? 0
+
 export class Mailbox implements MailboxView {
   calls = 0
   private readonly items = new Ring<MailboxItem>()
@@ -44,8 +47,14 @@ export class Mailbox implements MailboxView {
   private lockedAt: number | undefined = undefined
   /** The expected and the last duration of the steps of each tag. */
   private costs: Map<Kind, { expected: number; last: number }> | undefined = undefined
+  /** The large calls that it has accepted. They count against `callBytes` until they end, also while their handlers run. */
+  private large: Set<MailboxItem> | undefined = undefined
 
-  constructor(private readonly env: Environment, private readonly owner: Owner) {}
+  constructor(
+    private readonly env: Environment,
+    private readonly owner: Owner,
+    private readonly callBytes: CallBytes | undefined
+  ) {}
 
   get length(): number {
     return this.items.length
@@ -133,7 +142,10 @@ export class Mailbox implements MailboxView {
     const { settings: { mailboxCapacity }, tasks } = this.env
     const isIdle = this.costs !== undefined && this.length === 0 && this.owner.status._tag !== "Running"
     if (isIdle && tasks.now() - this.recordedAt > costLifetimeMillis) this.costs = undefined
-    if (this.length >= mailboxCapacity || (storedAs !== undefined && this.storedBytes > maxStoredBytes)) {
+    const isLargeCall = call !== undefined && isLarge(bytesOf(item))
+    const shortage = isLargeCall ? this.callBytes?.shortage(this.owner.key, call.blocked !== undefined) : undefined
+    if (shortage !== undefined) this.refuse(item, `at ${this.env.store.node}, ${shortage}`)
+    else if (this.length >= mailboxCapacity || (storedAs !== undefined && this.storedBytes > maxStoredBytes)) {
       this.refuse(item, `${this.length} messages wait for ${this.owner.name} (mailboxCapacity)`)
     } else if (call?.blocked !== undefined && this.owner.waiters.closesCycle(call)) this.refuseCycle(item)
     else if (call !== undefined && this.isLate(item, call.arrivedAt + this.millis)) {
@@ -145,10 +157,26 @@ export class Mailbox implements MailboxView {
       return true
     } else {
       if (call?.blocked !== undefined) this.owner.waiters.add(call)
+      if (isLargeCall) this.hold(item)
       this.items.push(this.count(item, 1))
       return true
     }
     return false
+  }
+
+  private hold(item: MailboxItem): void {
+    ;(this.large ??= new Set()).add(item)
+    this.callBytes?.add(this.owner.key, bytesOf(item))
+  }
+
+  /** Gives back the memory of an item that has ended. */
+  release(item: MailboxItem): void {
+    if (this.large?.delete(item) === true) this.callBytes?.add(this.owner.key, -bytesOf(item))
+  }
+
+  /** The activation stops, and its items do not end here. */
+  releaseAll(): void {
+    for (const item of this.large ?? []) this.release(item)
   }
 
   private admitStored(): void {

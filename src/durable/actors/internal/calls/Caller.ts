@@ -14,6 +14,7 @@ import type { Environment } from "../partition/Environment.js"
 import { callIdOf } from "../partition/Epoch.js"
 import * as records from "../rows/records.js"
 import { addressOf, unescaped } from "../rows/rowKeys.js"
+import { CallBytes, isLarge } from "../runtime/CallBytes.js"
 import { fullDetail } from "../runtime/Capacity.js"
 import { Histogram } from "../runtime/Histogram.js"
 import { noteFailedCall } from "../step/journal.js"
@@ -86,8 +87,11 @@ export class Caller {
   private verdicts = 0
   private readonly counts = new Map<string, number>()
   private onIdle: (() => void) | undefined = undefined
+  private readonly bytes: CallBytes
 
-  constructor(private readonly env: Environment) {}
+  constructor(private readonly env: Environment) {
+    this.bytes = new CallBytes(env.settings)
+  }
 
   get size(): number {
     return this.waiting.size
@@ -112,33 +116,20 @@ export class Caller {
     })
   }
 
-  private begin(
-    { blocked, body, callee, from, isVerdict = false, partition, timeout }: OutgoingCall,
-    asker: Asker | undefined,
-    resume: Waiting["resume"]
-  ): void {
-    const { driver, membership, settings: { maxCalls }, tasks } = this.env
+  private begin(outgoing: OutgoingCall, asker: Asker | undefined, resume: Waiting["resume"]): void {
+    const { blocked, body, callee, from, isVerdict = false, partition, timeout } = outgoing
+    const { driver, membership, tasks } = this.env
     if (this.problem !== undefined) return resume(this.failure({ body, callee }, this.problem))
     // the call would only wait for its deadline, and end without naming the cause
     const rivalry = from === undefined ? this.env.timelines.problem ?? this.env.store.services?.rivalry() : undefined
     if (rivalry !== undefined) {
       return resume(this.failure({ body, callee }, new Refused({ reason: "Unreachable", detail: rivalry })))
     }
-    const size = this.waiting.size - this.verdicts
-    if (size >= maxCalls && !isVerdict) {
-      return resume(
-        this.failure(
-          { body, callee },
-          new Refused({ reason: "Overloaded", detail: `${maxCalls} calls wait (maxCalls)` })
-        )
-      )
+    const overload = isVerdict ? undefined : this.overloadFor(outgoing)
+    if (overload !== undefined) {
+      return resume(this.failure({ body, callee }, new Refused({ reason: "Overloaded", detail: overload })))
     }
-    const count = callee === undefined ? 0 : this.counts.get(callee) ?? 0
-    if (callee !== undefined && count >= 8 * (maxCalls - size)) {
-      const detail = `${count} of ${size} calls wait for ${safe(unescaped(callee))} (maxCalls)`
-      return resume(this.failure({ body, callee }, new Refused({ reason: "Overloaded", detail })))
-    }
-    if (callee !== undefined) this.counts.set(callee, count + 1)
+    if (callee !== undefined) this.count(callee, body, 1)
     if (isVerdict) this.verdicts++
     const beganAt = tasks.now()
     const sequence = nextSequence(driver.state, partition)
@@ -163,6 +154,26 @@ export class Caller {
     onInterruption(asker, () => this.abandon(waiting))
   }
 
+  /** Returns why no further call like this one may wait, if a limit says so. */
+  private overloadFor({ blocked, body, callee }: OutgoingCall): string | undefined {
+    const { maxCalls } = this.env.settings
+    const size = this.waiting.size - this.verdicts
+    if (size >= maxCalls) return `${maxCalls} calls wait (maxCalls)`
+    if (callee === undefined) return undefined
+    const count = this.counts.get(callee) ?? 0
+    if (count >= 8 * (maxCalls - size)) {
+      return `${count} of ${size} calls wait for ${safe(unescaped(callee))} (maxCalls)`
+    }
+    return isLarge(body.length) ? this.bytes.shortage(callee, blocked !== undefined) : undefined
+  }
+
+  private count(callee: string, body: Uint8Array, sign: 1 | -1): void {
+    const count = (this.counts.get(callee) ?? 0) + sign
+    if (count === 0) this.counts.delete(callee)
+    else this.counts.set(callee, count)
+    if (isLarge(body.length)) this.bytes.add(callee, sign * body.length)
+  }
+
   /** Only messages count: the polls of subscribers and the calls of operators have no callee. */
   private failure({ body, callee }: Pick<Waiting, "body" | "callee">, error: Refused | OutcomeUnknown): Result {
     if (callee !== undefined) this.env.counters.failedCalls++
@@ -182,9 +193,7 @@ export class Caller {
     if (isThere && isVerdict) this.verdicts--
     if (isThere && callee !== undefined) {
       this.durations.add(this.env.tasks.now() - waiting.beganAt)
-      const count = this.counts.get(callee)! - 1
-      if (count === 0) this.counts.delete(callee)
-      else this.counts.set(callee, count)
+      this.count(callee, waiting.body, -1)
     }
     if (this.waiting.size === 0) this.onIdle?.()
     return isThere
