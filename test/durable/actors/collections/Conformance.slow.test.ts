@@ -19,7 +19,13 @@ const stores = {
   })
 }
 
+/** These laws make steps crash on purpose, and check how each of them ends. */
+const crashingLaws = /fails only its step|through steps in flight, failures/
+
 // The remote store is a client of a store on consensus, so it runs the code of both.
 describe.each(Object.entries(stores).slice(sized(-1, 0)))("collections and queries %s", (_, open) => {
-  conformance((name, law) => it.sim(name, { seeds: 1 }, law), open)
+  conformance(
+    (name, law) => it.sim(name, { seeds: 1, allowsDefect: crashingLaws.test(name) ? () => true : undefined }, law),
+    open
+  )
 })
