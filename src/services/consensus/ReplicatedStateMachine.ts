@@ -70,7 +70,8 @@ export { type Definition, type Machine, machine, type Migration, type Shape } fr
  * - `TooLarge`: the command exceeds the maximum size.
  * - `Full`: the state has reached its maximum size, and the command would make it grow. Reads and commands that make it
  *   smaller still work (`Definition.growth`).
- * - `LockLost`: the command was sent under a `DistributedLock` that this node no longer holds.
+ * - `LockLost`: the command was sent under a `DistributedLock` that this node no longer holds, or by a former leader
+ *   of a `LeaderElection`.
  *
  * @since 0.1.0
  * @category errors

@@ -2,9 +2,10 @@
  * Elects a leader, and runs work that only a leader may do.
  *
  * Guarantee: when the network has become stable, all nodes eventually name the same node, which is up. Until then:
- * - `layerConsensus`: at most one node leads in a term, and terms grow. A replaced leader may not know it yet. So its
- *   requests to other systems must carry its term, and these systems must refuse a term below the highest one that they
- *   have seen (a fencing token).
+ * - `layerConsensus`: at most one node leads in a term, and terms grow. A replaced leader may not know it yet.
+ *   `KeyValue` and replicated machines refuse its writes in `whileLeading` once a later leader has read or written them.
+ *   Its requests to other systems must carry its term, and these systems must refuse a term below the highest one that
+ *   they have seen (a fencing token).
  * - `layerOmega`: the leader is only a hint. Several nodes may lead at once while the network is partitioned, and no
  *   term tells them apart. Use it for work that may be done twice.
  *
@@ -21,7 +22,9 @@ import * as Stream from "effect/Stream"
 import type { NodeId } from "../../core/NodeId.js"
 import { onEach } from "../../edition/Instances.js"
 import { leaderOf } from "../../protocols/failure-detector/Omega.js"
+import { TermHold, type Terms, termsByReplica } from "../consensus/internal/replica/client/Terms.js"
 import { type Replica, type Status, Unavailable } from "../consensus/ReplicatedStateMachine.js"
+import { holding } from "../internal/heldLocks.js"
 import type { View } from "./FailureDetector.js"
 import { EventuallyPerfect } from "./FailureDetector.js"
 
@@ -157,7 +160,8 @@ export const layerConsensus = <E, R>(
             make(
               node,
               Effect.map(status, leadershipOf),
-              Stream.concat(Stream.map(statusChanges, leadershipOf), stopped)
+              Stream.concat(Stream.map(statusChanges, leadershipOf), stopped),
+              termsByReplica.get(statusChanges)
             )
         )
     )
@@ -195,7 +199,8 @@ const leadershipOf = ({ leader, node, role, term }: Status): Leadership => ({
 const make = (
   node: NodeId,
   leader: Effect.Effect<Leadership>,
-  all: Stream.Stream<Leadership, Unavailable>
+  all: Stream.Stream<Leadership, Unavailable>,
+  terms?: Terms
 ): LeaderElectionService => {
   const changes = Stream.changesWith(all, (one, other) => one.leader === other.leader && one.term === other.term)
   return {
@@ -205,9 +210,32 @@ const make = (
     whileLeading: (effect) =>
       changes.pipe(
         Stream.mapError(() => new ElectionEnded({ node })),
-        Stream.flatMap(({ isSelf, term }) => isSelf ? Stream.fromEffect(effect(term)) : Stream.empty, { switch: true }),
+        Stream.flatMap(({ isSelf, term }) => {
+          if (!isSelf) return Stream.empty
+          const body = effect(term)
+          return Stream.fromEffect(terms === undefined || term === undefined ? body : fenced(body, terms, term, leader))
+        }, { switch: true }),
         Stream.runHead,
         Effect.map(Option.getOrThrow) // the changes fail, and never end
       )
   }
+}
+
+/** Runs the body of a leader under the fence of its term. */
+const fenced = <A, E, R>(
+  body: Effect.Effect<A, E, R>,
+  terms: Terms,
+  term: number,
+  leader: Effect.Effect<Leadership>
+): Effect.Effect<A, E, R> => {
+  const hold = new TermHold(terms, term)
+  const end = Effect.map(leader, (now) => {
+    hold.isLost ||= !now.isSelf || now.term !== term
+    hold.isOver = true
+  })
+  return holding(hold, body).pipe(
+    // a refusal may come before the news of the election, which then interrupts this wait
+    Effect.tapError(() => Effect.flatMap(hold.hasMetSuccessor, (hasMet) => hasMet ? Effect.never : Effect.void)),
+    Effect.ensuring(end)
+  )
 }

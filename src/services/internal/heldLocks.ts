@@ -29,6 +29,8 @@ export interface Introduction {
 
 export interface HeldLock {
   readonly name: string
+  /** Set if it is the term of an election. That protects machines as a lock does, and does not restrict durable actors. */
+  readonly isTerm?: true
   /** True from the end of its body or its Scope. */
   readonly isOver: boolean
   /** True if its session has ended before it was over. */
@@ -80,6 +82,10 @@ export const noteAcquired = (fiber: AnyFiber, lock: HeldLock, node: object | und
     if (Fibers.poll(fiber) === null) setFiberRef(fiber, acquired, without(Fibers.refOf(fiber, acquired), lock))
   }
 }
+
+/** Runs an effect, and the fibers that it forks, as the holder of a lock. */
+export const holding = <A, E, R>(lock: HeldLock, effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  withFiber((fiber) => Effect.locally(effect, acquired, { lock, around: Fibers.refOf(fiber, acquired) }))
 
 /** Scopes release their latest lock first, so this seldom copies anything. */
 const without = (chain: Chain | undefined, lock: HeldLock): Chain | undefined => {

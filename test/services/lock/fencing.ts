@@ -32,7 +32,7 @@ export const start = Effect.fnUntraced(function*(foundation = "raft", layer = se
       ? Layer.provide(LogConsensus.layer({ node: id, cluster: "test" }), Layer.succeed(SharedLog, log.connect(id)))
       : ClusterNode.layer({ id, peers, algorithm: foundation, replicas })
   const nodes = yield* Effect.forEach(peers, (id) => cluster.start(id, Layer.provideMerge(layer, ground(id))))
-  return { cluster, nodes }
+  return { cluster, log, nodes }
 })
 
 /** The README's function. */

@@ -30,7 +30,7 @@ const joinedByExempt: ReadonlySet<string> = new Set(["addTask", "start"])
 
 const heldLock = (): string | undefined => {
   const fiber = Fibers.current()
-  return fiber && heldBy(fiber)[0]?.name
+  return fiber && heldBy(fiber).find(({ isTerm }) => isTerm !== true)?.name
 }
 
 const isInReadOnlyStep = (context: Context.Context<never>): boolean =>

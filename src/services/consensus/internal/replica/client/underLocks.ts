@@ -24,12 +24,14 @@ export const underLocksOf = <S, C, R>(
     ? Effect.map(Effect.serviceOption(Consensus), (node) => new UnderLocks(client, now, Option.getOrUndefined(node)))
     : Effect.succeed(undefined)
 
-const lost = ({ name }: HeldLock) =>
+const lost = ({ isTerm, name }: HeldLock) =>
   new Unavailable({
     reason: "LockLost",
-    detail: `this node has lost the lock ${
-      JSON.stringify(name)
-    }. Close its Scope, or wrap a write that does not need it in DistributedLock.unfenced`
+    detail: isTerm === true
+      ? `this node is no longer the ${name}. Wrap a write that needs no leader in DistributedLock.unfenced`
+      : `this node has lost the lock ${
+        JSON.stringify(name)
+      }. Close its Scope, or wrap a write that does not need it in DistributedLock.unfenced`
   })
 
 const errorOf = (outcome: Outcome<unknown>) => Exit.isFailure(outcome) ? Causes.onlyError(outcome.cause) : undefined
