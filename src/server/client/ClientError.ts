@@ -105,7 +105,8 @@ export {
 
 /**
  * The lease of a lock could not be renewed in time, or somebody has ended the claim. So another client may hold the
- * lock. The protected resource must refuse the `token` once it has seen a larger one.
+ * lock. A write that fails with it was not executed. Other resources must refuse the `token` once they have seen a
+ * larger one.
  *
  * @since 0.2.0
  * @category errors

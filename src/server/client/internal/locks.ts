@@ -19,6 +19,7 @@ import type { ReadError, WriteError } from "../ClientError.js"
 import { BadRequest, LeaseNotFound, LockLost, LockTimeout } from "../ClientError.js"
 import * as check from "./arguments.js"
 import { onlyRead } from "./failures.js"
+import { type Fence, maxRequests, under } from "./fencing.js"
 import { hold, secondsOf } from "./lease.js"
 import type { Members } from "./members.js"
 import { requestMillis } from "./members.js"
@@ -52,7 +53,8 @@ export interface Locks {
   /** Holds a lock until the Scope closes. Locks are granted in the order of the requests. */
   readonly acquire: (key: string, options?: LockOptions) => Effect.Effect<Lock, LockTimeout | WriteError, Scope.Scope>
   /**
-   * Runs an effect while it holds the lock. If the lock is lost, it interrupts the effect and fails with `LockLost`.
+   * Runs an effect while it holds the lock. If the lock is lost, it interrupts the effect and fails with `LockLost`. The
+   * store refuses the writes that the effect makes through this client after the claim has ended.
    */
   readonly withLock: <A, E, R>(
     key: string,
@@ -62,6 +64,9 @@ export interface Locks {
   /** Returns the holder of a lock, and the number of claims behind it. */
   readonly look: (key: string) => Effect.Effect<LockState, ReadError>
 }
+
+/** The claim behind each lock that was granted. */
+const fences = new WeakMap<Lock, Fence>()
 
 export const make = (members: Members, store: Pick<Store, "entry">): Locks => {
   const acquire: Locks["acquire"] = (key, options = {}) =>
@@ -93,7 +98,7 @@ export const holding = <A, E, R, E2>(
 ): Effect.Effect<A, E | E2 | LockLost, R> =>
   Effect.scoped(Effect.flatMap(acquire, (lock) =>
     Effect.raceFirst(
-      Effect.isEffect(body) ? body : body(lock),
+      under(fences.get(lock)!, Effect.isEffect(body) ? body : body(lock)), // only `claim` makes locks
       Effect.flatMap(lock.lost, (error) => Effect.fail(error))
     )))
 
@@ -131,13 +136,8 @@ const claim = (
       const left = Math.max(0, limit - now())
       const answer = yield* Effect.raceFirst(ask(Math.ceil(Math.min(left, longestWaitMillis))), isOver)
       if (answer instanceof Held) {
-        const { token } = answer
-        const end = yield* Deferred.make<LockLost>()
         const gone = removal(store, answer, Math.min(checkMillis, secondsOf(ttl) * 1_000 / 3))
-        yield* Effect.forkScoped(Effect.interruptible(
-          Effect.zipRight(Effect.raceFirst(lost, gone), Deferred.succeed(end, new LockLost({ key, token })))
-        ))
-        return { key, token, lost: Deferred.await(end) }
+        return yield* granted(members, key, answer, Effect.raceFirst(lost, gone))
       }
       if (now() >= limit) {
         return yield* new LockTimeout({
@@ -150,12 +150,34 @@ const claim = (
     }
   })
 
+/** Returns the lock of a claim. It is lost when `ended` completes, or when the store refuses a write under it. */
+const granted = (members: Members, key: string, held: Held, ended: Effect.Effect<void>) =>
+  Effect.gen(function*() {
+    const { token } = held
+    const end = yield* Deferred.make<LockLost>()
+    let isLost = false
+    const lose = Effect.suspend(() => {
+      const error = new LockLost({ key, token })
+      isLost = true
+      return Effect.zipRight(Deferred.succeed(end, error), Effect.fail(error))
+    })
+    yield* Effect.forkScoped(Effect.interruptible(Effect.zipRight(ended, Effect.ignore(lose))))
+
+    const lock: Lock = { key, token, lost: Deferred.await(end) }
+    const requests = yield* Effect.makeSemaphore(maxRequests)
+    fences.set(lock, { members, key: keyOf(held), token, requests, isLost: () => isLost, lose })
+    return lock
+  })
+
+/** The key of the store that is a claim. */
+const keyOf = ({ key, lease }: Held): string => `${key}/${lease}`
+
 /** Completes when a claim is gone. Its lease may continue, so the renewals do not show that. */
-const removal = (store: Pick<Store, "entry">, { key, lease, token }: Held, millis: number): Effect.Effect<void> =>
-  store.entry(`${key}/${lease}`).pipe(
+const removal = (store: Pick<Store, "entry">, held: Held, millis: number): Effect.Effect<void> =>
+  store.entry(keyOf(held)).pipe(
     Effect.match({
       onFailure: () => false, // without a member that answers, the lease ends
-      onSuccess: (entry) => !Option.exists(entry, (one) => one.modRevision === token)
+      onSuccess: (entry) => !Option.exists(entry, (one) => one.modRevision === held.token)
     }),
     Effect.delay(millis),
     Effect.repeat({ until: (isGone) => isGone }),

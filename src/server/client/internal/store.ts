@@ -19,13 +19,15 @@ import type {
   Compacted,
   Forbidden,
   LeaseNotFound,
+  LockLost,
   ReadError,
   Unauthorized,
   WriteError
 } from "../ClientError.js"
 import * as check from "./arguments.js"
-import { withTag } from "./batch.js"
+import { type Asked, type Done, withTag } from "./batch.js"
 import { invalid, onlyRead } from "./failures.js"
+import * as fencing from "./fencing.js"
 import { grant, secondsOf } from "./lease.js"
 import type { Members } from "./members.js"
 import type { Kind, Pipeline } from "./pipeline.js"
@@ -77,25 +79,26 @@ export interface Leases {
   readonly revoke: (lease: number) => Effect.Effect<Leased, LeaseNotFound | WriteError>
 }
 
+/** In the body of a lock, a write fails with `LockLost` and has no effect once the claim has ended. */
 export interface Store {
   readonly get: (key: string, options?: ReadOptions) => Effect.Effect<Option.Option<string>, ReadError>
-  readonly put: (key: string, value: string) => Effect.Effect<void, WriteError>
+  readonly put: (key: string, value: string) => Effect.Effect<void, LockLost | WriteError>
   /** Deletes a key. Returns whether the store had it. */
-  readonly delete: (key: string) => Effect.Effect<boolean, WriteError>
+  readonly delete: (key: string) => Effect.Effect<boolean, LockLost | WriteError>
   /** Writes `value` if the present value is `expected`. `null` expects an absent key. */
   readonly compareAndSet: (
     key: string,
     expected: string | null,
     value: string
-  ) => Effect.Effect<Comparison, WriteError>
+  ) => Effect.Effect<Comparison, LockLost | WriteError>
   /** Returns a key with its value and its revisions. */
   readonly entry: (key: string, options?: ReadOptions) => Effect.Effect<Option.Option<Entry>, ReadError>
   /** Executes `success` if all comparisons hold, and `failure` otherwise, as one command. */
   readonly transact: (
     transaction: typeof Transaction.Encoded
-  ) => Effect.Effect<Transacted, LeaseNotFound | WriteError>
+  ) => Effect.Effect<Transacted, LeaseNotFound | LockLost | WriteError>
   readonly getBytes: (key: string, options?: ReadOptions) => Effect.Effect<Option.Option<Content>, ReadError>
-  readonly putBytes: (key: string, content: Content) => Effect.Effect<Transacted, LeaseNotFound | WriteError>
+  readonly putBytes: (key: string, content: Content) => Effect.Effect<Transacted, LeaseNotFound | LockLost | WriteError>
   /**
    * Returns all keys with a prefix, in order, or a page of them if you give a `limit`. For the next page,
    * set `after` to the last key, and `revision` to that of the first page. It fails with `Compacted` after a minute,
@@ -133,7 +136,7 @@ export const make = (members: Members, pipeline: Pipeline): Store => {
     return check.text("key", key) ?? check.level(level) ?? pipeline.execute({ _tag: "Get", key, level }, kind)
   }
   const entry: Store["entry"] = read(entries)
-  const transact: Store["transact"] = (transaction) =>
+  const send = (transaction: typeof Transaction.Encoded) =>
     members.ask(
       ({ api }) =>
         Effect.flatMap(
@@ -141,6 +144,23 @@ export const make = (members: Members, pipeline: Pipeline): Store => {
           (payload) => api.keys.transact({ payload, urlParams: {} })
         ),
       { isRepeatable: false }
+    )
+  const transact: Store["transact"] = (transaction) =>
+    fencing.choose(members, send(transaction), (fences) =>
+      Effect.flatMap(
+        Effect.mapError(readTransaction(transaction), invalid),
+        (valid) => fencing.transact(send, fences, valid)
+      ))
+  /** Executes a small write. Under a lock it is a transaction, whose outcome is given the form of a batch. */
+  const write = <A, E>(operation: Write, kind: Kind<A, E>) =>
+    fencing.choose(
+      members,
+      pipeline.execute(operation, kind),
+      (fences) =>
+        fencing.transact(send, fences, transactionOf(operation)).pipe(
+          Effect.catchTag("LeaseNotFound", Effect.die), // it names no lease
+          Effect.map((transacted) => kind.valueOf(doneOf(operation, transacted)))
+        )
     )
   const page = (prefix: string, { after, level, limit, revision }: ListOptions): ReturnType<Store["list"]> => {
     const urlParams = {
@@ -158,11 +178,11 @@ export const make = (members: Members, pipeline: Pipeline): Store => {
     transact,
     get: read(values),
     put: (key, value) =>
-      check.text("key", key) ?? check.text("value", value) ?? pipeline.execute({ _tag: "Put", key, value }, puts),
-    delete: (key) => check.text("key", key) ?? pipeline.execute({ _tag: "Delete", key }, deletions),
+      check.text("key", key) ?? check.text("value", value) ?? write({ _tag: "Put", key, value }, puts),
+    delete: (key) => check.text("key", key) ?? write({ _tag: "Delete", key }, deletions),
     compareAndSet: (key, expected, value) =>
       check.text("key", key) ?? check.textOrNull("expected", expected) ?? check.text("value", value) ??
-        pipeline.execute({ _tag: "CompareAndSet", key, expected, value }, comparisons),
+        write({ _tag: "CompareAndSet", key, expected, value }, comparisons),
     getBytes: (key, options) =>
       Effect.flatMap(
         entry(key, options),
@@ -187,6 +207,26 @@ export const make = (members: Members, pipeline: Pipeline): Store => {
         members.ask(({ api }) => api.keys.revokeLease({ path: { lease }, urlParams: {} }), { isRepeatable: false })
     }
   }
+}
+
+// Small writes as transactions.
+
+type Write = Exclude<Asked, { readonly _tag: "Get" }>
+
+const transactionOf = (write: Write): typeof Transaction.Type => {
+  if (write._tag !== "CompareAndSet") return { success: [write] }
+  const { expected, key, value } = write
+  return {
+    compare: [expected === null ? { key, target: "version", value: 0 } : { key, target: "value", value: expected }],
+    success: [{ _tag: "Put", key, value }],
+    failure: [{ _tag: "Get", key }]
+  }
+}
+
+const doneOf = (write: Write, { results: [first], succeeded }: Transacted): Done => {
+  if (write._tag !== "CompareAndSet") return first?._tag !== "Delete" || first.existed
+  const found = succeeded ? write.expected : fencing.entryOf(first)?.value ?? null
+  return { _tag: "CompareAndSet", key: write.key, written: succeeded, found }
 }
 
 // Values as bytes. The store holds text: bytes that are not UTF-8 are stored in base 64.
