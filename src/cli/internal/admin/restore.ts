@@ -22,6 +22,7 @@ import { printJson, printLine } from "../../Output.js"
 import { stopSignal } from "../process/signals.js"
 import { badInputOf, ignored, readBackup, unconfirmedNote } from "./backupReader.js"
 import { unfinished } from "./folder.js"
+import { refuseSlowClock } from "./slowClock.js"
 
 interface Options extends Bootstrap {
   readonly data: string
@@ -47,6 +48,7 @@ export const restore = (file: string, options: Options): Effect.Effect<void, Bad
       )
     }
     const { keys, revision, sha256 } = head
+    yield* refuseSlowClock(revision)
     const changed = refuse(`${file} has changed during the restore`)
     const write = bootstrapStore(
       options,

@@ -15,6 +15,7 @@ import { shutDown } from "../../../server/shutdown.js"
 import { BadInput, type CheckFailed } from "../../Errors.js"
 import { printNote } from "../../Output.js"
 import { refuseUnfinished } from "../admin/folder.js"
+import { refuseSlowStart } from "../admin/slowClock.js"
 import { type StopSignal, stopSignal } from "../process/signals.js"
 import * as Heap from "./heap.js"
 
@@ -44,6 +45,7 @@ const run = (
 ): Effect.Effect<void, BadInput | CheckFailed, Scope.Scope> =>
   Effect.gen(function*() {
     yield* refuseUnfinished(config.data)
+    yield* refuseSlowStart(config.data)
     const isNew = !hasStore(config.data)
     yield* Heap.tune
     const secrets = yield* Secrets.read({ ...config, memberTls: undefined }) // the network reads those of the members

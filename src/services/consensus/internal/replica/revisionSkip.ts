@@ -30,7 +30,7 @@ export class Restore extends Context.Tag("synod/internal/Restore")<Restore, {
 /** Revisions are microseconds since the beginning of 2025. They are safe integers for 285 years. */
 const epochMillis = Date.UTC(2025, 0, 1)
 
-/** The skip of a leader whose clock is behind the backup. */
+/** The skip of a leader whose clock has fallen behind the backup since its start, which refuses such a clock. */
 const blindSkip = 1e12
 
 const lookMillis = 20
@@ -63,7 +63,7 @@ export const make = (
     }
     yield* Effect.forkScoped(Effect.gen(function*() {
       // a member that learns of the backup later was admitted by a leader, and may succeed it
-      for (let isWarned = false;;) {
+      for (;;) {
         if (isDone) return // `isDue` sets it
         const from = restore.revision()
         yield* Effect.sleep(from === undefined ? 50 * lookMillis : lookMillis)
@@ -74,12 +74,6 @@ export const make = (
         }
         if (!isLeader()) continue
         const byClock = 1_000 * ((yield* Clock.currentTimeMillis) - epochMillis)
-        if (byClock <= from && !isWarned) {
-          isWarned = true
-          yield* Effect.logWarning(
-            "the clock of this leader is behind the backup, so fencing tokens may repeat. Set the clock, and restore again"
-          )
-        }
         order(controlBatch({ _tag: "Skip", from, to: byClock > from ? byClock : from + blindSkip }))
       }
     }))
