@@ -5,7 +5,9 @@
 import type * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
+import * as Option from "effect/Option"
 import type * as Stream from "effect/Stream"
 import type { NodeId } from "../../core/NodeId.js"
 import * as AsyncContext from "../../edition/AsyncContext.js"
@@ -201,7 +203,10 @@ export class SystemImpl implements RemoteSystem {
         cell.state = state
         return undefined
       }
+      // an Exit cannot be refused here, because `Effect.succeed` returns one
+      if (Option.isOption(state) || Either.isEither(state)) throw runnableState(cell)
       return cell.inScope(Effect.map(state, (value) => {
+        if (Effect.isEffect(value)) throw runnableState(cell)
         cell.state = value
       }))
     } catch (defect) {
@@ -477,3 +482,10 @@ export class SystemImpl implements RemoteSystem {
     )
   }
 }
+
+/** The defect of a first state that a handler could not return. */
+const runnableState = ({ definition: { name } }: Cell): TypeError =>
+  new TypeError(
+    `the state of ${name} is an Effect, such as an Exit, or an Option or Either of Effect 3, so it would be run. ` +
+      "Wrap the value in an object"
+  )
