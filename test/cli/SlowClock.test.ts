@@ -1,5 +1,5 @@
 import { expect, it } from "@effect/vitest"
-import { Effect, Stream } from "effect"
+import { Clock, Effect, Stream } from "effect"
 import { existsSync, mkdirSync, writeFileSync } from "node:fs"
 import { fill } from "synod/cli/internal/actors/fill"
 import { restore } from "synod/cli/internal/admin/restore"
@@ -18,7 +18,7 @@ it.effect("a restore is refused before it writes if the clock is behind the back
 it.scopedLive("so is that of a key-value server, whose revisions follow the clock after an earlier restore", () =>
   Effect.gen(function*() {
     const folder = yield* temporary
-    const revision = 1_000 * (Date.now() + 3_600_000 - Date.UTC(2025, 0, 1))
+    const revision = 1_000 * ((yield* Clock.currentTimeMillis) + 3_600_000 - Date.UTC(2025, 0, 1))
     const pieces = backupOf({ entries: [], leases: [], revision }, { cluster: "old", node: "a", keys: 0 })
     writeFileSync(`${folder}/backup`, Buffer.concat([...pieces]))
     const options = { algorithm: "raft", store: "memory", cluster: "new", node: "a", nodes: ["a"], json: true }

@@ -1,5 +1,5 @@
 /** The write of a former leader never passes the reads or writes of a later one. */
-import { Deferred, Effect, Fiber, Layer, Option, Schema } from "effect"
+import { Deferred, Effect, Layer, Option, Schema } from "effect"
 import { Actor, ActorNode, ClusterNode, DurableActor, KeyValue, LeaderElection } from "synod"
 import { TestCluster } from "synod/testing"
 import { describe, expect } from "vitest"

@@ -9,6 +9,7 @@ import type { Transaction } from "../../../cluster/contract/keys.js"
 import { Transacted } from "../../../cluster/contract/keys.js"
 import * as Fibers from "../../../edition/Fibers.js"
 import * as Requests from "../../../edition/Requests.js"
+import { makeMutex } from "../../../edition/Waits.js"
 import type { LockLost, Unavailable } from "../ClientError.js"
 import { unavailable } from "./failures.js"
 import type { Members } from "./members.js"
@@ -23,14 +24,20 @@ export interface Fence {
   /** The key of the claim, and the revision that created it. */
   readonly key: string
   readonly token: number
-  /** Bounds the writes in flight, because each needs a request of its own. */
-  readonly requests: Effect.Semaphore
+  readonly inTurn: ReturnType<typeof makeMutex>
   readonly isLost: () => boolean
   /** Tells the holder that the claim has ended, and fails. */
   readonly lose: Effect.Effect<never, LockLost>
 }
 
-export const maxRequests = 16
+const maxRequests = 16
+
+/** Returns a function that bounds the writes of a holder in flight, because each needs a request of its own. */
+export const makeTurns = (): Fence["inTurn"] => {
+  const lanes = Array.from({ length: maxRequests }, makeMutex)
+  let count = 0
+  return (write) => lanes[count++ % maxRequests]!(write)
+}
 
 /** How often a transaction in two steps begins again, if other writes come between them. */
 const maxAttempts = 16
@@ -80,7 +87,7 @@ export const transact = <E>(
 ): Effect.Effect<Transacted, E | LockLost | Unavailable> => {
   if (!hasWrite(transaction.success) && !hasWrite(transaction.failure)) return send(transaction)
   const step = (one: Request) => guarded(send, fences, one)
-  return fences[0]!.requests.withPermits(1)(
+  return fences[0]!.inTurn(
     hasWrite(transaction.failure) ? inTwoSteps(step, transaction, maxAttempts) : step(transaction)
   )
 }

@@ -19,7 +19,7 @@ import type { ReadError, WriteError } from "../ClientError.js"
 import { BadRequest, LeaseNotFound, LockLost, LockTimeout } from "../ClientError.js"
 import * as check from "./arguments.js"
 import { onlyRead } from "./failures.js"
-import { type Fence, maxRequests, under } from "./fencing.js"
+import { type Fence, makeTurns, under } from "./fencing.js"
 import { hold, secondsOf } from "./lease.js"
 import type { Members } from "./members.js"
 import { requestMillis } from "./members.js"
@@ -164,8 +164,7 @@ const granted = (members: Members, key: string, held: Held, ended: Effect.Effect
     yield* Effect.forkScoped(Effect.interruptible(Effect.zipRight(ended, Effect.ignore(lose))))
 
     const lock: Lock = { key, token, lost: Deferred.await(end) }
-    const requests = yield* Effect.makeSemaphore(maxRequests)
-    fences.set(lock, { members, key: keyOf(held), token, requests, isLost: () => isLost, lose })
+    fences.set(lock, { members, key: keyOf(held), token, inTurn: makeTurns(), isLost: () => isLost, lose })
     return lock
   })
 

@@ -13,7 +13,13 @@ import type { KeyValueInput, Value } from "../../../../src/lab/consistency/Speci
 import { keyValue } from "../../../../src/lab/consistency/Specification.js"
 import { readHead, readLine } from "../../../../src/server/backupFormat.js"
 import type { ClientService } from "../../../../src/server/client/Client.js"
-import type { Compacted, LeaseNotFound, ReadError, WriteError } from "../../../../src/server/client/ClientError.js"
+import type {
+  Compacted,
+  LeaseNotFound,
+  LockLost,
+  ReadError,
+  WriteError
+} from "../../../../src/server/client/ClientError.js"
 import type { Draws } from "../../Draws.js"
 import type { Run } from "../../Workload.js"
 import { Changes, type Listing, textOf } from "./Changes.js"
@@ -35,6 +41,10 @@ export const rareEvents = Object.values(events)
 
 /** A failure that says whether its operation was executed. */
 type Failure = Pick<LeaseNotFound | WriteError, "_tag" | "executed" | "message">
+
+/** These calls hold no lock. */
+const unlocked = <A>(call: Effect.Effect<A, Failure | LockLost>): Effect.Effect<A, Failure> =>
+  Effect.catchAll(call, (error) => error._tag === "LockLost" ? Effect.die(error) : Effect.fail(error))
 
 export class Keys {
   /** One for each cluster. A restore begins the next one. */
@@ -111,7 +121,7 @@ export class Keys {
   byClient(client: ClientService, draws: Draws, expected?: ReadonlyArray<string>): Effect.Effect<void> {
     const input = this.draw(draws)
     const { key } = input
-    const call = (): Effect.Effect<Value, Failure> => {
+    const call = (): Effect.Effect<Value, Failure | LockLost> => {
       switch (input._tag) {
         case "Get":
           return Effect.map(client.get(key), Option.getOrNull)
@@ -126,7 +136,7 @@ export class Keys {
           )
       }
     }
-    return this.record(input, call(), expected)
+    return this.record(input, unlocked(call()), expected)
   }
 
   /** A client whose token only reads tries to write. */
@@ -262,7 +272,7 @@ export class Keys {
         client.put(input.key, input.value),
         ({ message }) => Effect.sync(() => obstacle = message)
       )
-      return Effect.map(this.record(input, Effect.as(put, null)), () => obstacle)
+      return Effect.map(this.record(input, Effect.as(unlocked(put), null)), () => obstacle)
     })
     return Effect.all([
       run.eventually("a client can write", write),

@@ -28,6 +28,7 @@ import type { Algorithm, Replicating, Settings } from "./algorithm.js"
 import type { Client } from "./client/Client.js"
 import type { Feed } from "./client/Feed.js"
 import type { BriefOptions } from "./client/Reads.js"
+import { Terms, termsByReplica } from "./client/Terms.js"
 import { backoff } from "./client/timing.js"
 import type { UnderLocks } from "./client/underLocks.js"
 import type { Separation } from "./history/Separation.js"
@@ -102,6 +103,8 @@ interface Parts<S, C, R, P extends Replicating<S, C, R>> {
   readonly node: ProtocolNode<Remembering<P>>
   readonly client: Client<S, C, R>
   /** Undefined if no lock protects the machine. */
+  /** The name of the machine. */
+  readonly name: string
   readonly underLocks: UnderLocks<S, C, R> | undefined
   readonly feed: Feed<C, R>
   readonly changes: Changes
@@ -119,8 +122,10 @@ const millisOf = (timeout: Duration.DurationInput | undefined) =>
 export const replicaOf = <S, C, R, P extends Replicating<S, C, R>>(
   { attemptMillis, timeout: patience }: Pick<Settings, "attemptMillis" | "timeout">,
   { isAdministrable }: Pick<Algorithm<P>, "isAdministrable">,
-  { changes, client, feed, liveMajority, node, rest, separation, status, stored, tail, underLocks }: Parts<S, C, R, P>
+  parts: Parts<S, C, R, P>
 ): Replica<S, C, R> & HasRest & HasStored<S, C> & HasTail<C> => {
+  const { changes, client, feed, liveMajority, node, rest, separation, status, stored, tail, underLocks } = parts
+  termsByReplica.set(changes.stream, new Terms(parts.name, client))
   const operate = (request: Administration, timeout: Duration.DurationInput | undefined) =>
     isAdministrable
       ? administer(node.unsafeRequest, request, { attemptMillis, timeoutMillis: millisOf(timeout) ?? patience })

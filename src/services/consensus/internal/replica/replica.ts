@@ -38,7 +38,6 @@ import type { Capacity } from "./client/Capacity.js"
 import { comparingLimits, make as makeCapacity } from "./client/Capacity.js"
 import { Feed } from "./client/Feed.js"
 import { Alarm, clientOf, ticking } from "./client/proposals.js"
-import { Terms, termsByReplica } from "./client/Terms.js"
 import { underLocksOf } from "./client/underLocks.js"
 import { oversee } from "./divergence/divergenceCheck.js"
 import type { Separation } from "./history/Separation.js"
@@ -166,11 +165,10 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const stored = yield* storedReader(settings, machine, algorithmOf)
     const rest = () =>
       statusSource.isStopped || rivalry?.check() !== undefined ? undefined : restOf<S, C, R, P>(algorithm, host.state())
-    const parts = { ...listeners, changes, node, rest, status, stored, tail }
+    const parts = { ...listeners, changes, name: machine.name, node, rest, status, stored, tail }
     const replica = replicaOf(settings, algorithm, { ...parts, underLocks: yield* underLocksOf(machine, client, now) })
     const kept = algorithm.keptInLog ?? keptInJournal(yield* Storage, journalOf(settings, machine))
     keptByReplica.set(replica.status, kept)
-    termsByReplica.set(replica.statusChanges, new Terms(machine.name, client))
     const gated = yield* guarded(replica, machine, settings, { ...listeners, algorithm, host, rivalry, status, now })
     return { ...gated, [captureState]: capturing(gated, { algorithm, client, host, machine, tail }) }
   })
