@@ -48,7 +48,7 @@ it.scopedLive("no kind of write takes effect after a claim around it has ended",
         const body = Effect.uninterruptible(Effect.zipRight(depose(key), Effect.intoDeferred(write, outcome)))
         const held = client.locks.withLock("outer", client.locks.withLock("inner", Effect.zipRight(body, Effect.never)))
         expect(yield* Effect.flip(held)).toMatchObject({ _tag: "LockLost", key })
-        expect(yield* Effect.merge(outcome)).toMatchObject({ _tag: "LockLost", key })
+        expect(yield* Effect.merge(Deferred.await(outcome))).toMatchObject({ _tag: "LockLost", key })
         expect(yield* other.get("k")).toEqual(Option.some("old"))
       }
     }
@@ -90,10 +90,10 @@ it.scopedLive("a fiber that outlives the body writes on, unless the lock was los
     const outliving = (end, write) =>
       Effect.gen(function*() {
         const [isOver, forked] = [yield* Deferred.make(), yield* Deferred.make()]
-        const fork = Effect.intoDeferred(Effect.forkDaemon(Effect.zipRight(isOver, write)), forked)
+        const fork = Effect.intoDeferred(Effect.forkDaemon(Effect.zipRight(Deferred.await(isOver), write)), forked)
         yield* Effect.ignore(client.locks.withLock("x", Effect.zipRight(fork, end)))
         yield* Deferred.succeed(isOver, true)
-        return yield* Effect.isSuccess(Fiber.join(yield* forked))
+        return yield* Effect.isSuccess(Fiber.join(yield* Deferred.await(forked)))
       })
     const loss = Effect.zipRight(depose("x"), Effect.never)
     expect(yield* outliving(Effect.void, client.put("k", "1"))).toBe(true)

@@ -18,16 +18,19 @@ const afterLateWrite = Effect.fnUntraced(function*({ cluster, log, nodes }, { re
   const others = nodes.filter((node) => node !== first)
   const [isInside, isReplaced, outcome] = [yield* Deferred.make(), yield* Deferred.make(), yield* Deferred.make()]
   const late = Effect.intoDeferred(write("late"), outcome)
-  const body = Effect.all([soon(read), Deferred.succeed(isInside, true), isReplaced, late])
+  const body = Effect.all([soon(read), Deferred.succeed(isInside, true), Deferred.await(isReplaced), late])
   yield* Effect.fork(first.run(leading(Effect.uninterruptible(body))))
-  yield* isInside
+  yield* Deferred.await(isInside)
 
   yield* Effect.zipRight(cluster.cut(first, others), log.cut(first.name))
   yield* soon(others[0].run(KeyValue.put("other", "PBFT replaces a leader only for a command")))
   const second = yield* Effect.raceAll(others.map((node) => node.run(leading(Effect.as(soon(read), node)))))
   yield* Effect.zipRight(cluster.heal, log.heal)
   yield* Effect.delay(Deferred.succeed(isReplaced, true), "5 seconds")
-  const reason = yield* Effect.match(outcome, { onSuccess: () => "written", onFailure: (error) => error.reason })
+  const reason = yield* Effect.match(Deferred.await(outcome), {
+    onSuccess: () => "written",
+    onFailure: (error) => error.reason
+  })
   return { reason, stored: yield* soon(second.run(read)) }
 })
 
