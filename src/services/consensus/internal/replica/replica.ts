@@ -165,7 +165,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const stored = yield* storedReader(settings, machine, algorithmOf)
     const rest = () =>
       statusSource.isStopped || rivalry?.check() !== undefined ? undefined : restOf<S, C, R, P>(algorithm, host.state())
-    const parts = { ...listeners, changes, node, rest, status, stored, tail }
+    const parts = { ...listeners, changes, name: machine.name, node, rest, status, stored, tail }
     const replica = replicaOf(settings, algorithm, { ...parts, underLocks: yield* underLocksOf(machine, client, now) })
     const kept = algorithm.keptInLog ?? keptInJournal(yield* Storage, journalOf(settings, machine))
     keptByReplica.set(replica.status, kept)
