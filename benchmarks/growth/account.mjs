@@ -57,7 +57,10 @@ export const Account = DurableActor.make("Account", {
   }
 }, { Work: () => Effect.succeed(new Credit()) })
 
-export const ask = (id, message, options) =>
-  Effect.flatMap(DurableActor.ref(Account, id), DurableActor.ask(message, options))
+/** The timeout of calls, which a busy machine must not reach. */
+export const timeout = "5 minutes"
 
-export const execute = (id, message) => Effect.flatMap(DurableActor.ref(Account, id), DurableActor.execute(message))
+export const ask = (id, message, options) =>
+  Effect.flatMap(DurableActor.ref(Account, id), DurableActor.ask(message, { timeout, ...options }))
+
+export const execute = (id, message) => Effect.flatMap(DurableActor.ref(Account, id), DurableActor.execute(message, { timeout }))

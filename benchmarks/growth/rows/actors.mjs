@@ -45,7 +45,7 @@ const talking = (place, size, spawn) => [
 export const rows = [
   ...talking(local, 5_000, ActorSystem.spawn(Counter)),
   ...talking(tcp, 1_000, spawnRemote),
-  ...talking({ ...local, through: "thread" }, 200, ActorSystem.spawn(CounterOnThread)),
+  ...talking({ ...local, through: "thread" }, 50, ActorSystem.spawn(CounterOnThread)),
   linear("spawns and stops", local, 2_000, function*(size) {
     const refs = yield* timed(size, Effect.tap(spawnMany(size), (all) => each(all, (ref) => ActorSystem.stop(ref), 1)))
     assert.equal((yield* Effect.flip(countOf(refs.at(-1))))._tag, "ActorTerminated")

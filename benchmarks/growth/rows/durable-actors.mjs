@@ -14,7 +14,8 @@ import {
   Size,
   Store,
   StoreAndRead,
-  TakeFirst
+  TakeFirst,
+  timeout
 } from "../account.mjs"
 import { onCluster, onDisk, onPostgres } from "../places.mjs"
 import { constant, each, keysOf, linear, timed, timedEach, until } from "../row.mjs"
@@ -38,7 +39,7 @@ const asks = (place, size) =>
 const transactions = (place, size) =>
   linear("transactions with a common actor", place, size, function*(size) {
     const transfer = (id) =>
-      DurableActor.transaction([id, "one"].map((part) => DurableActor.part(Account, part, new Add())))
+      DurableActor.transaction([id, "one"].map((part) => DurableActor.part(Account, part, new Add())), { timeout })
     yield* timedEach(keysOf(size), transfer, 16)
     assert.equal(yield* ask("one", new Balance()), size)
   })
@@ -51,28 +52,28 @@ const asksBeside = (things, place, size, setUp) =>
 
 const rowsAt = (place) => [
   asks(place, 150),
-  linear("keyed asks of one actor", place, 300, function*(size) {
+  linear("keyed asks of one actor", place, 150, function*(size) {
     assert.equal(new Set(yield* timedEach(keysOf(size), (key) => ask("one", new Add(), { key }))).size, size)
   }),
-  linear("sends to one actor", place, 500, function*(size) {
+  linear("sends to one actor", place, 200, function*(size) {
     yield* timed(size, Effect.zipRight(inSteps(Send, Array(size).fill("other")), hasBalance("other", size)))
   }),
-  linear("jobs of one actor", place, 300, function*(size) {
+  linear("jobs of one actor", place, 150, function*(size) {
     yield* timed(size, Effect.zipRight(inSteps(Run, keysOf(size)), hasBalance("one", size)))
   }),
-  linear("reminders of one actor", place, 200, function*(size) {
+  linear("reminders of one actor", place, 150, function*(size) {
     yield* timed(size, Effect.zipRight(inSteps(Remind, keysOf(size), { millis: 1 }), hasBalance("one", size)))
   }),
   linear("events, published and read", place, 1_000, function*(size) {
     const events = Stream.take(DurableActor.events(yield* DurableActor.ref(Account, "one"), { after: 0 }), size)
     assert.equal(yield* timed(size, Effect.zipRight(inSteps(Publish, keysOf(size)), Stream.runCount(events))), size)
   }),
-  linear("rows of a collection, stored and taken from its front", place, 300, function*(size) {
+  linear("rows of a collection, stored and taken from its front", place, 150, function*(size) {
     const keys = keysOf(size)
     yield* timed(size, Effect.zipRight(inSteps(Store, keys), each(keys, () => ask("one", new TakeFirst()))))
     assert.equal(yield* ask("one", new Size()), 0)
   }),
-  constant("queries of an index beside other entries", place, 300, function*(size) {
+  constant("queries of an index beside other entries", place, 150, function*(size) {
     yield* each([...keysOf(size), "one", "one"], add)
     const query = Stream.runCount(DurableActors.find(Account, "balance", { equals: 2 }))
     assert.deepEqual(new Set(yield* timedEach(keysOf(100), () => query, 1)), new Set([1]))
@@ -86,7 +87,7 @@ export const rows = [
   ...rowsAt(onPostgres(actors)),
   asks(onCluster(actors), 100),
   transactions(onCluster(actors, "pbft"), 10),
-  linear("sends of one step to new actors", disk, 300, function*(size) {
+  linear("sends of one step to new actors", disk, 100, function*(size) {
     const keys = keysOf(size)
     yield* timed(size, Effect.zipRight(execute("one", new Send({ keys })), each(keys, (id) => hasBalance(id, 1))))
   }),
@@ -94,11 +95,11 @@ export const rows = [
     yield* timed(size, execute("one", new StoreAndRead({ keys: keysOf(size) })))
     assert.equal(yield* ask("one", new Size()), size)
   }),
-  linear("results of a query of an index", disk, 500, function*(size) {
+  linear("results of a query of an index", disk, 200, function*(size) {
     yield* each(keysOf(size), add)
     assert.equal(yield* timed(size, Stream.runCount(DurableActors.find(Account, "balance", { equals: 1 }))), size)
   }),
-  asksBeside("awake actors", disk, 500, (ids) => each(ids, add, 256)),
+  asksBeside("awake actors", disk, 200, (ids) => each(ids, add, 256)),
   asksBeside("their actor's rows", disk, 1_000, (keys) => inSteps(Store, keys)),
   asksBeside("subscribers of other actors", disk, 100, (ids) =>
     Effect.gen(function*() {

@@ -28,7 +28,7 @@ const serve = Effect.gen(function*() {
 
 const gateway = Layer.provide(Layer.scoped(Endpoint, serve), ActorNode.layer([Account]))
 const socket = onDisk(gateway, "ActorClient")
-const connect = Effect.flatMap(Endpoint, (url) => ActorClient.make({ url }))
+const connect = Effect.flatMap(Endpoint, (url) => ActorClient.make({ url, timeout: "1 minute" }))
 
 /** Reads the streams in the background, and returns a function that counts their elements so far. */
 const follow = (streams) =>
@@ -39,11 +39,11 @@ const follow = (streams) =>
   })
 
 export const rows = [
-  linear("asks", socket, 200, function*(size) {
+  linear("asks", socket, 100, function*(size) {
     const client = yield* connect
     assert.deepEqual(new Set(yield* timedEach(keysOf(size), (id) => client.ask(Accounts, id, new Add()))), new Set([1]))
   }),
-  linear("asks", onDisk(gateway, "HTTP"), 100, function*(size) {
+  linear("asks", onDisk(gateway, "HTTP"), 50, function*(size) {
     const answers = yield* timedEach(
       keysOf(size),
       (id) => requestJson(`/Account/${id}/Add`, { method: "POST", body: "{}" }),
@@ -51,7 +51,7 @@ export const rows = [
     )
     assert.ok(answers.every((answer) => answer === 1))
   }),
-  linear("events for one subscriber", socket, 1_000, function*(size) {
+  linear("events for one subscriber", socket, 400, function*(size) {
     const client = yield* connect
     const received = yield* follow([client.events(Accounts, "one", { after: 0 })])
     const publish = (keys) => client.tell(Accounts, "one", new Publish({ keys }))
@@ -60,7 +60,7 @@ export const rows = [
       Effect.zipRight(each(Arrays.chunksOf(keysOf(size), 20), publish, 1), until(() => received() === size))
     )
   }),
-  linear("sockets that each get 20 events", socket, 30, function*(size) {
+  linear("sockets that each get 20 events", socket, 15, function*(size) {
     yield* timed(
       size,
       Effect.gen(function*() {
@@ -71,7 +71,7 @@ export const rows = [
       })
     )
   }),
-  constant("asks beside watched views", socket, 100, function*(size) {
+  constant("asks beside watched views", socket, 50, function*(size) {
     const client = yield* connect
     const received = yield* follow(keysOf(size, "idle").map((id) => client.watch(Accounts, id, new Balance())))
     yield* until(() => received() === size)

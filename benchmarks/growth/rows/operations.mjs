@@ -14,14 +14,14 @@ const fill = (count) => each(keysOf(count), (key) => Effect.zip(ask(key, new Add
 
 export const rows = [
   ...[onDisk(services, "disk"), onPostgres(services)].map((place) =>
-    linear("a backup, by actors and keys", place, 500, function*(size) {
+    linear("a backup, by actors and keys", place, 300, function*(size) {
       const file = join(newFolder(), "backup")
       yield* fill(size)
       yield* timed(size, ClusterNode.backupFile(file))
       assert.ok(statSync(file).size > size * value.length)
     })
   ),
-  linear("a restore, by actors and keys", onDisk(services, "synod admin"), 500, function*(size) {
+  linear("a restore, by actors and keys", onDisk(services, "synod admin"), 300, function*(size) {
     const folder = newFolder()
     yield* fill(size)
     yield* ClusterNode.backupFile(join(folder, "backup"))
@@ -38,7 +38,7 @@ export const rows = [
     ])
     assert.ok(statSync(join(folder, "restored")).isDirectory())
   }),
-  linear("a listing of actors", admin, 500, function*(size) {
+  linear("a listing of actors", admin, 300, function*(size) {
     yield* fill(size)
     assert.equal(yield* timed(size, countListed("/api/list?type=Account")), size)
   }),

@@ -44,7 +44,7 @@ export const rows = [
       assert.ok(Buffer.concat([...sorted]).equals(Buffer.from(numbers.toSorted().buffer)))
     }
   ),
-  sortedLines("numbers as text", 50_000, String, ["--format", "text"]),
+  sortedLines("numbers as text", 50_000, String, ["--format", "text", "--type", "float64"]),
   sortedLines("rows of a CSV file", 20_000, (number) => `item ${number % 1_000},${number}`, [
     "--column",
     "2",

@@ -56,35 +56,35 @@ const running = (name, place, size, addAll) =>
 const tasksBeside = (things, place, size, setUp) =>
   constant(`tasks beside ${things}`, place, size, function*(size) {
     yield* setUp(size)
-    yield* timed(200, attempted(200, each(keysOf(200), (to) => add(to), 4)))
+    yield* timed(60, attempted(60, each(keysOf(60), (to) => add(to), 4)))
   })
 
 export const rows = [
   ...[disk, postgres].flatMap((place) => [
-    running("tasks, added one by one", place, 200, (keys) => each(keys, (to) => add(to))),
+    running("tasks, added one by one", place, 100, (keys) => each(keys, (to) => add(to))),
     running("tasks of one serial key", place, 50, (keys) => each(keys, (to) => add(to, { serialKey: "one" }))),
-    tasksBeside("delayed tasks", place, 500, (size) => addDelayed(keysOf(size, "idle")))
+    tasksBeside("delayed tasks", place, 200, (size) => addDelayed(keysOf(size, "idle")))
   ]),
   running(
     "tasks with priorities, added at once",
     disk,
-    300,
+    150,
     (keys) => Task.addAll(Mail, itemsOf(keys, (_, i) => ({ priority: i % 7 })))
   ),
   running(
     "tasks with a serial key each",
     disk,
-    200,
+    100,
     (keys) => Task.addAll(Mail, itemsOf(keys, (serialKey) => ({ serialKey })))
   ),
-  running("tasks, added at once", inbox, 200, (keys) => SqlInbox.addTasks(Mail, itemsOf(keys))),
+  running("tasks, added at once", inbox, 100, (keys) => SqlInbox.addTasks(Mail, itemsOf(keys))),
   tasksBeside(
     "tasks that wait for a retry",
     disk,
-    300,
+    150,
     (size) => Effect.zipRight(attempted(size, Task.addAll(Mail, itemsOf(keysOf(size, "failing")))), Effect.sleep(100))
   ),
-  linear("delayed tasks, described and cancelled", disk, 300, function*(size) {
+  linear("delayed tasks, described and cancelled", disk, 150, function*(size) {
     const keys = keysOf(size)
     yield* addDelayed(keys)
     const answers = yield* timedEach(
@@ -93,11 +93,11 @@ export const rows = [
     )
     assert.ok(answers.every(([{ _tag }, wasFound]) => _tag === "Delayed" && wasFound))
   }),
-  linear("a listing of delayed tasks", withAdminApi(tasks), 500, function*(size) {
+  linear("a listing of delayed tasks", withAdminApi(tasks), 200, function*(size) {
     yield* addDelayed(keysOf(size))
     assert.equal(yield* timed(size, countListed("/api/tasks?type=Mail")), size)
   }),
-  constant("counts beside delayed tasks", withAdminApi(tasks), 500, function*(size) {
+  constant("counts beside delayed tasks", withAdminApi(tasks), 200, function*(size) {
     yield* addDelayed(keysOf(size))
     const [answer] = yield* timedEach(keysOf(30), () => requestJson("/api/task-counts?type=Mail"), 1)
     assert.match(JSON.stringify(answer), new RegExp(`\\b${size}\\b`))

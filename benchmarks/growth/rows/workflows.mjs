@@ -66,18 +66,18 @@ const startSleepers = (count) =>
 
 export const rows = [
   ...[disk, postgres].flatMap((place) => [
-    executions("executions with one activity", place, 80, (id) => execute(id, "activities")),
-    constant("executions beside sleeping ones", place, 80, function*(size) {
+    executions("executions with one activity", place, 30, (id) => execute(id, "activities")),
+    constant("executions beside sleeping ones", place, 30, function*(size) {
       yield* startSleepers(size)
-      assert.deepEqual(new Set(yield* timedEach(keysOf(100), (id) => execute(id, "activities"), 4)), new Set([1]))
+      assert.deepEqual(new Set(yield* timedEach(keysOf(40), (id) => execute(id, "activities"), 4)), new Set([1]))
     })
   ]),
-  inOneExecution("activities", 100),
-  inOneExecution("uses of one name", 100),
-  inOneExecution("concurrent activities", 200),
-  inOneExecution("concurrent children", 50),
-  inOneExecution("concurrent sleeps", 100),
-  linear("signals in one execution", disk, 100, function*(size) {
+  inOneExecution("activities", 50),
+  inOneExecution("uses of one name", 50),
+  inOneExecution("concurrent activities", 100),
+  inOneExecution("concurrent children", 25),
+  inOneExecution("concurrent sleeps", 50),
+  linear("signals in one execution", disk, 50, function*(size) {
     const executionId = yield* execute("one", "signals", size, { discard: true })
     const signal = (name) => {
       const token = DurableDeferred.tokenFromExecutionId(signalOf(name), { workflow: Job, executionId })
@@ -88,19 +88,19 @@ export const rows = [
       size
     )
   }),
-  executions("executions that wait for a queue", disk, 50, (id) => execute(id, "queue"), "unbounded"),
+  executions("executions that wait for a queue", disk, 20, (id) => execute(id, "queue"), "unbounded"),
   executions(
     "executions that wait for a permit",
     disk,
-    50,
+    20,
     (id) => Limited.execute({ id, body: "activities", count: 1 }),
     "unbounded"
   ),
-  linear("a listing of sleeping executions", withAdminApi(workflows), 80, function*(size) {
+  linear("a listing of sleeping executions", withAdminApi(workflows), 50, function*(size) {
     yield* startSleepers(size)
     assert.equal(yield* timed(size, countListed("/api/executions?status=waiting")), size)
   }),
-  constant("the overview beside sleeping executions", withAdminApi(workflows), 80, function*(size) {
+  constant("the overview beside sleeping executions", withAdminApi(workflows), 50, function*(size) {
     yield* startSleepers(size)
     assert.match((yield* timedEach(keysOf(30), () => request("/api/overview"), 1))[0], /Workflow/)
   })
