@@ -63,4 +63,5 @@ export const timeout = "5 minutes"
 export const ask = (id, message, options) =>
   Effect.flatMap(DurableActor.ref(Account, id), DurableActor.ask(message, { timeout, ...options }))
 
-export const execute = (id, message) => Effect.flatMap(DurableActor.ref(Account, id), DurableActor.execute(message, { timeout }))
+export const execute = (id, message) =>
+  Effect.flatMap(DurableActor.ref(Account, id), DurableActor.execute(message, { timeout }))

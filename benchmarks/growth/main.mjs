@@ -53,7 +53,6 @@ print(header)
 for await (const result of runRows(rows, { env, limitSeconds: Number(options.limit) })) {
   results.push(result)
   print(lineOf(result))
-  if (result.error) print(result.error.slice(0, 700)) // DEV
 }
 
 const bad = results.filter(({ verdict }) => verdict !== "ok")
