@@ -86,7 +86,7 @@ export const rows = [
   ...rowsAt(disk),
   ...rowsAt(onPostgres(actors)),
   asks(onCluster(actors), 100),
-  transactions(onCluster(actors, "pbft"), 10),
+  transactions(onCluster(actors, "pbft"), 5),
   linear("sends of one step to new actors", disk, 100, function*(size) {
     const keys = keysOf(size)
     yield* timed(size, Effect.zipRight(execute("one", new Send({ keys })), each(keys, (id) => hasBalance(id, 1))))
