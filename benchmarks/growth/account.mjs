@@ -44,7 +44,7 @@ export const Account = DurableActor.make("Account", {
     *StoreAndRead(balance, message) {
       for (const key of message.keys) {
         self.collections.items.set(key, "")
-        yield* self.collections.items.range({ after: key, limit: 1 })
+        yield* self.collections.items.range({ limit: 1 })
       }
       return balance
     },

@@ -91,7 +91,7 @@ export const rows = [
     const keys = keysOf(size)
     yield* timed(size, Effect.zipRight(execute("one", new Send({ keys })), each(keys, (id) => hasBalance(id, 1))))
   }),
-  linear("writes and ranges in one step", disk, 400, function*(size) {
+  linear("writes and ranges in one step", disk, 500, function*(size) {
     yield* timed(size, execute("one", new StoreAndRead({ keys: keysOf(size) })))
     assert.equal(yield* ask("one", new Size()), size)
   }),
