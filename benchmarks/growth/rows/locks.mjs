@@ -41,7 +41,7 @@ export const rows = [
     50,
     () => MutualExclusion.withLock(Effect.succeed)
   ),
-  linear("readers of one lock", { through: "in memory", layer: DistributedLock.layerMemory }, 800, function*(size) {
+  linear("readers of one lock", { through: "in memory", layer: DistributedLock.layerMemory }, 1_500, function*(size) {
     const allHold = yield* Effect.makeLatch()
     let readers = 0
     const read = DistributedLock.withLock("one", { mode: "shared" })(() =>
