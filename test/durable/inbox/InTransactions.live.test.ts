@@ -37,12 +37,11 @@ describe.skipIf(binaries() === undefined)("a call inside a transaction", () => {
   }
 
   it("needs no other connection for an absent execution, nor for its own rows", async () => {
-    const { logged, run } = await shop(1)
+    const { run } = await shop(1)
     await run(transaction(start("other")))
     expect(await run(transaction(lookUp("never")))).toEqual([absent])
     const own = transaction(start("own"), transaction(start("nested")), lookUp("own"), lookUp("nested"))
     expect((await run(own)).slice(2)).toEqual([absent, absent])
-    expect(logged(/may overtake/)).toEqual([])
   })
 
   it("fails with the remedy if a committed start needs a connection", async () => {
@@ -69,11 +68,30 @@ describe.skipIf(binaries() === undefined)("a call inside a transaction", () => {
     expect(await counter()).toBe(0)
   })
 
-  it("goes on with a warning if it may not read the inbox, and aborts nothing", async () => {
-    const { client, counter, logged, name, run } = await shop(1)
-    await client.query(`CREATE ROLE ${name}; GRANT ALL ON counter TO ${name}`)
-    await run(transaction(withSql((sql) => sql.unsafe(`SET LOCAL ROLE ${name}`)), poll("never"), increment))
-    expect(await counter()).toBe(1)
-    expect(logged(/may overtake.*raise maxConnections/)).toHaveLength(1)
+  const blindings = {
+    "has an older snapshot": () => "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ",
+    "may not read the inbox": (role) => `SET LOCAL ROLE ${role}`
+  }
+
+  describe.each(Object.entries(blindings))("that %s", (_, blinding) => {
+    const describeBlindly = async (maxConnections) => {
+      const { client, name, run } = await shop(maxConnections)
+      await client.query(`CREATE ROLE ${name}; GRANT ALL ON counter TO ${name}`)
+      const statement = await run(SqlInbox.startStatement(Job, { id: "a" }))
+      const [, , answer] = await run(transaction(
+        withSql((sql) => sql.unsafe(blinding(name))),
+        Effect.promise(() => client.query(statement)),
+        Effect.catchAllDefect(Effect.as(ActorWorkflows.describe(Job, "a"), "found"), Effect.succeed).pipe(
+          Effect.catchAll((error) => Effect.succeed(error.message))
+        ),
+        withSql((sql) => sql`SELECT n FROM counter`)
+      ))
+      return answer
+    }
+
+    it("finds a committed start on another connection", async () => expect(await describeBlindly(2)).toBe("found"))
+
+    it("fails with cause and remedy without one, and aborts nothing", async () =>
+      expect(await describeBlindly(1)).toMatch(/above READ COMMITTED.*raise maxConnections/))
   })
 })

@@ -33,11 +33,14 @@ const mayHaveInbox = (env: Environment, partition: number, timeout: number) => {
 /** How long a call waits for a delivery that it can do without. */
 export const briefMillis = 1_000
 
-/** How long an open transaction waits for rows that it has seen. The relay may be waiting for its connection. */
+/** How long an open transaction waits for rows that it has seen, or cannot see. The relay may be waiting for its connection. */
 const inTransactionMillis = 3_000
 
 const poolAdvice = "The call is inside a SQL transaction, and the relay needs another connection of that pool. " +
   "Call outside of the transaction, or raise maxConnections"
+
+const cannotPeek =
+  "A transaction cannot read the inbox itself above READ COMMITTED, or without the right to SELECT from its table"
 
 /** Whether a delivery has failed inside a transaction, which a repetition would keep open. */
 export const holdsConnection = (error: unknown): boolean =>
@@ -92,18 +95,17 @@ export const deliverWaiting = (
     })
 
     const all = lane ?? ""
+    const onAnotherConnection = (advice: string) =>
+      Effect.mapError(request(all, inTransactionMillis), (cause) => `${reasonOf(cause)}. ${advice}`)
     switch (peeked ?? (yield* inboxOf(env)?.peek(env, { type, id, lane }) ?? Effect.succeed(undefined))) {
       case undefined:
         return yield* request(all, timeout)
       case "none":
         return yield* request(onlyOutbox, timeout)
       case "some":
-        return yield* Effect.mapError(request(all, inTransactionMillis), (cause) => `${reasonOf(cause)}. ${poolAdvice}`)
+        return yield* onAnotherConnection(poolAdvice)
       case "unknown":
-        return yield* Effect.catchAll(request(all, briefMillis), (cause) => {
-          env.tasks.warn("inbox pool", `a call may overtake rows of the SQL inbox: ${reasonOf(cause)}. ${poolAdvice}`)
-          return request(onlyOutbox, timeout)
-        })
+        return yield* onAnotherConnection(`${cannotPeek}. ${poolAdvice}`)
     }
   }).pipe(Effect.mapError((cause) => {
     const reason = reasonOf(cause)
