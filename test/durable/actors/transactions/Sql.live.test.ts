@@ -156,6 +156,21 @@ describe.skipIf(binaries() === undefined)("the exact views", { concurrent: false
     }).pipe(Effect.ensuring(Deferred.succeed(gate, undefined)), held("half", [Wallet], gate), quiet)
   })
 
+  it.live("have the whole of a transaction that is too large for one commit", () => {
+    const gate = Deferred.unsafeMake<void>(undefined)
+    const ids = range(8).map(String)
+    const count = (from: string) => `(SELECT count(*)::int FROM ${from} WHERE length(value #>> '{}') = 1000)`
+    const counts = query(`SELECT ${count(tablesOf("large").rows)}, ${count(viewsOf("large").rows)}`)
+    return Effect.gen(function*() {
+      yield* Effect.zipRight(step(Shelf, "0", ({ books }) => books.set(0, "first")), complete("large"))
+      const parts = ids.map((id) => part(Shelf, id, run(({ books }) => books.set(1, "x".repeat(1_000)))))
+      const running = yield* Effect.fork(transaction(parts))
+      yield* Effect.raceFirst(until("large", "!verdict", 1), Fiber.join(running))
+      expect(yield* counts).toEqual([[1, ids.length]])
+      yield* Effect.zipRight(Deferred.succeed(gate, undefined), Fiber.join(running))
+    }).pipe(Effect.ensuring(Deferred.succeed(gate, undefined)), held("large", [Shelf], gate), quiet)
+  })
+
   it.each(["one commit", "stored locks"])(
     "keep their sums while two hosts commit and abort transfers with %s",
     async (way) => {
