@@ -64,15 +64,18 @@ export const cancel = Effect.fnUntraced(function*(task: Definition, address: Add
 export const addsOf = (task: Definition, items: Iterable<Item<unknown>>): ReadonlyArray<Of<"Add">> =>
   Array.from(items, ({ payload, ...options }) => addOf(task, payload, options))
 
+/** Fails if an addition is too large. Returns the size of the largest. */
 export const checkSizes = (task: Definition, adds: ReadonlyArray<Of<"Add">>, maxStepBytes: number) =>
-  Effect.suspend((): Effect.Effect<void, Refused> => {
+  Effect.suspend((): Effect.Effect<number, Refused> => {
     const type = typeOf(task.type.declared)
     const most = Math.floor(maxStepBytes / 2)
+    let largest = 0
     for (const add of adds) {
       const { length } = type.write("message", add._tag, add).bytes
       if (length > most) return tooLarge(add._tag, length, most, "bytes")
+      largest = Math.max(largest, length)
     }
-    return Effect.void
+    return Effect.succeed(largest)
   })
 
 export const rowsOf = (task: Definition, adds: ReadonlyArray<Of<"Add">>): ReadonlyArray<JoinedRow> =>
@@ -84,33 +87,36 @@ export const addAll = Effect.fnUntraced(function*(task: Definition, items: Itera
   const adds = addsOf(task, items)
   const node = yield* DurableActors
   assertListed(node.env, typeOf(task.type.declared))
-  yield* checkSizes(task, adds, node.env.settings.maxStepBytes)
+  const largest = yield* checkSizes(task, adds, node.env.settings.maxStepBytes)
   const context = yield* Effect.context<never>()
-  const direct = addDirectly(node, task, adds)
+  const direct = addDirectly(node, task, adds, Math.min(maxCalls, Math.ceil(maxBytes / largest)))
   if (!isOpen(context) && !mayOnlyRead(context)) return yield* direct
 
   const joining = { type: task.type, rows: Effect.sync(() => rowsOf(task, adds)), needsKey: true }
   yield* joinOr(node.env, { ...joining, title: `the addition of ${task.title}`, explicit: "addTask" }, direct)
 })
 
-/** The most calls that one `addAll` has under way. They share their commits. */
+/** The most calls that one `addAll` has under way, and about the most bytes. They share their commits. */
 const maxCalls = 256
+const maxBytes = 8 * 2 ** 20
 
-const addDirectly = Effect.fnUntraced(function*(node: Node, task: Definition, adds: ReadonlyArray<Of<"Add">>) {
-  const addOne = (add: Of<"Add">) =>
-    hasLane(add) ? callWithLane(node, task, add, "execute") : addWithoutLane(node, task, add)
-  // the calls of a handler are recognized by their positions, which concurrent ones would mix up
-  const origin = yield* runningOrigin
-  const isByPosition = origin !== undefined && (origin.isOfStep || origin.hasEarlierRules)
-  const size = isByPosition ? 1 : Math.min(maxCalls, Math.ceil(node.env.settings.maxCalls / 4))
-  for (const [number, round] of roundsOf(adds).entries()) {
-    for (let i = 0; i < round.length; i += size) {
-      const some = round.slice(i, i + size)
-      if (number === 0) yield* forAll(some.filter(hasLane), (add) => awaitRows(node, task, add))
-      yield* forAll(some, addOne)
+const addDirectly = Effect.fnUntraced(
+  function*(node: Node, task: Definition, adds: ReadonlyArray<Of<"Add">>, atOnce: number) {
+    const addOne = (add: Of<"Add">) =>
+      hasLane(add) ? callWithLane(node, task, add, "execute") : addWithoutLane(node, task, add)
+    // the calls of a handler are recognized by their positions, which concurrent ones would mix up
+    const origin = yield* runningOrigin
+    const isByPosition = origin !== undefined && (origin.isOfStep || origin.hasEarlierRules)
+    const size = isByPosition ? 1 : Math.min(atOnce, Math.ceil(node.env.settings.maxCalls / 4))
+    for (const [number, round] of roundsOf(adds).entries()) {
+      for (let i = 0; i < round.length; i += size) {
+        const some = round.slice(i, i + size)
+        if (number === 0) yield* forAll(some.filter(hasLane), (add) => awaitRows(node, task, add))
+        yield* forAll(some, addOne)
+      }
     }
   }
-})
+)
 
 /** A single call stays in its fiber, where the runtime knows who waits for it. */
 const forAll = <A, E>(all: ReadonlyArray<A>, run: (one: A) => Effect.Effect<unknown, E>): Effect.Effect<unknown, E> =>
