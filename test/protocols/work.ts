@@ -1,5 +1,5 @@
 /** Counts the work on collections: the elements of arrays that are spread or iterated, and the uses of maps and sets. */
-export const workOf = (run: () => void): number => {
+const workOf = (run: () => void): number => {
   let work = 0
   const counted: ReadonlyArray<readonly [object, string | symbol]> = [
     [Array.prototype, Symbol.iterator],

@@ -28,7 +28,7 @@ export class Book extends Actor.Request("Book", {
   payload: { entry: Schema.String, at: Schema.Number },
   success: Schema.Int
 }) {}
-export class Post extends Actor.Message("Post", { entry: Schema.String }) {}
+class Post extends Actor.Message("Post", { entry: Schema.String }) {}
 export class Read extends Actor.Request("Read", { success: Schema.Array(Schema.String) }) {}
 export class Send extends Actor.Message("Send", { entries: Schema.Array(Schema.String) }) {}
 
