@@ -5,13 +5,13 @@
  * `join` returns the first one itself, so a replica sees that a message changes nothing.
  * Cost: a join of sets or maps takes amortised time for the smaller one, and shares the rest with the larger one. That
  * one is copied once if it was decoded, and each time that it is changed again after a newer value was made from it.
- * From 64 entries on, a result may be a read-only view that acts as a `Map` or `Set`. `structuredClone` refuses it, so
- * encode it with a Schema.
+ * From 64 entries on, a result may be a read-only view that acts as a `Map` or `Set`. `structuredClone` refuses it, and
+ * `node:assert` tells it from a real one, so copy it with `new Map` or `new Set` for those.
  * Source: Shapiro, Preguica, Baquero and Zawirski, "Conflict-free replicated data types", SSS 2011.
  *
  * @since 0.1.0
  */
-import { changedMap, changedSet, isLarge } from "./internal/collections.js"
+import { changedMap, changedSet, isLarge, isShared } from "./internal/collections.js"
 
 /**
  * @since 0.1.0
@@ -46,7 +46,8 @@ export const union = <A>(): Lattice<ReadonlySet<A>> => ({
   empty: new Set(),
   join: (one, other) => {
     const [base, delta] = isLarge(other) && other.size > one.size ? [other, one] : [one, other]
-    return changedSet(base, [...delta].filter((member) => !base.has(member)))
+    const joined = changedSet(base, [...delta].filter((member) => !base.has(member)))
+    return joined === one || joined !== other || isShared(other) ? joined : new Set(other)
   }
 })
 
@@ -73,7 +74,8 @@ export const map = <K, S>({ empty, join }: Lattice<S>): Lattice<ReadonlyMap<K, S
       const both = join(one.get(key) ?? empty, other.get(key) ?? empty)
       if (both !== base.get(key)) changed.push([key, both])
     }
-    return changedMap(base, changed)
+    const joined = changedMap(base, changed)
+    return joined === one || joined !== other || isShared(other) ? joined : new Map(other)
   }
 })
 

@@ -30,7 +30,9 @@ for (const how of ["kill", "stop"]) {
         yield* Workflow.addFinalizer((exit) => Effect.sync(() => log.push(exit._tag)))
         yield* undoable("hold")
         const inner = Workflow.withCompensation(Effect.void, () => Effect.sync(() => log.push("undo inner")))
-        yield* race("r", [Effect.zipRight(inner, step("long", Effect.zipRight(inner, Effect.sleep(5_000))))])
+        // only its own failure runs the compensation inside this activity
+        const long = step("long", Effect.zipRight(inner, Effect.delay(Effect.fail("no"), 5_000)))
+        yield* race("r", [Effect.zipRight(inner, Effect.merge(long))])
         return yield* wait("go")
       })
       const a = yield* host("a", layer)
@@ -39,7 +41,7 @@ for (const how of ["kill", "stop"]) {
       const b = yield* host("b", layer)
       yield* Effect.delay(b.run(signal("go")), 30_000)
       expect(yield* b.run(finish())).toBe("go")
-      expect(log).toEqual(["hold", "long", "long", "Success"])
+      expect(log).toEqual(["hold", "long", "long", "undo inner", "Success"])
     }
   )
 }

@@ -1,6 +1,7 @@
 /** Code that would skip a payment or a refund in silence is refused. */
-import { Activity } from "@effect/workflow"
-import { Effect, Schedule } from "effect"
+import { Activity, DurableQueue, Workflow } from "@effect/workflow"
+import { Effect, Schedule, Schema } from "effect"
+import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { edition } from "synod/edition/Workflows"
 import { describe, expect } from "vitest"
@@ -23,7 +24,7 @@ story("a compensation inside an activity blocks the execution, until it is force
   )
   const { detail, status } = yield* settled(a)
   expect([status, log]).toEqual(["blocked", ["trip", "hotel"]])
-  expect(detail).toContain("the activity trip has run with Workflow.withCompensation inside it")
+  expect(detail).toContain("the activity trip has run with Workflow.withCompensation")
   expect(yield* a.run(Effect.zipRight(force, finish()))).toBe("failed: declined")
   expect(log).toEqual(["trip", "hotel", "trip", "card"])
 }, { crashes: true })
@@ -39,6 +40,32 @@ story("a defect that holds an activity runs no compensation inside it", function
   const a = yield* host("a", Job.toLayer(() => step("trip", Effect.zipRight(undoable("hotel"), flight))))
   expect([yield* a.run(finish()), log]).toEqual(["failed: no flight", ["trip", "hotel", "trip", "undo hotel"]])
 }, { crashes: true })
+
+story("a force accepts only the activity that was blocked", function*({ host, log, step, undoable }) {
+  const flow = Effect.zipRight(step("trip", undoable("hotel")), step("payment", undoable("charge")))
+  const a = yield* host("a", Job.toLayer(() => flow))
+  yield* settled(a)
+  yield* a.run(force)
+  expect((yield* settled(a)).detail).toContain("the activity payment has run")
+  expect(log).toEqual(["trip", "hotel", "trip", "payment", "charge"])
+}, { crashes: true })
+
+story("a resource of an activity is no compensation", function*({ host, log, step }) {
+  const note = (text) => Effect.sync(() => log.push(text))
+  const resource = Workflow.provideScope(Effect.acquireRelease(note("open"), () => note("close")))
+  const work = Effect.suspend(() => log.length > 3 ? Effect.void : Effect.die("reset"))
+  const a = yield* host("a", Job.toLayer(() => step("use", Effect.zipRight(resource, work))))
+  expect([yield* a.run(finish()), log]).toEqual(["use", ["use", "open", "close", "use", "open", "close"]])
+}, { crashes: true })
+
+story("a second use of a queue item gets the first result", function*({ host, log }) {
+  const payload = { to: Schema.String }
+  const Mail = DurableQueue.make({ name: "Mail", payload, success: Schema.String, idempotencyKey: ({ to }) => to })
+  const mails = Effect.forEach(["ann", "bob", "ann"], (to) => DurableQueue.process(Mail, { to }))
+  const worker = DurableQueue.worker(Mail, ({ to }) => Effect.sync(() => (log.push(to), to)))
+  const a = yield* host("a", [Job.toLayer(() => Effect.map(mails, String)), worker], { actors: [ActorQueues.store()] })
+  expect([yield* a.run(finish()), log]).toEqual(["ann,bob,ann", ["ann", "bob"]])
+})
 
 // Effect 3 shows an engine neither the argument of a key nor the key
 if (edition === 4) {
@@ -58,21 +85,36 @@ if (edition === 4) {
       }, { crashes: true })
     }
 
-    story("is refused to a second round of the body", function*({ host, log, step }) {
-      const a = yield* host("a", payAll((one) => Effect.zipRight(key, step(`pay ${one}`))))
-      const { detail, status } = yield* settled(a)
-      expect([status, log]).toEqual(["blocked", ["pay ann"]])
-      expect(detail).toContain("the body derives the idempotency key")
+    story("is refused to each further round of the body, until that is forced", function*({ host, log, step }) {
+      const payments = Effect.forEach(["ann", "bob", "eve"], (one) => Effect.zipRight(key, step(one)))
+      const a = yield* host("a", Job.toLayer(() => Effect.map(payments, String)))
+      for (const paid of [["ann"], ["ann", "bob"]]) {
+        const { detail, status } = yield* settled(a)
+        expect([status, log]).toEqual(["blocked", paid])
+        expect(detail).toContain("rounds of the body derive the idempotency key")
+        yield* a.run(force)
+      }
+      expect(yield* a.run(finish())).toBe("ann,bob,eve")
     }, { crashes: true })
 
-    story("is shared with a retry, a fallback and a compensation", function*({ host, step }) {
+    const firsts = {
+      "the body": () => key,
+      "an activity that has failed": (step) => Effect.ignore(step("ann", Effect.zipRight(key, Effect.fail("no"))))
+    }
+    for (const [name, first] of Object.entries(firsts)) {
+      story(`of ${name} is refused to an activity`, function*({ host, step }) {
+        const a = yield* host("a", Job.toLayer(() => Effect.zipRight(first(step), step("bob", key))))
+        expect((yield* settled(a)).detail).toContain(`"bob" both derive`)
+      }, { crashes: true })
+    }
+
+    story("is shared with a retry and a compensation", function*({ host, step }) {
       const keys = []
-      const use = (name, result) => step(name, Effect.flatMap(key, (one) => (keys.push(one), result)))
-      const first = Effect.retry(Effect.zipRight(key, use("first", Effect.fail("down"))), Schedule.recurs(1))
-      const charge = Effect.orElse(first, () => use("second", Effect.void))
-      const undoable = Job.withCompensation(charge, () => Effect.ignore(use("refund", Effect.void)))
+      const use = (name) => step(name, Effect.flatMap(key, (one) => keys.push(one) > 1 ? Effect.void : Effect.fail("")))
+      const charge = Effect.retry(Effect.zipRight(Activity.idempotencyKey("other"), use("charge")), Schedule.recurs(1))
+      const undoable = Job.withCompensation(charge, () => Effect.ignore(use("refund")))
       const a = yield* host("a", Job.toLayer(() => Effect.zipRight(undoable, Effect.fail("no"))))
-      expect([yield* a.run(finish()), keys.length, new Set(keys).size]).toEqual(["failed: no", 4, 1])
+      expect([yield* a.run(finish()), keys.length, new Set(keys).size]).toEqual(["failed: no", 3, 1])
     })
   })
 }

@@ -206,3 +206,12 @@ const slowDots: Lattice<Dots.Dots<unknown>> = {
     return isNew ? { live, seen } : one
   }
 }
+
+it("a join keeps no collection that its caller may still change", () => {
+  const members = new Set(Array.from({ length: 100 }, (_, n) => n))
+  const entries = new Map([...members].map((n) => [n, 1]))
+  const joined = [union().join(new Set(), members), map(greatest).join(new Map(), entries)]
+  members.clear()
+  entries.clear()
+  expect(joined.map(({ size }) => size)).toEqual([100, 100])
+})

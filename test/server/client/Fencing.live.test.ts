@@ -101,3 +101,13 @@ it.scopedLive("a fiber that outlives the body writes on, unless the lock was los
     expect(yield* outliving(loss, client.locks.withLock("x", client.put("k", "3")))).toBe(true)
     expect(yield* outliving(loss, other.put("k", "4"))).toBe(true)
   }), 120_000)
+
+it.scopedLive("concurrent upserts of one holder all succeed", () =>
+  Effect.gen(function*() {
+    const { client } = yield* start
+    const put = (value) => [{ _tag: "Put", key: "absent", value }]
+    const compare = [{ key: "absent", target: "version", value: 0 }]
+    const upserts = Array(100).fill(client.transact({ compare, success: put("new"), failure: put("again") }))
+    const done = yield* client.locks.withLock("x", Effect.all(upserts, { concurrency: 16 }))
+    expect(done.filter(({ succeeded }) => succeeded)).toHaveLength(1)
+  }), 120_000)

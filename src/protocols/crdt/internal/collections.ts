@@ -60,6 +60,9 @@ type Collection = ReadonlyMap<unknown, unknown> | ReadonlySet<unknown>
 
 const versionKey = Symbol("version")
 
+/** Whether a collection is a version that a join has made. Any other may belong to a caller who still changes it. */
+export const isShared = (collection: Collection): boolean => versionOf(collection) !== collection
+
 const versionOf = <C extends Collection>(collection: C & { readonly [versionKey]?: C }): C =>
   collection[versionKey] ?? collection
 

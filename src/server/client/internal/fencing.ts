@@ -25,6 +25,8 @@ export interface Fence {
   readonly key: string
   readonly token: number
   readonly inTurn: ReturnType<typeof makeMutex>
+  /** Transactions in two steps take turns, because concurrent ones on the same keys would make each other begin again. */
+  readonly alone: ReturnType<typeof makeMutex>
   readonly isLost: () => boolean
   /** Tells the holder that the claim has ended, and fails. */
   readonly lose: Effect.Effect<never, LockLost>
@@ -87,9 +89,8 @@ export const transact = <E>(
 ): Effect.Effect<Transacted, E | LockLost | Unavailable> => {
   if (!hasWrite(transaction.success) && !hasWrite(transaction.failure)) return send(transaction)
   const step = (one: Request) => guarded(send, fences, one)
-  return fences[0]!.inTurn(
-    hasWrite(transaction.failure) ? inTwoSteps(step, transaction, maxAttempts) : step(transaction)
-  )
+  const { alone, inTurn } = fences[0]!
+  return hasWrite(transaction.failure) ? alone(inTwoSteps(step, transaction, maxAttempts)) : inTurn(step(transaction))
 }
 
 /** Executes a transaction whose `failure` only reads. That list also reads the claims, to tell why it was executed. */

@@ -15,6 +15,7 @@ import type { LockState } from "../../../cluster/contract/locks.js"
 import { Claim, Held } from "../../../cluster/contract/locks.js"
 import { pathProblem } from "../../../cluster/contract/terms.js"
 import * as Durations from "../../../edition/time/Durations.js"
+import { makeMutex } from "../../../edition/Waits.js"
 import type { ReadError, WriteError } from "../ClientError.js"
 import { BadRequest, LeaseNotFound, LockLost, LockTimeout } from "../ClientError.js"
 import * as check from "./arguments.js"
@@ -164,7 +165,15 @@ const granted = (members: Members, key: string, held: Held, ended: Effect.Effect
     yield* Effect.forkScoped(Effect.interruptible(Effect.zipRight(ended, Effect.ignore(lose))))
 
     const lock: Lock = { key, token, lost: Deferred.await(end) }
-    fences.set(lock, { members, key: keyOf(held), token, inTurn: makeTurns(), isLost: () => isLost, lose })
+    fences.set(lock, {
+      members,
+      key: keyOf(held),
+      token,
+      inTurn: makeTurns(),
+      alone: makeMutex(),
+      isLost: () => isLost,
+      lose
+    })
     return lock
   })
 

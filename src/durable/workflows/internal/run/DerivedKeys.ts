@@ -5,13 +5,13 @@
 import * as Fibers from "../../../../edition/Fibers.js"
 import { hashed } from "../../../actors/internal/rows/rowKeys.js"
 import { roundsAround } from "../../../actors/internal/step/Rounds.js"
-import { entryOf, quote } from "../execution/data.js"
+import { entryOf, queuePrefix, quote } from "../execution/data.js"
 import { BlockingDefect } from "./phases.js"
 import { type Run, sceneOf } from "./Run.js"
 
 const remedy =
   "If that is other work, pass another name to Activity.idempotencyKey, such as one with the element of the loop. " +
-  "To share the key, derive it once in the body, and keep it in a variable, or resume with force"
+  "To share the key, derive it once in the body and keep it in a variable, or resume with force"
 
 export class DerivedKeys {
   /** Each replay derives the body's keys again, so the history has only those of activities. */
@@ -19,36 +19,32 @@ export class DerivedKeys {
 
   constructor(private readonly run: Run) {}
 
-  /** `text` is what Effect hashes: the execution id of the use, and the argument. */
+  /** `text` is what Effect hashes: the execution id of the use, a hyphen, and the argument. */
   readonly onDerived = (text: string): void => {
-    if (!this.run.refusesDoubts) return
+    const { run, run: { history, setup: { instance, link }, uses } } = this
+    const argument = text.slice(text.indexOf("-", instance.executionId.length) + 1)
+    // Effect derives the id of a queue item in this way, and a second use of one gets the first result
+    if (argument.startsWith(queuePrefix) || !history.hasPresentRules) return
+
     const fiber = Fibers.current()! // a fiber derives the key
-    const activity = sceneOf(fiber)?.within?.name
-    if (activity !== undefined) return this.claim(text, activity)
-
-    const isRetry = roundsAround(this.run.uses.rounds.of(fiber)).some(({ follows }) => follows === "failure")
-    if (this.ofBody.has(text) && !isRetry) {
-      throw new BlockingDefect(`the body derives ${this.describe(text)} a second time. ${remedy}`)
+    const within = sceneOf(fiber)?.within
+    const refuse = (cause: string): void => {
+      if (!run.refusesDoubtsIn(within)) return
+      throw new BlockingDefect(`${cause} the idempotency key ${quote(argument)}. ${remedy}`)
     }
-    this.ofBody.add(text)
-  }
+    if (within === undefined) {
+      const isRetry = roundsAround(uses.rounds.of(fiber)).some(({ follows }) => follows === "failure")
+      if (this.ofBody.has(text) && !isRetry) refuse("two places or rounds of the body derive")
+      this.ofBody.add(text)
+      return
+    }
 
-  /** An activity may take over the key of one that has failed, as a fallback does. */
-  private claim(text: string, activity: string): void {
-    const { history: { keyOwners }, setup: { link }, uses } = this.run
     const hash = hashed(text)
-    const owner = keyOwners.get(hash)
-    if (owner === activity) return
-    if (owner !== undefined && !uses.hasFailed(owner)) {
-      const both = `the activities ${quote(owner)} and ${quote(activity)}`
-      throw new BlockingDefect(`${both} both derive ${this.describe(text)}. ${remedy}`)
-    }
-    keyOwners.set(hash, activity)
-    link.defer(entryOf("key", { name: hash, value: activity }))
-  }
-
-  private describe(text: string): string {
-    const afterId = text.slice(this.run.setup.instance.executionId.length)
-    return `the idempotency key ${quote(afterId.slice(afterId.indexOf("-") + 1))}`
+    const owner = history.keyOwners.get(hash)
+    if (owner === within.name) return
+    if (owner !== undefined) return refuse(`the activities ${quote(owner)} and ${quote(within.name)} both derive`)
+    if (this.ofBody.has(text)) return refuse(`the body and the activity ${quote(within.name)} both derive`)
+    history.keyOwners.set(hash, within.name)
+    link.defer(entryOf("key", { name: hash, value: within.name }))
   }
 }

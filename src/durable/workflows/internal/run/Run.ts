@@ -42,6 +42,8 @@ export interface Running extends Begun {
   readonly isSleep: boolean
   /** True if an earlier run has begun it, or the activity around it. */
   readonly isRepeated: boolean
+  /** The position in the history at which it, or the activity around it, has first begun. */
+  readonly firstStart: number
   fiber: AnyFiber | undefined
   /** The number of its own activities and waits that are under way. While it has any, it counts as waiting. */
   nested: number
@@ -148,9 +150,14 @@ export class Run {
     return this.phase._tag === "Abandoned" || this.phase._tag === "Over"
   }
 
-  /** False if code that may be a mistake must run: in a compensation, under earlier rules, or after a resume with force. */
-  get refusesDoubts(): boolean {
-    return this.history.hasPresentRules && !this.isEnding && this.history.latest.force < 0
+  /**
+   * Whether to refuse code that may be a mistake, in this activity or else in the body. It runs in a compensation, under earlier
+   * rules, and at a place that the execution had reached before a resume with force.
+   */
+  refusesDoubtsIn(within: Running | undefined): boolean {
+    const { history: { hasPresentRules, latest, turns }, isEnding } = this
+    const reachedAt = within?.firstStart ?? turns[this.turns.taken - 1]?.position ?? 0
+    return hasPresentRules && !isEnding && latest.force < reachedAt
   }
 
   get course(): Course {

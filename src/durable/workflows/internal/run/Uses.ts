@@ -120,12 +120,6 @@ export class Uses {
     return this.given.has(name)
   }
 
-  /** True if the latest attempt of this use has failed, or was cut off. */
-  hasFailed(name: string): boolean {
-    const outcome = this.given.get(name)?.outcome
-    return outcome === "failed" || outcome === "cut off"
-  }
-
   /** True if a loop retries the first of these activities, and the other is known to belong to a branch beside that loop. */
   isBesideRetry(name: string, otherName: string): boolean {
     const use = this.given.get(name)

@@ -30,7 +30,7 @@ import type { Result } from "./History.js"
 import { instanceWithin, isolated } from "./isolation.js"
 import { blockForOrder, decoded, inTask, nested, resultOf } from "./operations.js"
 import { blockFor, BlockingDefect, type Stop } from "./phases.js"
-import { CurrentScene, type Run, type Running, type Scene } from "./Run.js"
+import { CurrentScene, type Run, type Running, type Scene, scopeOf } from "./Run.js"
 import { assertKeys, type Use } from "./Uses.js"
 
 /** Begins the name of the activity of Effect 3's `DurableRateLimiter`. It can begin again without an effect, and keeps its turn. */
@@ -76,17 +76,19 @@ const assertWhole = (run: Run, { name, origin }: Running): Effect.Effect<never> 
  * Returns a check that dies if an activity has added a compensation. A replay skips the code of a recorded activity, so nothing
  * could run that compensation when the workflow fails.
  */
-const watchCompensations = (run: Run, { instance, name }: Running): Effect.Effect<void> => {
+const watchCompensations = (run: Run, running: Running): Effect.Effect<void> => {
+  const { instance, name } = running
   let hasCompensation = false
   intercept(instance.scope, (finalizer, isInterruptible) => {
-    if (isInterruptible) return finalizer // that of `Workflow.addFinalizer`
+    // `Workflow.addFinalizer` can be interrupted, and a resource has got this Scope from `Workflow.provideScope`
+    if (isInterruptible || scopeOf(Fibers.current()!) === instance.scope) return finalizer // a fiber adds it
     hasCompensation = true
     return (exit) => runsAgain(run, exit) ? Effect.void : finalizer(exit)
   })
   return Effect.suspend(() => {
-    if (!hasCompensation || !run.refusesDoubts) return Effect.void
+    if (!hasCompensation || !run.refusesDoubtsIn(running)) return Effect.void
     const cause =
-      `the activity ${name} has run with Workflow.withCompensation inside it, which would not run if the workflow fails`
+      `the activity ${name} has run with Workflow.withCompensation or an uninterruptible Workflow.addFinalizer inside it, which would not run if the workflow fails`
     const remedy = "Put withCompensation around the activity, or use Effect.onError to undo a part of it. " +
       "A resume with force goes on without that compensation"
     return Effect.die(new BlockingDefect(`${cause}. ${remedy}`))
@@ -155,7 +157,7 @@ const perform = (
     setIdOfUse(run, instance, use)
     const origin = originOfActivity(run, { name, attempt, turn }, use, (stop) => nested(scene, run.halt(stop)))
     const isNap = isSleep(key) && (within === undefined || within.name.startsWith(rateLimiterPrefix))
-    const isRepeated = within?.isRepeated ?? (run.history.firstStarts.get(key) ?? Infinity) < run.firstLength
+    const firstStart = within?.firstStart ?? run.history.firstStarts.get(key) ?? Infinity
     run.starts.onBegin(key)
     const running: Running = {
       key,
@@ -167,7 +169,8 @@ const perform = (
       instance,
       origin,
       isSleep: isNap,
-      isRepeated,
+      isRepeated: firstStart < run.firstLength,
+      firstStart,
       fiber: undefined,
       nested: 0,
       concurrent: 0

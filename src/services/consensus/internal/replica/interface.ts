@@ -102,9 +102,9 @@ const unknown = (reason: OutcomeUnknown["reason"]) => Effect.fail(new OutcomeUnk
 interface Parts<S, C, R, P extends Replicating<S, C, R>> {
   readonly node: ProtocolNode<Remembering<P>>
   readonly client: Client<S, C, R>
-  /** Undefined if no lock protects the machine. */
   /** The name of the machine. */
   readonly name: string
+  /** Undefined if no lock protects the machine. */
   readonly underLocks: UnderLocks<S, C, R> | undefined
   readonly feed: Feed<C, R>
   readonly changes: Changes
