@@ -91,7 +91,7 @@ if (edition === 4) {
       for (const paid of [["ann"], ["ann", "bob"]]) {
         const { detail, status } = yield* settled(a)
         expect([status, log]).toEqual(["blocked", paid])
-        expect(detail).toContain("rounds of the body derive the idempotency key")
+        expect(detail).toContain("rounds of the body or its compensations derive the idempotency key")
         yield* a.run(force)
       }
       expect(yield* a.run(finish())).toBe("ann,bob,eve")
@@ -108,13 +108,30 @@ if (edition === 4) {
       }, { crashes: true })
     }
 
-    story("is shared with a retry and a compensation", function*({ host, step }) {
+    story("is refused to a loop inside one activity", function*({ host, step }) {
+      const a = yield* host("a", Job.toLayer(() => step("all", Effect.forEach(["ann", "bob"], () => key))))
+      expect((yield* settled(a)).detail).toContain(`rounds of the activity "all" derive`)
+    }, { crashes: true })
+
+    const refunds = {
+      "each refund of a loop": [(step) => step("charge"), (step) => Effect.zipRight(key, step("refund"))],
+      "the refund of its charge": [(step) => step("charge", key), (step) => step("refund", key)],
+      "the code of a compensation": [(step) => step("charge", key), (step) => Effect.zipRight(key, step("refund"))]
+    }
+    for (const [name, [charge, refund]] of Object.entries(refunds)) {
+      story(`is refused to ${name}`, function*({ host, step }) {
+        const one = Effect.suspend(() => Job.withCompensation(charge(step), () => Effect.ignore(refund(step))))
+        const a = yield* host("a", Job.toLayer(() => Effect.zipRight(Effect.all([one, one]), Effect.fail("no"))))
+        expect((yield* settled(a)).detail).toContain(`derive the idempotency key "pay"`)
+      }, { crashes: true })
+    }
+
+    story("is shared with the retries of the body, of an activity and inside it", function*({ host, step }) {
       const keys = []
-      const use = (name) => step(name, Effect.flatMap(key, (one) => keys.push(one) > 1 ? Effect.void : Effect.fail("")))
-      const charge = Effect.retry(Effect.zipRight(Activity.idempotencyKey("other"), use("charge")), Schedule.recurs(1))
-      const undoable = Job.withCompensation(charge, () => Effect.ignore(use("refund")))
-      const a = yield* host("a", Job.toLayer(() => Effect.zipRight(undoable, Effect.fail("no"))))
-      expect([yield* a.run(finish()), keys.length, new Set(keys).size]).toEqual(["failed: no", 3, 1])
+      const once = Effect.retry(Schedule.recurs(1))
+      const charge = step("charge", once(Effect.flatMap(key, (one) => (keys.push(one), Effect.fail("no")))))
+      const a = yield* host("a", Job.toLayer(() => once(Effect.zipRight(Activity.idempotencyKey("other"), charge))))
+      expect([yield* a.run(finish()), keys.length, new Set(keys).size]).toEqual(["failed: no", 4, 1])
     })
   })
 }

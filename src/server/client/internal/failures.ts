@@ -66,9 +66,11 @@ const Refused = Schema.Union(BadRequest, Forbidden, TooLarge, Unauthorized, Unav
 
 const readRefusal = Schema.decodeUnknown(Refused)
 
-/** Returns a response with status 200. Any other one is a refusal. */
-export const accepted = (response: HttpClientResponse.HttpClientResponse) =>
-  response.status === 200 ? Effect.succeed(response) : refusalIn(response)
+/** Returns a response with status 200. Any other one is a refusal. A request that has arrived too late (408) is not a bad one. */
+export const accepted = (response: HttpClientResponse.HttpClientResponse) => {
+  if (response.status === 200) return Effect.succeed(response)
+  return response.status === 408 ? Effect.fail(HttpErrors.statusError(response)) : refusalIn(response)
+}
 
 /** Fails with the refusal in the body of a response, or with an error with its status. */
 const refusalIn = (response: HttpClientResponse.HttpClientResponse) =>

@@ -34,6 +34,9 @@ export const grant = (members: Members, ttl: number, onAsk = () => {}): Effect.E
     )
   }) // an unused lease ends after its time
 
+/** How long one request for a renewal may take. The lease then outlasts a silent member. */
+export const renewalMillis = (ttl: number): number => Math.ceil(ttl * 1_000 / 4)
+
 export interface Lease {
   readonly lease: number
   /** Ends when the lease may be over. */
@@ -44,7 +47,7 @@ export interface Lease {
 export const hold = (members: Members, ttl: number): Effect.Effect<Lease, WriteError, Scope.Scope> =>
   Effect.gen(function*() {
     const now = yield* Durations.makeStopwatch
-    const limitMillis = Math.ceil(ttl * 1_000 / 4)
+    const limitMillis = renewalMillis(ttl)
     const urlParams = { timeout: Math.min(limitMillis, 60_000) }
     let sent = 0
     /** The time of a lease begins when the last request was sent, or later. */

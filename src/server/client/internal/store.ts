@@ -28,8 +28,8 @@ import * as check from "./arguments.js"
 import { type Asked, type Done, withTag } from "./batch.js"
 import { invalid, onlyRead } from "./failures.js"
 import * as fencing from "./fencing.js"
-import { grant, secondsOf } from "./lease.js"
-import type { Members } from "./members.js"
+import { grant, renewalMillis, secondsOf } from "./lease.js"
+import { type Members, requestMillis } from "./members.js"
 import type { Kind, Pipeline } from "./pipeline.js"
 import { reading, writing } from "./pipeline.js"
 import type { WatchOptions } from "./watch.js"
@@ -162,6 +162,12 @@ export const make = (members: Members, pipeline: Pipeline): Store => {
           Effect.map((transacted) => kind.valueOf(doneOf(operation, transacted)))
         )
     )
+  /** A renewal names no time, so each gets the limit of the shortest lease that this client has seen. */
+  let renewalLimit = requestMillis
+  const noteLease = (leased: Leased): Leased => {
+    renewalLimit = Math.min(renewalLimit, renewalMillis(leased.ttl))
+    return leased
+  }
   const page = (prefix: string, { after, level, limit, revision }: ListOptions): ReturnType<Store["list"]> => {
     const urlParams = {
       prefix,
@@ -201,8 +207,11 @@ export const make = (members: Members, pipeline: Pipeline): Store => {
       return refusal === undefined ? watch(members, options ?? {}) : Stream.fromEffect(refusal)
     },
     leases: {
-      grant: (ttl) => grant(members, secondsOf(ttl)),
-      keepAlive: (lease) => members.askForChange(({ api }) => api.keys.keepAlive({ path: { lease }, urlParams: {} })),
+      grant: (ttl) => Effect.map(grant(members, secondsOf(ttl)), noteLease),
+      keepAlive: (lease) =>
+        Effect.suspend(() =>
+          members.askForChange(({ api }) => api.keys.keepAlive({ path: { lease }, urlParams: {} }), renewalLimit)
+        ).pipe(Effect.map(noteLease)),
       revoke: (lease) =>
         members.ask(({ api }) => api.keys.revokeLease({ path: { lease }, urlParams: {} }), { isRepeatable: false })
     }

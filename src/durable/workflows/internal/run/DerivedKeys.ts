@@ -7,15 +7,16 @@ import { hashed } from "../../../actors/internal/rows/rowKeys.js"
 import { roundsAround } from "../../../actors/internal/step/Rounds.js"
 import { entryOf, queuePrefix, quote } from "../execution/data.js"
 import { BlockingDefect } from "./phases.js"
-import { type Run, sceneOf } from "./Run.js"
+import { type Run, type Running, sceneOf } from "./Run.js"
 
 const remedy =
   "If that is other work, pass another name to Activity.idempotencyKey, such as one with the element of the loop. " +
-  "To share the key, derive it once in the body and keep it in a variable, or resume with force"
+  "To share the key, derive it once and pass it on, or resume with force"
 
 export class DerivedKeys {
   /** Each replay derives the body's keys again, so the history has only those of activities. */
   private readonly ofBody = new Set<string>()
+  private readonly ofAttempts = new WeakMap<Running, Set<string>>()
 
   constructor(private readonly run: Run) {}
 
@@ -32,15 +33,21 @@ export class DerivedKeys {
       if (!run.refusesDoubtsIn(within)) return
       throw new BlockingDefect(`${cause} the idempotency key ${quote(argument)}. ${remedy}`)
     }
-    if (within === undefined) {
-      const isRetry = roundsAround(uses.rounds.of(fiber)).some(({ follows }) => follows === "failure")
-      if (this.ofBody.has(text) && !isRetry) refuse("two places or rounds of the body derive")
-      this.ofBody.add(text)
-      return
+    const own = within === undefined ? this.ofBody : this.ofAttempts.getOrInsertComputed(within, () => new Set())
+    const isRetry = roundsAround(uses.rounds.of(fiber)).some(({ follows }) => follows === "failure")
+    if (own.has(text) && !isRetry) {
+      const place = within === undefined ? "the body or its compensations" : `the activity ${quote(within.name)}`
+      refuse(`two places or rounds of ${place} derive`)
     }
+    own.add(text)
 
     const hash = hashed(text)
     const owner = history.keyOwners.get(hash)
+    if (within === undefined) {
+      // the body may take over the key of an activity in a later release, but a compensation gets it from its step
+      if (owner !== undefined && run.isEnding) refuse(`the activity ${quote(owner)} and a compensation both derive`)
+      return
+    }
     if (owner === within.name) return
     if (owner !== undefined) return refuse(`the activities ${quote(owner)} and ${quote(within.name)} both derive`)
     if (this.ofBody.has(text)) return refuse(`the body and the activity ${quote(within.name)} both derive`)

@@ -151,13 +151,13 @@ export class Run {
   }
 
   /**
-   * Whether to refuse code that may be a mistake, in this activity or else in the body. It runs in a compensation, under earlier
-   * rules, and at a place that the execution had reached before a resume with force.
+   * Whether to refuse code that may be a mistake, in this activity or else in the body. It runs under earlier rules,
+   * and at a place that the execution had reached before a resume with force.
    */
   refusesDoubtsIn(within: Running | undefined): boolean {
-    const { history: { hasPresentRules, latest, turns }, isEnding } = this
+    const { hasPresentRules, latest, turns } = this.history
     const reachedAt = within?.firstStart ?? turns[this.turns.taken - 1]?.position ?? 0
-    return hasPresentRules && !isEnding && latest.force < reachedAt
+    return hasPresentRules && latest.force < reachedAt
   }
 
   get course(): Course {

@@ -86,7 +86,7 @@ const watchCompensations = (run: Run, running: Running): Effect.Effect<void> => 
     return (exit) => runsAgain(run, exit) ? Effect.void : finalizer(exit)
   })
   return Effect.suspend(() => {
-    if (!hasCompensation || !run.refusesDoubtsIn(running)) return Effect.void
+    if (!hasCompensation || run.isEnding || !run.refusesDoubtsIn(running)) return Effect.void
     const cause =
       `the activity ${name} has run with Workflow.withCompensation or an uninterruptible Workflow.addFinalizer inside it, which would not run if the workflow fails`
     const remedy = "Put withCompensation around the activity, or use Effect.onError to undo a part of it. " +
