@@ -46,12 +46,12 @@ describe("a backup", () => {
           const [first, second] = yield* Effect.forEach("abc", (id) => old.start(id), { concurrency: "unbounded" })
           const { leases, putBytes } = first!.store
           yield* first!.store.put("plain", "ä\u0000\ud83d\ude00\n")
-          const { lease } = yield* leases.grant("2 seconds")
+          const { lease } = yield* leases.grant("5 seconds")
+          const renewing = yield* Effect.fork(Effect.forever(Effect.delay(leases.keepAlive(lease), "200 millis")))
           yield* putBytes("logo", { bytes: new Uint8Array([137, 0, 255]), contentType: "image/png" })
           yield* putBytes("worker", { bytes: new TextEncoder().encode("here"), lease })
           const writing = yield* Effect.fork(load(first!.store))
           yield* eventually(Effect.map(second!.store.get("left"), Option.isSome))
-          const renewing = yield* Effect.fork(Effect.forever(Effect.delay(leases.keepAlive(lease), "200 millis")))
           const folder = yield* temporaryFolder
           const file = join(folder, "backup")
           const taken = yield* admin("backup", file, "--json", "--endpoint", second!.url)

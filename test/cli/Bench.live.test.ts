@@ -280,7 +280,7 @@ describe("on a cluster", () => {
       Effect.runFork(Layer.launch(Layer.tap(node, () => Effect.sync(() => console.log("started")))))`
     const options = { bundle: true, packages: "external", format: "esm", platform: "node", tsconfigRaw: {} } as const
     buildSync({ stdin: { contents, resolveDir: folder }, outfile: path("host.mjs"), ...options })
-    const env = { ...process.env, ...settings, SYNOD_ID: "a", SYNOD_DATA: path("data") }
+    const env = { ...process.env, ...settings, SYNOD_ID: "a", SYNOD_DATA: path("data"), SYNOD_CREATE: "true" }
     const host = spawn(process.execPath, [path("host.mjs")], { env })
     try {
       let output = ""

@@ -3,6 +3,7 @@ import { Effect, Exit, Logger, LogLevel, Scope, Stream } from "effect"
 import { once } from "node:events"
 import { request as post } from "node:http"
 import { connect } from "node:net"
+import { text } from "node:stream/consumers"
 import { failureIn, requestOf } from "synod/durable/gateway/internal/routes/wire"
 import { edition } from "synod/edition/Schemas"
 import { describe, expect, it, onTestFinished, vi } from "vitest"
@@ -182,13 +183,31 @@ describe.each(forms)("%s", (form) => {
     await stop()
   })
 
-  it("reads or refuses the body of an upgrade, and never takes it for empty", async () => {
-    const { add, open } = await begin()
-    const headers = { connection: "upgrade", upgrade: "h2c" }
-    for (const body of [`{"a":1}`, [`{"a":1}`]]) {
-      expect([400, 411]).toContain((await open("POST", "/Desk/x/Total", body, headers)).statusCode)
-    }
-    expect(JSON.stringify(await add(1, headers))).toMatch(/ann 1|header Upgrade/)
+  /** Sends an upgrade with the first byte of its body, and returns when the server has got that. */
+  const beginUpgrade = async (server, protocol) => {
+    const socket = connect(server.address().port, "127.0.0.1").on("error", () => {})
+    socket.write(
+      `POST /actors/Desk/x/Add HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: ${protocol}\r\n` +
+        "Authorization: Bearer ann\r\nContent-Length: 8\r\n\r\n{"
+    )
+    const [request] = await once(server, "upgrade")
+    return { socket, request }
+  }
+
+  it("reads the body of a request that offers another protocol, however it arrives", async () => {
+    const { add, server } = await begin()
+    expect(await add(1, { connection: "upgrade", upgrade: "h2c" })).toEqual([200, "ann 1"])
+    const { socket } = await beginUpgrade(server, "h2c")
+    socket.write(`"by":1}`)
+    expect(await text(socket)).toMatch(/^HTTP\/1.1 200.*"ann 2"/s)
+  })
+
+  it.each(["h2c", "websocket"])("outlives a reset within the body of an upgrade to %s", async (protocol) => {
+    const { add, server } = await begin()
+    const { request, socket } = await beginUpgrade(server, protocol)
+    socket.resetAndDestroy()
+    await until(() => request.socket.destroyed)
+    expect(await add(1)).toEqual([200, "ann 1"])
   })
 
   it("keeps no connection alive once its server stops", async () => {

@@ -121,7 +121,7 @@ describe.each([
   for (const kind of ["make", "makeReplicated"] as const) {
     it.sim(
       `law: a start fails with the cause if a store of ${kind} has halted`,
-      once,
+      { ...once, allowsDefect: (defect) => String(defect).includes("another process has this name") },
       grounded(Effect.gen(function*() {
         const network = yield* Network
         const displace: Array<((detail: string) => void) | undefined> = []

@@ -7,10 +7,14 @@ import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
 import { subscribe, unsubscribe } from "node:diagnostics_channel"
 import type { Server, Socket } from "node:net"
+import type { Duplex } from "node:stream"
 
-const listen = (socket: Socket): void => {
+const listen = (socket: Duplex): void => {
   if (!socket.listeners("error").includes(constVoid)) socket.on("error", constVoid)
 }
+
+/** An upgrade whose body is still arriving gets a stream of its own, which repeats the errors of its connection. */
+const onUpgrade = (_request: unknown, stream: Duplex): void => listen(stream)
 
 const onConnection = (message: unknown): void => {
   const socket: Socket & { readonly server?: Server } = Object(message).socket
@@ -18,6 +22,7 @@ const onConnection = (message: unknown): void => {
   if (!server?.listenerCount("upgrade")) return
   listen(socket)
   if (!server.listeners("secureConnection").includes(listen)) server.on("secureConnection", listen)
+  if (!server.listeners("upgrade").includes(onUpgrade)) server.on("upgrade", onUpgrade)
 }
 
 export const surviveResets = Effect.acquireRelease(

@@ -17,7 +17,6 @@ import { refuse } from "../routes/routes.js"
 import { serverStop } from "../routes/serverStop.js"
 import type { Failures } from "../server/failures.js"
 import type { Failure } from "../server/types.js"
-import { declineOffer } from "./offers.js"
 import { hasResponse, lastOnSocket, responseToUpgrade, write } from "./outgoing.js"
 import { urlBelow } from "./paths.js"
 
@@ -70,23 +69,27 @@ export const listenerOf = Effect.fnUntraced(function*(parts: Parts, prefix: stri
     if (hasResponse(incoming)) return
     const outgoing = responseToUpgrade(incoming)
     if (outgoing === undefined) return void socket.destroy()
+    if (incoming.headers.upgrade?.toLowerCase() !== "websocket") return declineOffer(incoming, outgoing)
     if (head.length > 0) socket.unshift(head)
-    if (incoming.headers.upgrade?.toLowerCase() === "websocket") {
-      return endWithServer(socket, start(incoming, outgoing))
-    }
-    outgoing.detachSocket(incoming.socket)
-    declineOffer(incoming, socket)
+    endWithServer(incoming.socket, start(incoming, outgoing))
   }
 
   return Object.assign(onRequest, {
     upgrade: (incoming: IncomingMessage, socket: Duplex, head: Uint8Array): void => {
-      const server: EventEmitter | undefined = Reflect.get(socket, "server")
       // another listener may route the upgrade, so all others come first
-      if ((server?.listenerCount("upgrade") ?? 0) > 1) queueMicrotask(() => onUpgrade(incoming, socket, head))
-      else onUpgrade(incoming, socket, head)
+      queueMicrotask(() => onUpgrade(incoming, socket, head))
     }
   })
 })
+
+/** Hands a request that offers another protocol, as those of `curl --http2` and of Java do, to the server's own routes. */
+const declineOffer = (incoming: IncomingMessage, outgoing: ServerResponse): void => {
+  Reflect.set(incoming, "upgrade", false) // body parsers skip an upgrade
+  delete incoming.headers.upgrade
+  if (incoming.headers.expect?.toLowerCase() === "100-continue") outgoing.writeContinue()
+  const server: EventEmitter = Reflect.get(incoming.socket, "server")
+  server.emit("request", incoming, outgoing)
+}
 
 const track = (fibers: Set<AnyFiber>, fiber: AnyFiber): void => {
   fibers.add(fiber)

@@ -36,7 +36,6 @@ const unparsed = refusal(
   "Invalid",
   "the server has read the body, and left no JSON in request.body; send application/json, or mount the gateway first"
 )
-const withheld = refusal("Invalid", "the server cannot read a body after the header Upgrade; use plain HTTP/1.1")
 const spent = refusal("Invalid", "the gateway keeps a body only if authenticate has read it")
 
 export class Body implements Holder, Upload {
@@ -138,10 +137,6 @@ export class Body implements Holder, Upload {
     const { length, request, request: { headers, source } } = this
     const isWeb = source instanceof Request
     const isNode = source instanceof Readable
-    if (isNode && Reflect.get(source, "upgrade") === true && (length > 0 || "transfer-encoding" in headers)) {
-      // Node.js withholds such a body, and only Effect 4 recovers it
-      return this.consume(request.stream, withheld, length)
-    }
     if (length === 0 || (isWeb ? source.body === null : isNode && source.readableEnded && !source.readableDidRead)) {
       this.complete()
     } else if (request instanceof NodeRequest && isNode && source.readableDidRead) {
