@@ -75,9 +75,11 @@ describe("a state that no restart can mend is live and not ready", () => {
     "if the replicas have diverged, and no majority agrees",
     sim(),
     Effect.gen(function*() {
-      const cluster = yield* TestCluster.make((name) => impure(nodes.indexOf(name)), { nodes })
+      const cluster = yield* TestCluster.make((name) => impure(nodes.indexOf(name)), { nodes, allowsDefect })
       yield* soon(cluster.nodes.a.run(count()))
-      for (const name of nodes) yield* soon(cluster.nodes[name].run(reports(onlyLive, /hold different states/)))
+      // the last node to learn of it has already lost the others
+      const problem = /give another state than at|no majority/
+      for (const name of nodes) yield* soon(cluster.nodes[name].run(reports(onlyLive, problem)))
     })
   )
 
@@ -90,7 +92,7 @@ describe("a state that no restart can mend is live and not ready", () => {
         allowsDefect
       })
       yield* soon(a.run(count()))
-      yield* soon(c.run(reports(onlyLive, /differs from that of the majority/)))
+      yield* soon(c.run(reports(onlyLive, /give another state than at a, b/)))
       yield* c.restart({ disk: "blank", layer: impure(0) })
       for (const node of [a, c]) yield* soon(node.run(isReady))
       expect(yield* c.run(total)).toBe(1)

@@ -68,7 +68,7 @@ describe("a restart warns only of real trouble", () => {
       const own = yield* Scope.make()
       const { run } = Context.get(yield* Layer.build(layerOf("a")), TwoPhaseCommit.TwoPhaseCommit)
       yield* Layer.buildWithScope(layerOf("b"), own)
-      const transaction = run([TwoPhaseCommit.enlist({ node: id("b"), id: "slow", payload }, 1)])
+      const transaction = run([TwoPhaseCommit.enlist({ node: id("b"), id: "slow", payload }, 1)], { await: "decision" })
       const { tx } = yield* transaction
       const stopping = yield* Effect.fork(Scope.close(own, Exit.void))
       const late = yield* Effect.delay(transaction, 100)

@@ -101,7 +101,7 @@ story("a call behind a slow send does not keep a slow node busy", function*({ ho
     send: (self) => self.send(Shop, "y", message("slow")),
     ask: () => Effect.orDie(call(Shop, "y", "note asked"))
   })
-  const a = yield* host("a", [Shop], { lostAfter: "1 hour", timeout: "2 hours" })
+  const a = yield* host("a", [Shop], { lostAfter: "1 hour", stepTimeout: "2 hours", timeout: "2 hours" })
   yield* a.run(call(Shop, "x", "send"))
   expect(yield* a.run(call(Shop, "x", "ask"))).toBe("asked")
 }, { maxTurns: 20_000 })

@@ -145,7 +145,7 @@ export class Calls extends Clients {
   }
 
   private hasReason({ key, plan, startedAt, timeout }: Call, reason: string, message: string): boolean {
-    const { history, stage: { setting: { options: { stepTimeout = Infinity } } } } = this
+    const { history, stage: { setting: { options: { stepTimeout = 30_000 } } } } = this
     // a handler may just have blocked the caller's process, whose fiber runs this
     const now = () => history.now(ownProcess())
     const steps = history.runsOf(plan)

@@ -207,7 +207,7 @@ export class Clients {
   private isDeserved({ cause, tag }: DurableActors.DeadLetter, plan: Plan | undefined): boolean {
     const {
       cells: { calls, history, plans },
-      stage: { setting: { options: { maxJobAttempts = 20, stepTimeout = Infinity } } }
+      stage: { setting: { options: { maxJobAttempts = 20, stepTimeout = 30_000 } } }
     } = this
     if (/outboxCapacity|maxOutboxBytes/.test(cause)) return true
     // nothing goes wrong in the reminder of `onWake`

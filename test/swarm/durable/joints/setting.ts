@@ -106,7 +106,7 @@ export const drawSetting = (
       keyLifetime: day,
       lostAfter: 4 * tempo,
       sessionLifetime: day,
-      stepTimeout: undefined,
+      stepTimeout: day,
       warnAfter: undefined,
       handoverTimeout: hasBusyHandover ? busyHandover.timeout * tempo : draws.size(tempo / 10, 2 * tempo),
       ...sleeps ? ofSleep : { sleepAfter: day, maxAwakeActors: undefined, maxAwakeBytes: undefined },

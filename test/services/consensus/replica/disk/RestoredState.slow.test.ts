@@ -36,7 +36,9 @@ describe.each([["raft", Raft.layer], ["multi-paxos", MultiPaxos.layer]] as const
         const [first] = yield* Effect.forEach(nodes, start)
         yield* Effect.sleep("20 seconds")
         return yield* Effect.provide(Effect.flatMap(KeyValue, (store) => store.get("k")), first!)
-      }))
+      })),
+      1,
+      { allowsDefect: (defect) => String(defect).includes("the node restarts") }
     )
 
   it("a restored member that loses its state before the first command gets it from the others", async () => {

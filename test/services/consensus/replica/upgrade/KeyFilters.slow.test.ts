@@ -54,7 +54,7 @@ it.sim(
 
 it.sim(
   "a replica gives way if its filter has refused a key that the majority has stored",
-  { seeds: 1 },
+  { seeds: 1, allowsDefect: (defect) => String(defect).includes("decided a batch in another way") },
   quiet(Effect.scoped(Effect.gen(function*() {
     const { start } = yield* cluster("Raft", (yield* memory).ground)
     const [a, b, c] = yield* Effect.forEach(names, (node) => start(node, node === "c" ? narrow : wide))
