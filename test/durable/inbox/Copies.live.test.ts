@@ -7,7 +7,7 @@ import { ActorArchive, DurableActors, Network } from "synod"
 import { tableOf } from "synod/durable/inbox/internal/Table"
 import * as PostgresActorStore from "synod/durable/PostgresActorStore"
 import * as SqlInbox from "synod/durable/SqlInbox"
-import { describe, expect, it, onTestFinished } from "vitest"
+import { describe, expect, it, onTestFinished, vi } from "vitest"
 import { binaries, start } from "../../../benchmarks/suites/commit/postgres.js"
 import { quiet } from "../../services/support.js"
 import { Account, ask, Balance, Deposit } from "../actors/bank.js"
@@ -90,6 +90,9 @@ describe.skipIf(binaries() === undefined)("the inbox of production", { concurren
     const urlOf = ({ port }) => `postgres://synod@127.0.0.1:${port}/postgres`
     const at = (server) =>
       Effect.runPromise(Effect.provide(inspect, PgClient.layer({ url: Redacted.make(urlOf(server)) })))
+    // the copies of a template are one server, as a standby is
+    vi.stubEnv("POSTGRES_TEMPLATES", "")
+    onTestFinished(() => void vi.unstubAllEnvs())
     const primary = await serverOf()
     const [own, other] = [await at(primary), await at(await serverOf())]
     expect([other.oid, other.number === own.number]).toEqual([own.oid, false])
