@@ -30,7 +30,7 @@ const slow = ReplicatedStateMachine.machine("slow", {
   }
 })
 
-const options = { node: "a", nodes: ["a"] }
+const options = { node: "a", nodes: ["a"], timeout: "1 minute" } as const
 const length = 200
 
 it.scopedLive.each(
