@@ -87,8 +87,8 @@ const declineOffer = (incoming: IncomingMessage, outgoing: ServerResponse): void
   Reflect.set(incoming, "upgrade", false) // body parsers skip an upgrade
   delete incoming.headers.upgrade
   if (incoming.headers.expect?.toLowerCase() === "100-continue") outgoing.writeContinue()
-  const server: EventEmitter = Reflect.get(incoming.socket, "server")
-  server.emit("request", incoming, outgoing)
+  const server: EventEmitter | null = Reflect.get(incoming.socket, "server")
+  server?.emit("request", incoming, outgoing)
 }
 
 const track = (fibers: Set<AnyFiber>, fiber: AnyFiber): void => {
