@@ -1,7 +1,7 @@
 /** A member that is paused, or that a paused client has kept waiting, fails no operation. */
 import { HttpClient, HttpClientResponse } from "@effect/platform"
 import { expect, it } from "@effect/vitest"
-import { Effect, Fiber, TestClock } from "effect"
+import { Clock, Effect, Fiber, TestClock } from "effect"
 import { Client } from "synod/client"
 
 /** A client of the members a and b. `answer` gets the URL, and returns a Response, or nothing for silence. */
@@ -30,9 +30,9 @@ it.scoped("a renewal leaves a silent member after a quarter of the lease", () =>
     const client = yield* clientOf(({ host }) => isPaused && host === "a" ? undefined : leased())
     yield* settle(client.leases.grant("4 seconds"))
     isPaused = true
-    const before = yield* TestClock.currentTimeMillis
+    const before = yield* Clock.currentTimeMillis
     yield* settle(client.leases.keepAlive(1))
-    expect((yield* TestClock.currentTimeMillis) - before).toBeLessThan(2_000)
+    expect((yield* Clock.currentTimeMillis) - before).toBeLessThan(2_000)
   }))
 
 it.scoped("a request that has not arrived in time is sent again", () =>
