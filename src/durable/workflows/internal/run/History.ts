@@ -135,8 +135,7 @@ export class History {
         this.namesOfUses.add(value)
         return
       case "key":
-        this.keyOwners.set(name, value)
-        return
+        return void this.keyOwners.set(name, value)
       case "postpone":
         return this.takeBack(name)
       case "cancel":
