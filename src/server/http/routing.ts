@@ -26,6 +26,14 @@ export interface Request {
 
 export type Response = HttpServerResponse.HttpServerResponse
 
+/** Sends a part of a body at once. Its Effect waits until the connection takes more. */
+export type Write = (text: string) => Effect.Effect<void>
+
+/** The body of a raw response that several fibers write. It needs a fraction of the time and memory of merged Streams. */
+export class Writer {
+  constructor(readonly run: (write: Write) => Effect.Effect<unknown, never, Scope>) {}
+}
+
 /** The Scope closes when the response has been written. */
 export type App = (request: Request) => Effect.Effect<Response, never, Scope>
 
@@ -118,12 +126,14 @@ export const runnerOf = (app: App): Effect.Effect<(answer: Answer) => void> =>
   })
 
 /** A stream that fails breaks the connection off, so that its response does not look complete. */
-const send = (answer: Answer, { body, headers, status }: Response): Effect.Effect<void, unknown> =>
+const send = (answer: Answer, { body, headers, status }: Response): Effect.Effect<void, unknown, Scope> =>
   Effect.gen(function*() {
     answer.writeHead(status, { ...headers })
-    if (body._tag === "Stream" && answer.req.method !== "HEAD") {
+    if (answer.req.method !== "HEAD") {
       const drained = Effect.async<void>((resume) => void answer.once("drain", () => resume(Effect.void)))
-      yield* Stream.runForEach(body.stream, (bytes) => answer.write(bytes) ? Effect.void : drained)
+      const write = (bytes: Uint8Array) => answer.write(bytes) ? Effect.void : drained
+      if (body._tag === "Stream") yield* Stream.runForEach(body.stream, write)
+      if (body._tag === "Raw" && body.body instanceof Writer) yield* body.body.run((text) => write(Buffer.from(text)))
     }
     answer.end(body._tag === "Uint8Array" ? body.body : undefined)
   })

@@ -5,21 +5,20 @@
 import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import type * as Api from "../../cluster/contract/api.js"
 import { areApart } from "../../node/internal/identity/rules.js"
 import type { Command, Result } from "../../protocols/key-value/KeyValue.js"
-import { type Cursor, withCursor } from "../../services/consensus/internal/replica/client/Cursor.js"
+import { type Cursor, scopedCursor } from "../../services/consensus/internal/replica/client/Cursor.js"
 import type { Selection } from "../../services/consensus/internal/replica/client/KeyIndex.js"
 import { Compacted } from "../../services/consensus/ReplicatedStateMachine.js"
 import type { WatchOptions } from "../../services/key-value/internal/watch.js"
-import { changesIn, cursorOf, selectionOf, watch as watchKeys } from "../../services/key-value/internal/watch.js"
+import { changesIn, cursorOf, selectionOf } from "../../services/key-value/internal/watch.js"
 import type { KeyValueService } from "../../services/key-value/KeyValue.js"
 import type { Freshness } from "../freshness.js"
 import { notExecuted } from "../http/refusals.js"
 import type { RequestGate } from "../http/requestGate.js"
-import type { Request } from "../http/routing.js"
+import { type Request, type Write, Writer } from "../http/routing.js"
 import type { LockQueue } from "./lockQueue.js"
 
 /** How often a stream gives a sign of life. It also keeps proxies from closing the connection. */
@@ -40,15 +39,25 @@ const event = (name: string, data: object, id?: string): string =>
 const unavailable = ({ _tag, executed, message, reason }: Api.NotExecuted): string =>
   event("unavailable", { _tag, executed, reason, message })
 
-const respond = ({ cluster = "synod", gate }: Source, request: Request, events: Stream.Stream<string>) => {
+const respond = ({ cluster = "synod", gate }: Source, request: Request, run: Writer["run"]) => {
   gate.markStream(request.answer)
-  return HttpServerResponse.stream(Stream.encodeText(events), {
+  return HttpServerResponse.raw(new Writer(run), {
     contentType: "text/event-stream",
     headers: { "cache-control": "no-store", "synod-cluster": encodeURIComponent(cluster) }
   })
 }
 
-const ticks = Stream.fromSchedule(Schedule.spaced(progressMillis))
+const openCursor = ({ replica }: Source, from: number, selection: Selection) =>
+  scopedCursor(() => cursorOf(replica, from, selection))
+
+const periodically = <E>(effect: Effect.Effect<void, E>) => Effect.forever(Effect.delay(effect, progressMillis))
+
+/** Ends a stream whose parts run side by side. */
+const over = Effect.fail("over" as const)
+
+/** Runs the parts of a stream side by side, until one of them fails. */
+const sideBySide = <E>(...parts: ReadonlyArray<Effect.Effect<void, E>>) =>
+  Effect.all(parts, { concurrency: "unbounded", discard: true })
 
 const refuse = (message: string) =>
   Effect.succeed(HttpServerResponse.unsafeJson({ _tag: "BadRequest", executed: false, message }, { status: 400 }))
@@ -69,19 +78,20 @@ export const watch = (source: Source, request: Request, options: WatchOptions) =
       const wanted = from ?? revision + 1
       const selection = selectionOf(options)
       const history = source.replica.unsafeHistory?.() ?? []
-      const events = areApart(theirs?.split(".").map(Number) ?? [], history)
-        ? Stream.make(event("compacted", { _tag: "Compacted", wanted, floor: revision, message: ofOtherCluster }))
-        : withCursor(
-          () => cursorOf(source.replica, wanted, selection),
-          (cursor) => changes(source, new Position(cursor, selection, revision, history.join(".")))
-        )
-      return Effect.succeed(respond(source, request, events))
+      const run = (write: Write) =>
+        areApart(theirs?.split(".").map(Number) ?? [], history)
+          ? write(event("compacted", { _tag: "Compacted", wanted, floor: revision, message: ofOtherCluster }))
+          : Effect.flatMap(
+            openCursor(source, wanted, selection),
+            (cursor) => writeChanges(source, new Position(cursor, selection, revision, history.join(".")), write)
+          )
+      return Effect.succeed(respond(source, request, run))
     },
     // the `EventSource` of a browser connects again after the end of a stream, and gives up after a status 503
     onFailure: (refusal) =>
       last === undefined
         ? Effect.fail(refusal)
-        : Effect.succeed(respond(source, request, Stream.make(unavailable(refusal))))
+        : Effect.succeed(respond(source, request, (write) => write(unavailable(refusal))))
   })
 }
 
@@ -171,7 +181,7 @@ class Position {
   }
 }
 
-const changes = ({ freshness, gate, replica }: Source, position: Position): Stream.Stream<string> => {
+const writeChanges = ({ freshness, gate, replica }: Source, position: Position, write: Write) => {
   const { cursor } = position
   /** Waits until the member has told its watchers of a revision, or that it lacks it. Reads can be ahead of them. */
   const told = (revision: number): Effect.Effect<void> =>
@@ -181,7 +191,7 @@ const changes = ({ freshness, gate, replica }: Source, position: Position): Stre
     gate.isDraining ? Effect.never : Effect.succeed({ _tag: "End", text: unavailable(refusal) })
   const report = Effect.gen(function*() {
     const revision = yield* freshness.confirm
-    const isTold = Option.isSome(yield* Effect.timeoutOption(told(revision), "1 second"))
+    const isTold = cursor.reached >= revision || Option.isSome(yield* Effect.timeoutOption(told(revision), "1 second"))
     return { _tag: isTold ? "Report" : "Gap", revision } satisfies Signal
   })
   const closed = gate.closing.pipe(
@@ -189,44 +199,58 @@ const changes = ({ freshness, gate, replica }: Source, position: Position): Stre
     Effect.flatMap((revision) => Effect.as(told(revision), { _tag: "Close", revision } satisfies Signal)),
     Effect.orElse(() => Effect.never)
   )
-  const others = Stream.merge(
-    Stream.mapEffect(ticks, () => Effect.catchAll(report, refused)),
-    Stream.fromEffect(Effect.race(Effect.flatMap(freshness.lost, refused), closed))
+  const tell = (signal: Effect.Effect<Signal>) =>
+    Effect.flatMap(signal, (one) => {
+      const text = position.textOf(one)
+      const written = text === "" ? Effect.void : write(text)
+      return position.isOver ? Effect.zipRight(written, over) : written
+    })
+  const later = sideBySide(
+    Effect.forever(tell(Effect.as(cursor.ready, { _tag: "Ready" }))),
+    periodically(tell(Effect.catchAll(report, refused))),
+    tell(Effect.flatMap(freshness.lost, refused)),
+    tell(closed)
   )
-  const ready = Stream.repeatEffect(Effect.as(cursor.ready, { _tag: "Ready" } satisfies Signal))
-  const later = Stream.merge(ready, others).pipe(
-    Stream.map((signal) => ({ text: position.textOf(signal), isLast: position.isOver })),
-    Stream.takeUntil(({ isLast }) => isLast),
-    Stream.map(({ text }) => text),
-    Stream.filter((text) => text !== "")
-  )
-  return Stream.concat(Stream.make(position.progress()), later)
+  return Effect.zipRight(write(position.progress()), Effect.ignore(later))
 }
 
 /** Answers with the holder of a lock: at the start, at each change, and periodically. Short holds may be missing. */
 export const observe = (source: Source, request: Request, queue: LockQueue, key: string) =>
-  Effect.map(source.freshness.confirm, (revision) => {
-    const { freshness, gate, replica } = source
-    const changed = watchKeys(replica, { prefix: `${key}/`, from: revision + 1 }).pipe(
-      Stream.catchAll(() => Stream.empty), // too slow, or the member has stopped: the client asks again
-      Stream.as("changed" as const)
-    )
-    const periodic = Stream.mapEffect(ticks, () => Effect.as(freshness.confirm, "due" as const))
-    const look = Effect.mapError(queue.look(key, { level: "stale" }), notExecuted)
-    let told: number | undefined
-    const leaders = Stream.make("due" as const).pipe(
-      Stream.concat(Stream.merge(changed, periodic, { haltStrategy: "left" })),
-      // one look after the other, so that an earlier leader never follows a later one
-      Stream.mapEffect((why) =>
-        Effect.map(look, ([leader = null]) => {
-          const isNew = leader?.token !== told
-          told = leader?.token
-          return isNew || why === "due" ? event("leader", { key, leader }) : ""
-        })
-      ),
-      Stream.filter((text) => text !== ""),
-      Stream.interruptWhen(Effect.raceFirst(gate.draining, Effect.flatMap(freshness.lost, Effect.fail))),
-      Stream.catchAll((refusal) => Stream.make(unavailable(refusal)))
-    )
-    return respond(source, request, leaders)
-  })
+  Effect.map(source.freshness.confirm, (revision) =>
+    respond(source, request, (write) =>
+      Effect.flatMap(
+        openCursor(source, revision + 1, selectionOf({ prefix: `${key}/` })),
+        (cursor) => writeHolders(source, cursor, queue, key, write)
+      )))
+
+const writeHolders = (
+  { freshness, gate }: Source,
+  cursor: Cursor<Command, Result>,
+  queue: LockQueue,
+  key: string,
+  write: Write
+) => {
+  const look = Effect.mapError(queue.look(key, { level: "stale" }), notExecuted)
+  // one look after the other, so that an earlier leader never follows a later one
+  const inTurn = Effect.unsafeMakeSemaphore(1).withPermits(1)
+  let told: number | undefined
+  const tell = (isDue: boolean) =>
+    inTurn(Effect.flatMap(look, ([leader = null]) => {
+      const isNew = leader?.token !== told
+      told = leader?.token
+      return isNew || isDue ? write(event("leader", { key, leader })) : Effect.void
+    }))
+  // the cursor ends if the observer is too slow, or the member has stopped: the client asks again
+  const change = Effect.flatMap(
+    cursor.ready,
+    (): Effect.Effect<void, Ending> => Array.isArray(cursor.take()) ? tell(false) : over
+  )
+  return sideBySide<Ending>(
+    Effect.zipRight(tell(true), Effect.forever(change)),
+    periodically(Effect.zipRight(freshness.confirm, tell(true))),
+    Effect.flatMap(freshness.lost, Effect.fail),
+    Effect.zipRight(gate.draining, over)
+  ).pipe(Effect.catchAll((ending) => ending === "over" ? Effect.void : write(unavailable(ending))))
+}
+
+type Ending = Api.NotExecuted | "over"

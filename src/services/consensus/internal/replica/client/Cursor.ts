@@ -9,6 +9,7 @@
 import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as Callers from "../../../../../edition/Callers.js"
 import type { Applied } from "../../../ReplicatedStateMachine.js"
@@ -113,16 +114,15 @@ export class Cursor<C, R> {
   }
 }
 
-/** A stream that has a cursor for as long as it runs. */
-export const withCursor = <C, R, A, E>(
-  open: () => Cursor<C, R>,
-  use: (cursor: Cursor<C, R>) => Stream.Stream<A, E>
-): Stream.Stream<A, E> =>
-  Stream.unwrapScoped(
-    Effect.map(Effect.acquireRelease(Effect.sync(open), (cursor) => Effect.sync(() => cursor.close())), use)
-  )
+/** Opens a cursor, which closes with the Scope. */
+export const scopedCursor = <C, R>(open: () => Cursor<C, R>): Effect.Effect<Cursor<C, R>, never, Scope> =>
+  Effect.acquireRelease(Effect.sync(open), (cursor) => Effect.sync(() => cursor.close()))
 
-export const commandsOf = <C, R>(cursor: Cursor<C, R>): Stream.Stream<Applied<C, R>, Compacted | Unavailable> => {
+/** The commands of a cursor that is open for as long as the stream runs. */
+export const streamOf = <C, R>(open: () => Cursor<C, R>): Stream.Stream<Applied<C, R>, Compacted | Unavailable> =>
+  Stream.unwrapScoped(Effect.map(scopedCursor(open), commandsOf))
+
+const commandsOf = <C, R>(cursor: Cursor<C, R>): Stream.Stream<Applied<C, R>, Compacted | Unavailable> => {
   const pull: Effect.Effect<Chunk.Chunk<Applied<C, R>>, Option.Option<Compacted | Unavailable>> = Effect.suspend(() => {
     const taken = cursor.take()
     if (!Array.isArray(taken)) return Effect.fail(Option.some(taken))

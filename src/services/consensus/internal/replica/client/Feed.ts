@@ -14,7 +14,7 @@ import type { Applied, Compacted, Replica, Unavailable } from "../../../Replicat
 import type { Batch, Results } from "../batch.js"
 import { Thrown, Unreadable } from "../batch.js"
 import { copier } from "../values/copies.js"
-import { commandsOf, Cursor, withCursor } from "./Cursor.js"
+import { Cursor, streamOf } from "./Cursor.js"
 import type { Selection } from "./KeyIndex.js"
 import { KeyIndex, selects } from "./KeyIndex.js"
 
@@ -127,7 +127,7 @@ export class Feed<C, R> {
    * the next command.
    */
   watch(from: number | undefined, shown?: () => number): Stream.Stream<Applied<C, R>, Compacted | Unavailable> {
-    return withCursor(() => this.cursor(from, undefined, shown), commandsOf)
+    return streamOf(() => this.cursor(from, undefined, shown))
   }
 
   /** Opens a cursor where `watch` begins. The caller must close it. */
@@ -191,7 +191,7 @@ export const watchSome = <C, R>(
   interest: Interest<C, R>
 ): Stream.Stream<Applied<C, R>, Compacted | Unavailable> => {
   const open = replica[openCursor]
-  return open === undefined ? replica.watch({ from }) : withCursor(() => open(from, interest), commandsOf)
+  return open === undefined ? replica.watch({ from }) : streamOf(() => open(from, interest))
 }
 
 const forEachIn = <C, R>(
