@@ -69,7 +69,7 @@ export const main = async (options: Options): Promise<void> => {
   }
 }
 
-const onEffect4 = ["headline", "actor", "durable", "gateway", "baseline"]
+const onEffect4 = ["pages", "headline", "actor", "durable", "gateway", "baseline"]
 
 /** Throws `UnknownName` if these options cannot run on Effect 4. The command asks before it builds that edition. */
 export const checkForEffect4 = (options: Options): void => {
@@ -77,10 +77,10 @@ export const checkForEffect4 = (options: Options): void => {
   const isPossible = suites.length > 0 && suites.every((name) => onEffect4.includes(name))
   if (!isPossible || against.length > 0 || rewrite === true) {
     throw new UnknownName(
-      "--effect4 takes headline, or the suites actor, durable, gateway and baseline, and no --against or --rewrite"
+      "--effect4 takes pages, headline, or the suites actor, durable, gateway and baseline, and no --against or --rewrite"
     )
   }
-  if (suites.includes("headline")) choosePublished(options)
+  if (suites.includes("pages") || suites.includes("headline")) choosePublished(options)
   else choose(options)
 }
 

@@ -54,7 +54,7 @@ const options = {
   ),
   effect4: Options.boolean("effect4").pipe(
     Options.withDescription(
-      "build and measure the edition for Effect 4: headline, baseline, actor, durable or gateway"
+      "build and measure the edition for Effect 4: pages, headline, baseline, actor, durable or gateway"
     )
   ),
   resume: Options.boolean("resume").pipe(

@@ -3,15 +3,15 @@ import { execFileSync } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
-import { root, versionOf } from "../../harness/Checkout.js"
+import { isEffect4, root } from "../../harness/Checkout.js"
 import type { Group, Implementation, Suite } from "../../harness/Suite.js"
 import { actor } from "../actor/index.js"
 import { durable } from "../durable/index.js"
 
-const effect4 = (): string =>
-  JSON.parse(readFileSync(join(root, "effect4", "package.json"), "utf8")).devDependencies.effect
+const effectIn = (folder: string): string =>
+  JSON.parse(readFileSync(join(root, folder, "node_modules", "effect", "package.json"), "utf8")).version
 
-let built: string | undefined
+let built = isEffect4 ? join(import.meta.dirname, "..", "..") : undefined
 
 /** Returns the folder of the benchmarks on Effect 4. Each command builds anew, so both editions have the same source. */
 const build = (): string => {
@@ -49,7 +49,7 @@ export const editions: Suite = {
   about: "the edition for Effect 4 beside that for Effect 3",
   usesDisk: true,
   isOnRequest: true,
-  machine: () => ({ effect: `${effect4()} and ${versionOf("effect")}` }),
+  machine: () => ({ effect: `${effectIn("effect4")} and ${effectIn(".")}` }),
   groups: [
     ...onBoth(durable, ["a keyed transfer over HTTP"]),
     ...onBoth(actor, ["ask from a fiber", "remote asks, 256 in flight", "effectful ring", "Effect.gen ping-pong"])
