@@ -92,6 +92,8 @@ describe("a sort", () => {
     const sparse = "n\n100\n-\n-\n20\n-\n"
     expect(await warningOf(sparse, "n")).toMatch(/line 2.*begin like numbers/)
     expect(await warningOf(sparse, "n", true, "text")).toBe("")
+    expect(await warningOf("n\n€100\na\nb\n£20\nc\n", "n")).toMatch(/line 2.*begin like numbers/)
+    expect(await warningOf("n\nÉ100\na\nb\nÉ20\nc\n", "n")).toBe("")
     expect(await warningOf("9,8\n9,75\n", "1", false)).toMatch(/decimal comma/)
     expect(await warningOf("sep=;\n9,8\n9,75\n", "1", false)).toBe("")
     for (const other of ["T02:30:00+02:00", "T01:00:00.5Z", " 02:00:00Z"]) {

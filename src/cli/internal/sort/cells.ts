@@ -88,7 +88,8 @@ export class ColumnSurvey {
     this.longest = Math.max(this.longest, cell.length)
     if (isMissing(cell)) return
     this.cells++
-    if (/^[-+($.\x80-\xff]{0,4}\d/.test(cell) && !/^\d{4}-\d\d-\d\d/.test(cell)) {
+    // the bytes of a currency sign may precede the digit, but not those of a letter such as É
+    if (/^[-+($.\x80-\xc2\xe0-\xff]{0,4}\d/.test(cell) && !/^\d{4}-\d\d-\d\d/.test(cell)) {
       this.numeric++
       this.firstNumber ??= `line ${line}: ${shown(cell)}`
     } else if (this.cells <= 1_000 + 4 * this.worded && isWordedValue(cell)) { // other columns of text are not slowed down

@@ -12,7 +12,7 @@ import * as Versioned from "../../../core/internal/versioned.js"
 /** Whether a collection is worth sharing. A smaller one is copied in a few microseconds. */
 export const isLarge = ({ size }: { readonly size: number }): boolean => size >= 64
 
-/** Returns the map without the keys `removed`, and with these entries. Returns the same map if there are none. */
+/** Returns the map without the keys `removed`, and with these entries. Without changes, it is the same map. */
 export const changedMap = <K, V>(
   map: ReadonlyMap<K, V>,
   entries: ReadonlyArray<readonly [K, V]>,
@@ -32,7 +32,7 @@ export const changedMap = <K, V>(
   return proxyOf(version, Map.prototype)
 }
 
-/** Returns the set without the members `removed`, and with those `added`. Returns the same set if there are none. */
+/** Returns the set without the members `removed`, and with those `added`. Without changes, it is the same set. */
 export const changedSet = <A>(
   set: ReadonlySet<A>,
   added: ReadonlyArray<A>,

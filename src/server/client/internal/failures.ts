@@ -145,7 +145,7 @@ export const wasClosed = (cause: unknown): boolean =>
 const ofTransport = (url: string, cause: unknown): OutcomeUnknown | Unavailable => {
   const roots = rootsOf(cause)
   if (roots.length === 0 || !roots.every((root) => isTls(root) || isUnconnected(root))) {
-    const hint = url.startsWith("http:") ? ", as it is if that port expects HTTPS or other members" : ""
+    const hint = url.startsWith("http:") ? "; if each one is, that port may expect HTTPS or other members" : ""
     return unknown("ConnectionLost", `the connection to ${url} was lost${hint}`, cause)
   }
   return roots.some(isTls)

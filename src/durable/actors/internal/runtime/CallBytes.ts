@@ -35,7 +35,7 @@ export class CallBytes {
     const own = this.byActor.get(actor) ?? 0
     if (own < multiple * ((isNested ? 3 * limit : limit) - total)) return undefined
     return `the waiting calls have ${total} bytes, ${own} of them for ${safe(unescaped(actor))}, and the limit is ` +
-      `${limit} (${smallCallBytes} for each of maxCalls). Make fewer large calls at once`
+      `${limit}. Make fewer large calls at once, or raise maxCalls`
   }
 
   /** Adds the size of a large call, or subtracts it. */
