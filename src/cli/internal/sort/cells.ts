@@ -88,7 +88,7 @@ export class ColumnSurvey {
     this.longest = Math.max(this.longest, cell.length)
     if (isMissing(cell)) return
     this.cells++
-    // the bytes of a currency sign may precede the digit, but not those of a letter such as É
+    // the bytes of a currency sign may precede the digit, but not those of É
     if (/^[-+($.\x80-\xc2\xe0-\xff]{0,4}\d/.test(cell) && !/^\d{4}-\d\d-\d\d/.test(cell)) {
       this.numeric++
       this.firstNumber ??= `line ${line}: ${shown(cell)}`
