@@ -56,7 +56,7 @@ import { logNetwork } from "./internal/shared-log/network.js"
 import type { Greeting } from "./internal/shared-log/notes.js"
 import { refusalOfOtherProtocol } from "./internal/shared-log/otherProtocols.js"
 import { findRunning } from "./internal/shared-log/peers.js"
-import { programsOf } from "./internal/shared-log/programs.js"
+import { programName } from "./internal/shared-log/programs.js"
 import { Receipts } from "./internal/shared-log/Receipts.js"
 import { logId, sharedLog } from "./internal/shared-log/replica.js"
 import { Schemas } from "./internal/shared-log/schemas.js"
@@ -91,8 +91,8 @@ export interface Options extends Omit<ReplicaOptions, "checkpointBytes" | "clust
   readonly cluster: string
   /**
    * The application that the cluster belongs to, for example `billing`. The first node that names one writes it into
-   * the log. From then on, a start with another name, or without one, is refused (`NameTaken`). Without it, two
-   * applications that choose the same cluster name share their data, and a start logs an error if it finds another package.
+   * the log. From then on, a start with another name, or without one, is refused (`NameTaken`). Without it, the
+   * cluster belongs to the package that started first, by the name in its `package.json`, and other packages are refused.
    */
   readonly application?: string | undefined
 }
@@ -413,37 +413,40 @@ const guarded = (
   return Effect.as(persistently(guard.startAlone(), timeout), guard.guarding(service))
 }
 
-/** The first application that was written counts, also if several start at the same time. */
+/** Returns the first name in a log, and writes `own` if it is empty. Of several at the same time, all get the same one. */
+const firstName = (log: Log, own: string | undefined) =>
+  Effect.gen(function*() {
+    const first = Effect.map(log.read(0, 1), ({ entries: [first] }) => first && new TextDecoder().decode(first.data))
+    const found = yield* first
+    if (found !== undefined || own === undefined) return found
+    yield* log.append([new TextEncoder().encode(own)])
+    return yield* first
+  })
+
+/** Refuses a node of another application, or of another program if the cluster names no application. */
 const checkOwner = (
   { engine, open }: SharedLogService,
   { cluster, timeout }: Settings,
   application: string | undefined
 ): Effect.Effect<void, LogError> =>
   Effect.gen(function*() {
-    const log = yield* open(nameOf(cluster, "application"))
-    const owner = Effect.map(log.read(0, 1), ({ entries: [first] }) => first && new TextDecoder().decode(first.data))
-    let found = yield* owner
-    if (found === undefined && application !== undefined) {
-      yield* log.append([new TextEncoder().encode(application)])
-      found = yield* owner
-    }
+    const found = yield* firstName(yield* open(nameOf(cluster, "application")), application)
     if (found === undefined) {
+      const program = JSON.stringify(programName())
       // a node may start while the engine accepts no writes
-      const programs = yield* Effect.orElseSucceed(
-        Effect.flatMap(open(nameOf(cluster, "programs")), programsOf),
-        () => []
+      const first = yield* Effect.orElseSucceed(
+        Effect.flatMap(open(nameOf(cluster, "programs")), (log) => firstName(log, program)),
+        () => program
       )
-      if (programs.length > 1) {
-        return yield* Effect.logError(
-          `the programs ${programs.join(" and ")} share the data of the cluster ${
-            JSON.stringify(cluster)
-          } in ${engine}. ` +
-            "If they are one application, give them the same option `application`. Otherwise give each its own `cluster`"
-        )
+      if (first !== program) {
+        const detail = `the cluster ${JSON.stringify(cluster)} has the data of the program ${first}, and this is ` +
+          `${program}. Take another name for this cluster. If both are one application, or it was renamed, give all ` +
+          "its nodes the same option `application`"
+        return yield* new LogRefused({ engine, reason: "NameTaken", detail })
       }
       return yield* Effect.logInfo(
-        `the cluster ${JSON.stringify(cluster)} in ${engine} belongs to no application: every program that uses ` +
-          "this name shares its data. The option `application` keeps others out"
+        `the cluster ${JSON.stringify(cluster)} in ${engine} belongs to no application: every program named ` +
+          `${program} that uses this name shares its data. The option \`application\` keeps others out`
       )
     }
     if (found === application) return

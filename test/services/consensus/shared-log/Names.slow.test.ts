@@ -9,7 +9,6 @@ import * as MemoryLog from "synod/services/consensus/MemoryLog"
 import * as SharedLog from "synod/services/consensus/SharedLog"
 import { KeyValue } from "synod/services/KeyValue"
 import * as LogConsensus from "synod/services/LogConsensus"
-import { logged } from "../../../network/logged.js"
 import { temporary } from "../../../storage/support.js"
 import { story } from "./cluster.js"
 
@@ -44,20 +43,23 @@ it.effect.each(["runs", "has ended", "never ran"])(
     )
 )
 
-it.effect("a second package on a cluster is reported until an application is named, and a second process is not", () =>
+it.effect("a second package on a cluster is refused until an application is named, and a second process is not", () =>
   story(Effect.gen(function*() {
     const engine = MemoryLog.make()
     const script = process.argv[1]!
     yield* Effect.addFinalizer(() => Effect.sync(() => process.argv[1] = script))
-    const logOf = (name: string, node: string, application?: string) =>
+    const startIn = (name: string, node: string, application?: string) =>
       Effect.gen(function*() {
-        const [folder, lines] = [yield* temporary, new Array<string>()]
+        const folder = yield* temporary
         writeFileSync(`${folder}/package.json`, JSON.stringify({ name }))
         process.argv[1] = `${folder}/dist/${node}.js`
-        yield* Effect.provide(start(engine, node, node, application), logged(lines))
-        return lines.join()
+        yield* start(engine, node, node, application)
       })
-    for (const node of "ab") expect(yield* logOf("billing", node)).not.toContain("the programs")
-    expect(yield* logOf("shipping", "c")).toContain("the programs \"billing\" and \"shipping\" share the data")
-    expect(yield* logOf("shipping", "d", "shop")).not.toContain("the programs")
+    yield* startIn("billing", "a")
+    const refusal = yield* Effect.flip(startIn("shipping", "b"))
+    expect(refusal).toMatchObject({ _tag: "LogRefused", reason: "NameTaken" })
+    expect(refusal.message).toContain("the data of the program \"billing\", and this is \"shipping\"")
+    yield* startIn("billing", "c")
+    yield* startIn("shipping", "d", "shop")
+    yield* startIn("billing", "e", "shop")
   })))
