@@ -35,6 +35,7 @@ import type { ShardingConfig } from "@effect/cluster/ShardingConfig"
 import * as Snowflake from "@effect/cluster/Snowflake"
 import type * as Config from "effect/Config"
 import type { ConfigError } from "effect/ConfigError"
+import * as Duration from "effect/Duration"
 import * as Layer from "effect/Layer"
 import { configured } from "../../network/internal/config.js"
 import type { Consensus, StartError } from "../consensus/ReplicatedStateMachine.js"
@@ -58,6 +59,12 @@ export interface Options {
    * exceed it. Defaults to 64 MiB.
    */
   readonly maxBytes?: number | undefined
+  /**
+   * For how long the primary key of an evicted request is kept at least. After that it gives way to new keys, and a
+   * repeated request or workflow runs again. By default all keys stay, and new ones are refused when they fill an
+   * eighth of `maxStateBytes`.
+   */
+  readonly keyLifetime?: Duration.DurationInput | undefined
 }
 
 /**
@@ -118,10 +125,11 @@ export const layerRunnersConfig = (
  * @category layers
  */
 export const layerMessages = (
-  { maxBytes = 67_108_864, prefix = "cluster" }: Options = {}
+  { keyLifetime = Duration.infinity, maxBytes = 67_108_864, prefix = "cluster" }: Options = {}
 ): Layer.Layer<MessageStorage, StartError, Consensus> => {
   if (!(maxBytes > 0)) throw new RangeError(`ClusterStorage: maxBytes must be a positive number, got ${maxBytes}`)
-  return Layer.scoped(MessageStorage, Messages.make(`${prefix}-messages`, maxBytes)).pipe(
+  const keyMinutes = Math.ceil(Duration.toMillis(keyLifetime) / 60_000)
+  return Layer.scoped(MessageStorage, Messages.make(`${prefix}-messages`, maxBytes, keyMinutes)).pipe(
     Layer.provide(Snowflake.layerGenerator)
   )
 }

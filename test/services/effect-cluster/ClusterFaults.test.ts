@@ -111,7 +111,7 @@ describe("ClusterStorage", () => {
         }))
         yield* storage.saveRequest(yield* order(1))
         expect(yield* storage.saveRequest(yield* order(1))).toMatchObject({ _tag: "Duplicate" })
-        expect(proposed).toEqual(["Upgrade", "Tick", "Submit", "Submit"])
+        expect(proposed).toEqual(["Upgrade", "KeepKeys", "Tick", "Submit", "Submit"])
         expect((yield* state).reserve).toBeGreaterThan(0)
       })
   )

@@ -159,7 +159,8 @@ const messageCommand: Schema.Schema<Messages.Command> = Union(
   TaggedStruct("Sweep", { place: Number, resultPlace: Number, revision: Number }),
   TaggedStruct("Part", { message: String, number: Number, text: String }),
   TaggedStruct("Join", { count: Number, command: Union(submit, reply) }),
-  TaggedStruct("Tick", { minute: Number })
+  TaggedStruct("Tick", { minute: Number }),
+  TaggedStruct("KeepKeys", { bytes: Number, minutes: Number })
 )
 
 const messageResult: Schema.Schema<Messages.Result> = Union(
@@ -208,15 +209,23 @@ const secondMaps = {
 const secondState: StateCodec<Tables.SecondState> = stateCodec(2, fromSchema(Struct(secondHead)), secondMaps)
 
 const generations = Array(Struct({ number: Number, bytes: Number, minute: Number }))
-const thirdState: StateCodec<Tables.State> = stateCodec(
+const thirdHead = { ...secondHead, minute: Number, generations, earlyDays: Array(Number) }
+const thirdMaps = { ...secondMaps, buckets: persistentMap(text) }
+const thirdState: StateCodec<Omit<Tables.State, "keyBytes" | "keyMinutes">> = stateCodec(
   3,
-  fromSchema(Struct({ ...secondHead, minute: Number, generations, earlyDays: Array(Number) })),
-  { ...secondMaps, buckets: persistentMap(text) }
+  fromSchema(Struct(thirdHead)),
+  thirdMaps
 )
 
-const codecOf = ({ minute, reserve }: Tables.State) => minute > 0 ? thirdState : reserve > 0 ? secondState : firstState
+const fourthHead = { ...thirdHead, keyBytes: Number, keyMinutes: Number }
+const fourthState: StateCodec<Tables.State> = stateCodec(4, fromSchema(Struct(fourthHead)), thirdMaps)
 
-/** A state has the bytes and the digest of format 2 until `Upgrade`, and those of format 3 until the first `Tick`. */
+const codecOf = ({ keyBytes, minute, reserve }: Tables.State) => {
+  if (keyBytes > 0) return fourthState
+  return minute > 0 ? thirdState : reserve > 0 ? secondState : firstState
+}
+
+/** A state keeps the bytes and the digest of an earlier format until the command that needs the next one. */
 const messageState: Codec<Tables.State> = {
   encode: (state, writer) => codecOf(state).encode(state, writer),
   steps: (state, writer) => codecOf(state).steps(state, writer),
@@ -224,7 +233,7 @@ const messageState: Codec<Tables.State> = {
   decode: (reader) => {
     const layout = reader.u8()
     reader.offset--
-    return { ...Tables.initial, ...([firstState, secondState][layout - 1] ?? thirdState).decode(reader) }
+    return { ...Tables.initial, ...([firstState, secondState, thirdState][layout - 1] ?? fourthState).decode(reader) }
   }
 }
 

@@ -1,8 +1,8 @@
 /**
  * The primary keys of evicted requests, as digests of 102 bits. They keep a repeated request from running again.
  *
- * Digests are stored in generations. The oldest generation is dropped when the space is full and its last digest is an
- * hour old. A generation has 4,096 buckets. A bucket is one string, so that a key takes 16 bytes also in memory.
+ * Digests are stored in generations. The oldest generation is dropped when the space is full and its last digest has
+ * outlived `keyMinutes`, which is infinite by default. A generation has 4,096 buckets. A bucket is one string, so that a key takes 16 bytes also in memory.
  *
  * The digests of an entity cannot be listed. So clearing an entity stores a mark, and only keys with that mark count.
  *
@@ -24,18 +24,21 @@ export interface DigestState {
   readonly minute: number
   readonly generations: ReadonlyArray<Generation>
   readonly buckets: PersistentMap<string>
+  /** The space for digests. It is 0 until the command `KeepKeys`, and the space then follows from the reserve. */
+  readonly keyBytes: number
+  /** For how long a digest is kept at least. */
+  readonly keyMinutes: number
 }
 
-const keptMinutes = 60
 const generationCount = 16
 const bucketCount = 4_096
 
 export const digestBytes = ({ generations }: Pick<DigestState, "generations">): number =>
   generations.reduce((sum, { bytes }) => sum + bytes, 0)
 
-/** Whether a generation must still be kept. */
-export const isYoung = (generation: Generation | undefined, minute: number): boolean =>
-  generation !== undefined && minute <= generation.minute + keptMinutes
+/** Whether the last digest of a generation has at most this age. */
+export const isYoung = (generation: Generation | undefined, minute: number, maxMinutes: number): boolean =>
+  generation !== undefined && minute <= generation.minute + maxMinutes
 
 const digestOf = (text: string): readonly [bucket: number, digest: string] => {
   const hash = createHash("sha256").update(text, "utf16le").digest()
@@ -46,12 +49,16 @@ const digestOf = (text: string): readonly [bucket: number, digest: string] => {
 export class Digests {
   minute: number
   generations: ReadonlyArray<Generation>
+  keyBytes: number
+  keyMinutes: number
   readonly buckets: Draft<string>
 
-  constructor({ buckets, generations, minute }: DigestState, private readonly space: () => number) {
-    this.minute = minute
-    this.generations = generations
-    this.buckets = PersistentMap.draft(buckets)
+  constructor(state: DigestState, private readonly reserve: () => number) {
+    this.minute = state.minute
+    this.generations = state.generations
+    this.keyBytes = state.keyBytes
+    this.keyMinutes = state.keyMinutes
+    this.buckets = PersistentMap.draft(state.buckets)
   }
 
   get isFull(): boolean {
@@ -74,6 +81,10 @@ export class Digests {
   tick(minute: number): void {
     this.minute = Math.max(this.minute, minute)
     this.trim()
+  }
+
+  private space(): number {
+    return this.keyBytes > 0 ? this.keyBytes : 2 * this.reserve()
   }
 
   private get(text: string): string | undefined {
@@ -101,7 +112,7 @@ export class Digests {
   }
 
   private trim(): void {
-    while (this.isFull && !isYoung(this.generations.at(-1), this.minute)) {
+    while (this.isFull && !isYoung(this.generations.at(-1), this.minute, this.keyMinutes)) {
       const { number } = this.generations.at(-1)!
       for (let bucket = 0; bucket < bucketCount; bucket++) this.buckets.delete(`${number} ${bucket}`)
       this.generations = this.generations.slice(0, -1)

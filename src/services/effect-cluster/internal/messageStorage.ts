@@ -170,8 +170,8 @@ const fail = (message: string): Effect.Effect<never, PersistenceError> =>
 const tooManyBytes = (bytes: number, maxBytes: number): string =>
   `the messages have ${bytes} bytes, and the limit is ${maxBytes} (maxBytes of ClusterStorage)`
 
-const tooManyKeys = "the primary keys of the last hour fill their space in ClusterStorage. Send the request later, " +
-  "or raise maxStateBytes if it is below 512 MiB"
+const tooManyKeys = "the primary keys of finished requests fill their space in ClusterStorage, which is an eighth of " +
+  "maxStateBytes. Raise maxStateBytes, or let old keys expire with the option keyLifetime of ClusterStorage"
 
 const tooManySignals = ({ early, requests }: State): string => {
   const [first] = early
@@ -224,13 +224,14 @@ const waitInEntity = (reset: Effect.Effect<void, PersistenceError>): Effect.Effe
 
 export const make = (
   name: string,
-  wishedBytes: number
+  wishedBytes: number,
+  keyMinutes: number
 ): Effect.Effect<MessageStorage["Type"], StartError, Consensus | Generator | Scope.Scope> =>
   Effect.gen(function*() {
     const consensus = yield* Consensus
     let limit = Infinity
     const replica = yield* consensus.replicate(messagesMachine(name, () => limit))
-    const proposals = yield* Proposals.make(replica, wishedBytes)
+    const proposals = yield* Proposals.make(replica, wishedBytes, keyMinutes)
     limit = proposals.stateBytes
     const now = yield* Durations.makeStopwatch
     const generator = yield* Generator
@@ -247,7 +248,7 @@ export const make = (
 
 const encodedOf = (
   replica: Proposals.Messages,
-  { maxBytes, store }: Proposals.Proposals,
+  { maxBytes, propose: proposeWhole, store }: Proposals.Proposals,
   missingRequests: MissingRequests,
   now: () => number
 ): Encoded => {
@@ -256,7 +257,7 @@ const encodedOf = (
   const propose = (command: () => Command) =>
     Effect.suspend(() => {
       const one = command()
-      return one._tag === "Submit" || one._tag === "Reply" ? store(one) : replica.propose(one)
+      return one._tag === "Submit" || one._tag === "Reply" ? store(one) : proposeWhole(one)
     }).pipe(
       refail,
       Effect.tap(({ _tag }) =>

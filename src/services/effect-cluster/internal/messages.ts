@@ -5,8 +5,8 @@
  * the same primary key, as long as `clusterEviction` allows.
  *
  * Stored logs must replay with their old results. So the machine has the rules of format 2 (release 0.2.0) until the
- * command `Upgrade`, and those of format 3 until the first `Tick`. These are commands and not a `version`, because over
- * PBFT version 1 stays in force.
+ * command `Upgrade`, and those of format 3 until the first `Tick`. Until `KeepKeys`, it may drop a primary key after an
+ * hour. These are commands and not a `version`, because over PBFT version 1 stays in force.
  *
  * @internal
  */
@@ -73,6 +73,8 @@ export type Command =
   | { readonly _tag: "Join"; readonly count: number; readonly command: Store }
   /** A minute has passed since its sender saw the minute before. Minute 1 puts the present rules in force. */
   | { readonly _tag: "Tick"; readonly minute: number }
+  /** Sets the space for the primary keys of evicted requests, and their lifetime. */
+  | { readonly _tag: "KeepKeys"; readonly bytes: number; readonly minutes: number }
 
 export type CommandOf<Tag extends Command["_tag"]> = Extract<Command, { readonly _tag: Tag }>
 
@@ -145,6 +147,10 @@ const execute = (tables: Tables, command: Command): Result => {
       return join(tables, command)
     case "Tick":
       if (tables.isUpgraded) Eviction.tick(tables, command.minute)
+      return done
+    case "KeepKeys":
+      tables.digests.keyBytes = Math.max(1, command.bytes)
+      tables.digests.keyMinutes = command.minutes
       return done
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Proposes the commands of the machine of `messages.ts`. The first request or reply puts the present rules in force.
+ * Proposes the commands of the machine of `messages.ts`. The first one puts the present rules in force.
  *
  * @internal
  */
@@ -24,6 +24,7 @@ export interface Proposals {
   readonly maxBytes: number
   /** `maxStateBytes` of the consensus. */
   readonly stateBytes: number
+  readonly propose: (command: Command) => Proposal
   /** Stores a request or a reply, in parts if it is too large for one command. */
   readonly store: (command: Store) => Proposal
 }
@@ -44,7 +45,11 @@ const sweepMillis = 60_000
  */
 const untilMet = Schedule.intersect(Schedule.spaced(250), Schedule.recurs(60))
 
-export const make = (replica: Messages, wishedBytes: number): Effect.Effect<Proposals, never, Scope.Scope> =>
+export const make = (
+  replica: Messages,
+  wishedBytes: number,
+  keyMinutes = Infinity
+): Effect.Effect<Proposals, never, Scope.Scope> =>
   Effect.gen(function*() {
     const { sizes } = yield* replica.status
     const partBytes = Math.min(maxPartBytes, 0.75 * (sizes?.command.limit ?? Infinity))
@@ -62,15 +67,19 @@ export const make = (replica: Messages, wishedBytes: number): Effect.Effect<Prop
     let isUpgraded = false
     const upgrade = Effect.gen(function*() {
       yield* replica.propose({ _tag: "Upgrade", reserve })
+      yield* replica.propose({ _tag: "KeepKeys", bytes: Math.floor(stateBytes / 8), minutes: keyMinutes })
       yield* replica.propose({ _tag: "Tick", minute: 1 })
       isUpgraded = true
     }).pipe(Effect.retry({ while: isUnsupported, schedule: untilMet }))
+    const propose = (command: Command): Proposal =>
+      Effect.suspend(() =>
+        isUpgraded ? replica.propose(command) : Effect.flatMap(upgrade, () => replica.propose(command))
+      )
     const attempt = (command: Store): Proposal =>
-      Effect.suspend(() => {
-        const propose = () =>
-          Effect.catchIf(replica.propose(command), isTooLarge, () => inParts(replica, command, partBytes))
-        return Effect.catchIf(isUpgraded ? propose() : Effect.flatMap(upgrade, propose), isFull, refuseHuge(command))
-      })
+      propose(command).pipe(
+        Effect.catchIf(isTooLarge, () => inParts(replica, command, partBytes)),
+        Effect.catchIf(isFull, refuseHuge(command))
+      )
     // The package repeats a reply with another id, which the machine takes for the reply of another run. The same
     // command is harmless.
     const insist = (command: Store): Proposal =>
@@ -86,14 +95,14 @@ export const make = (replica: Messages, wishedBytes: number): Effect.Effect<Prop
         return Effect.zipRight(Effect.logWarning(warning), store(command))
       })
 
-    yield* Effect.ignore(sweep(replica)).pipe(
+    yield* Effect.ignore(sweep({ propose, read: replica.read })).pipe(
       Effect.catchAllDefect((defect) => Effect.logWarning("ClusterStorage could not sweep, and tries again", defect)),
       Effect.zipRight(Durations.sleep(1_000)),
       Effect.forever,
       Effect.interruptible,
       Effect.forkScoped
     )
-    return { maxBytes, stateBytes, store }
+    return { maxBytes, propose, stateBytes, store }
   })
 
 const isUnsupported = (error: Unavailable | OutcomeUnknown): boolean =>
@@ -127,7 +136,9 @@ const inParts = (replica: Messages, command: Store, partBytes: number): Proposal
 const isInsideCharacter = (byte: number): boolean => (byte & 0xc0) === 0x80
 
 /** Waits for one interval, and removes the evicted requests and the parts from before it. It also counts the minutes. */
-const sweep = (replica: Messages): Effect.Effect<void, Unavailable | OutcomeUnknown> =>
+const sweep = (
+  replica: Pick<Messages, "read"> & Pick<Proposals, "propose">
+): Effect.Effect<void, Unavailable | OutcomeUnknown> =>
   Effect.gen(function*() {
     const local = { level: "stale" } as const
     const [place, resultPlace, revision, minute] = yield* replica.read(
@@ -135,8 +146,10 @@ const sweep = (replica: Messages): Effect.Effect<void, Unavailable | OutcomeUnkn
       local
     )
     yield* Durations.sleep(sweepMillis)
-    const ages = ({ early, earlyDays, earlySpan, generations }: State) =>
-      isYoung(generations[0], minute) || (minute > 0 && early.size > 0 && earlyDays[signalDays] !== earlySpan.newest)
+    // keys without a lifetime age while the cluster is busy, in case they get one later
+    const ages = ({ early, earlyDays, earlySpan, generations, keyMinutes }: State) =>
+      isYoung(generations[0], minute, keyMinutes === Infinity ? 60 : keyMinutes) ||
+      (minute > 0 && early.size > 0 && earlyDays[signalDays] !== earlySpan.newest)
     if (yield* replica.read((state) => state.minute === minute && ages(state), local)) {
       yield* replica.propose({ _tag: "Tick", minute: minute + 1 })
     }

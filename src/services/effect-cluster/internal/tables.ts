@@ -138,7 +138,9 @@ export const initial: State = {
   earlyDays: [],
   minute: 0,
   generations: [],
-  buckets: PersistentMap.empty()
+  buckets: PersistentMap.empty(),
+  keyBytes: 0,
+  keyMinutes: 60
 }
 
 export const isFinished = ({ place }: Request): boolean => place !== undefined
@@ -229,7 +231,7 @@ export class Tables {
     this.recent = new Queue(state.recentSpan, state.recent)
     this.results = new Queue(state.resultSpan, state.results)
     this.early = new Queue(state.earlySpan, state.early)
-    this.digests = new Digests(state, () => 2 * this.reserve)
+    this.digests = new Digests(state, () => this.reserve)
   }
 
   finish(): State {
@@ -257,7 +259,9 @@ export class Tables {
       earlyDays: this.earlyDays,
       minute: this.digests.minute,
       generations: this.digests.generations,
-      buckets: this.digests.buckets.finish()
+      buckets: this.digests.buckets.finish(),
+      keyBytes: this.digests.keyBytes,
+      keyMinutes: this.digests.keyMinutes
     }
   }
 
