@@ -96,7 +96,8 @@ export const persistentMap = <V>(
 
 /**
  * The codec of a value that consists of parts, each with its own codec. Parts are written one after the other. They can
- * still be encoded and digested in steps, and divided into pages. `SchemaChange` matches the parts by their position.
+ * still be encoded and digested in steps, and divided into pages. `SchemaChange` matches the parts by their position,
+ * and refuses parts that have changed places. It tells equal Schemas apart by the fields that `split` returns.
  *
  * @example
  * ```ts

@@ -3,10 +3,11 @@
  * that were written by hand.
  */
 import type * as AST from "effect/SchemaAST"
-import { combinations, compositions, derivations, originalOf } from "../derivations.js"
+import { type Combination, combinations, compositions, derivations, originalOf } from "../derivations.js"
 import { AnnotationId } from "../schema/declaredCodec.js"
 import { type Defaults, defaultsOf, noDefaults } from "../schema/defaults.js"
 import type { Codec } from "../types.js"
+import { describe } from "./description.js"
 import { detailed } from "./detail.js"
 import { type Described, unnamed } from "./shape.js"
 
@@ -55,12 +56,40 @@ const fromParts = (codec: object, own: Omit<Described, "shape">): Side => {
   const { kind } = composition
   const parts = composition.parts.map(sideOf)
   const split = combinations.get((codec as Codec<unknown>).encode)?.split // only codecs have compositions
-  const composed = (of: ReadonlyArray<Described>): Described => ({ ...own, shape: { kind, of, split } })
+  const names = split !== undefined && hasEqualLayouts(parts) ? fieldsOf(split, parts.length) : undefined
+  const composed = (of: ReadonlyArray<Described>, names?: ReadonlyArray<string>): Described => ({
+    ...own,
+    shape: { kind, of, split, ...(names && { names }) }
+  })
   // without pages of its own, the part and its cache have the same bytes everywhere
   return kind === "cached" && composition.parts[0]!.paged === undefined ? parts[0]! : {
     plain: composed(parts.map(({ plain }) => plain)),
-    node: composed(parts.map(({ node }) => node)),
+    node: composed(parts.map(({ node }) => node), names),
     defaults: defaultsIn(parts)
+  }
+}
+
+/** Whether two parts could change places without a change of the layout. */
+const hasEqualLayouts = (parts: ReadonlyArray<Side>): boolean =>
+  new Set(parts.map(({ defaults, plain }) => describe(plain, defaults).fingerprint)).size < parts.length
+
+/**
+ * The field that `split` returns for each part, or `unnamed` for a part that it computes. It finds them with a stand-in
+ * whose fields are empty objects. Returns `undefined` if it finds none.
+ */
+const fieldsOf = (split: Combination["split"], count: number): ReadonlyArray<string> | undefined => {
+  const fields = new Map<unknown, string>()
+  const get = (_: object, key: PropertyKey): object => {
+    const field = {}
+    fields.set(field, String(key))
+    return field
+  }
+  try {
+    const parts = split(new Proxy({}, { get }) as never) // a function that needs a real value throws
+    const names = Array.from({ length: count }, (_, i) => fields.get(parts[i]) ?? unnamed)
+    return names.some((name) => name !== unnamed) ? names : undefined
+  } catch {
+    return undefined
   }
 }
 

@@ -54,9 +54,10 @@ export const write = (part: Part): Json => {
     case "map":
     case "set":
     case "persistentMap":
-    case "combine":
     case "cached":
       return [part.kind, ...part.of.map(write)]
+    case "combine":
+      return [part.kind, ...part.of.map(write), ...part.names === undefined ? [] : [{ names: part.names }]]
     case "encoded":
       return ["as", part.by, write(part.of)]
     case "codec":
@@ -141,9 +142,14 @@ export const read = (json: unknown): Part => {
       return { kind: "encoded", by: text(0), of: read(parts[1]) }
     case "codec":
       return { kind, format: text(0), ...(parts.length > 1 && { of: read(parts[1]) }) }
+    case "combine": {
+      const last = parts.at(-1)
+      if (!isRecord(last)) return { kind, of: parts.map(read) }
+      return { kind, of: parts.slice(0, -1).map(read), names: listOf(last["names"]).map(String) }
+    }
     default: {
       const container = [...containers, ...combinators].find((name) => name === kind) ?? fail(json)
-      const count = container === "combine" ? parts.length : container === "either" || container === "map" ? 2 : 1
+      const count = container === "either" || container === "map" ? 2 : 1
       return parts.length === count ? { kind: container, of: parts.map(read) } : fail(json)
     }
   }

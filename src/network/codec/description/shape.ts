@@ -78,6 +78,8 @@ export interface Encoded<N> {
 export interface Composed<N> {
   readonly kind: Combinator
   readonly of: ReadonlyArray<N>
+  /** For `Codec.combine` with parts of one layout: the field from which each part comes, or `unnamed`. It is a detail. */
+  readonly names?: ReadonlyArray<string>
   /** The parts of a value of `Codec.combine`. Never stored. */
   readonly split?: ((value: never) => ReadonlyArray<unknown>) | undefined
 }
@@ -220,9 +222,10 @@ export const mapShape = <A, B>(shape: Shape<A>, f: (part: A) => B): Shape<B> => 
     case "map":
     case "set":
     case "persistentMap":
-    case "combine":
     case "cached":
       return { kind: shape.kind, of: shape.of.map(f) }
+    case "combine":
+      return { kind: shape.kind, of: shape.of.map(f), ...(shape.names && { names: shape.names }) }
     case "codec":
       return { kind: shape.kind, format: shape.format, ...(shape.of !== undefined && { of: f(shape.of) }) }
     default:

@@ -20,9 +20,16 @@ export const relateComposed = (out: Relation, from: Composed<Described>, to: Com
   const isEqual = (i: number, j: number) =>
     !some(go(from.of[i]!, to.of[j]!), ({ findings, isDirect }) => findings.length > 0 || !isDirect)
   const isNamed = ({ shape }: Described) => shape.kind !== "codec" || shape.format !== unnamed
+  /** The place to which a part has moved, by its name or else by its Schema, or -1. */
+  const newPlaceOf = (i: number): number => {
+    const name = from.names?.[i] ?? unnamed
+    const named = name === unnamed || to.names?.[i] === name ? -1 : to.names?.indexOf(name) ?? -1
+    if (named >= 0 || isEqual(i, i)) return named
+    return to.of.findIndex((other, j) => isNamed(other) && isEqual(i, j) && !isEqual(j, j))
+  }
   const parts = from.of.map((part, i) => {
-    // Parts have no names. One that has left its place for that of another must not be read as an edited one.
-    const moved = isEqual(i, i) ? -1 : to.of.findIndex((other, j) => isNamed(other) && isEqual(i, j) && !isEqual(j, j))
+    // a part that has left its place for that of another must not be read as an edited one
+    const moved = newPlaceOf(i)
     if (moved < 0) return out.use(from.kind === "cached" ? "" : `[${i}]`, go(part, to.of[i]!), true)
     const after = `${say(to.of[i]!)} (the earlier part is now at [${moved}])`
     out.note("refused", say(part), after, `[${i}]`)

@@ -115,6 +115,43 @@ describe("a start does what the check says, and keeps each value", () => {
   })
 })
 
+describe("the parts of a combination with equal Schemas", () => {
+  /** A command sets that many keys in the part `stock`. Without `hasNames`, the description is that of release 0.9.0. */
+  const shop = (fields: ReadonlyArray<string>, hasNames = true) => {
+    const join = (...parts) => Object.fromEntries(fields.map((field, i) => [field, parts[i]]))
+    const state = Codec.combine(
+      fields.map(() => Codec.persistentMap(valuesOf(Schema.NumberFromString))),
+      (whole) => fields.map((field) => (hasNames ? whole : { ...whole })[field]),
+      join
+    )
+    return ReplicatedStateMachine.machine("shop", {
+      command: Int,
+      result: Int,
+      state,
+      initial: join(PersistentMap.empty(), PersistentMap.empty()),
+      apply: (whole, count) => {
+        const stock = Array.from({ length: count }).reduce<State>((all, _, i) => all.set(`${i}`, i), whole.stock)
+        return [{ ...whole, stock }, stock.size]
+      }
+    }) as unknown as Machine
+  }
+
+  for (const [size, pagedImageBytes] of Object.entries(sizes)) {
+    it.scoped(`may be renamed, but must not change places, ${size}`, () =>
+      going(Effect.gen(function*() {
+        const start = yield* disk(pagedImageBytes)
+        const stockIn = (machine: Machine) => start(machine, (replica) => replica.propose(1))
+        yield* start(shop(["stock", "orders"], false), (replica) => replica.propose(keys))
+        assert.strictEqual(yield* stockIn(shop(["stock", "orders"])), keys)
+
+        const swapped = shop(["orders", "stock"])
+        assert.include((yield* Effect.flip(stockIn(swapped))).message, "the earlier part is now at [1]")
+        assert.strictEqual(MachineChange.check(shop(["stock", "orders"]), swapped)._tag, "Unsafe")
+        assert.strictEqual(yield* stockIn(shop(["stock", "sales"])), keys)
+      })))
+  }
+})
+
 const account = { balance: 100, debt: 5 }
 const [earlier, later] = [Struct({ balance: Int, debt: Int }), Struct({ debt: Int, balance: Int })]
   .map((schema) => machineOf(Codec.persistentMap(valuesOf(schema)), () => account)) as [Machine, Machine]
