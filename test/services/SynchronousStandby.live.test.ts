@@ -89,13 +89,25 @@ describe.skipIf(binaries() === undefined)("with a synchronous standby", { concur
   })
   afterAll(() => [standby, primary].forEach((one) => one?.stop()))
 
+  it.scopedLive("a log does not start on a shared pool, which would confirm a commit whose wait was cancelled", () =>
+    quiet(Effect.gen(function*() {
+      yield* healthy
+      expect(yield* Effect.flip(open(yield* clientOf("shared", primary.port), "refused"))).toMatchObject({
+        _tag: "LogRefused",
+        reason: "Configuration",
+        detail: expect.stringContaining("synchronous standbys")
+      })
+    })))
+
   it.scopedLive.each([["terminate", "own"], ["terminate", "shared"], ["cancel", "own"]] as const)(
     "law: a log reports no entry that the standby lacks (%s, %s connections)",
     ([how, kind]) =>
       quiet(Effect.gen(function*() {
-        const admin = yield* healthy
+        const admin = yield* connect
+        yield* requireStandby(admin, kind === "shared" ? "" : "*") // a shared pool meets a standby only after its start
         const sql = yield* clientOf(kind, primary.port)
         const [writer, reader] = [yield* open(sql, how + kind), yield* open(sql, how + kind)]
+        yield* requireStandby(admin, "*")
         yield* writer.append(entry)
         yield* writer.snapshot.save({ position: 1, pieces: Stream.fromIterable(entry) })
         yield* reader.read(0, 10)

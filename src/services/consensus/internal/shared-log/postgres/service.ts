@@ -4,19 +4,21 @@
  * @internal
  */
 import * as PgClients from "@effect/sql-pg/PgClient"
+import type { SqlClient } from "@effect/sql/SqlClient"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import { checkUntestedEffect } from "../../../../../actor/internal/untestedEffect.js"
 import * as Sides from "../../../../../edition/Sides.js"
 import { Backlog } from "../../../../../postgres/backlog.js"
+import { boolean, onlyRow, reading, type Row } from "../../../../../postgres/columns.js"
 import { driverOf, sharing } from "../../../../../postgres/driver.js"
 import { checkSharedClient } from "../../../../../postgres/habits.js"
 import { listenerOf } from "../../../../../postgres/listen.js"
 import { Runner } from "../../../../../postgres/runner.js"
 import { checkedSchema } from "../../../../../postgres/schema.js"
 import { sessionsOf } from "../../../../../postgres/sessions.js"
-import { identifier } from "../../../../../postgres/sql.js"
+import { identifier, mistake, waitsForStandby } from "../../../../../postgres/sql.js"
 import { awaitDatabase, startMillisOf } from "../../../../../postgres/start.js"
 import { engine, startFailure } from "./errors.js"
 import { open } from "./log.js"
@@ -49,7 +51,7 @@ export const logsOf = (options: Options) => {
     const client = yield* PgClients.PgClient
     const sql = client.withoutTransforms()
     const attempt = driverOf(client).pipe(
-      Effect.tap((found) => Either.isLeft(found) ? checkSharedClient(sql) : Effect.void),
+      Effect.tap((found) => Either.isLeft(found) ? checkSharedPool(sql, Sides.left(found)) : Effect.void),
       Effect.tap(() => prepare(sql, tables))
     )
     const found = yield* Effect.mapError(awaitDatabase(attempt, startMillis), startFailure)
@@ -70,3 +72,17 @@ export const logsOf = (options: Options) => {
     }
   })
 }
+
+/** A commit whose wait for a standby is cancelled succeeds with a warning, which a shared pool does not pass on. */
+const checkSharedPool = (sql: SqlClient, reason: string) =>
+  Effect.zipRight(
+    checkSharedClient(sql),
+    reading(sql.unsafe<Row>(`SELECT ${waitsForStandby} AS waits`), (rows) => {
+      if (!boolean(onlyRow(rows), "waits")) return
+      throw mistake(
+        `the shared log cannot open connections of its own (${reason}). It needs them because the server has ` +
+          "synchronous standbys: through a shared pool it could confirm a command that no standby has. Give it a " +
+          "PgClient with a URL or a host, and leave room in the server's limits on connections"
+      )
+    })
+  )
