@@ -8,6 +8,7 @@ import * as Logger from "effect/Logger"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import * as Net from "node:net"
+import { CurrentProblems } from "synod/node/internal/Problems"
 import type { TxId } from "synod/services/commit/AtomicCommit"
 import * as PostgresParticipant from "synod/services/PostgresParticipant"
 import type { Server } from "../../../benchmarks/suites/commit/postgres.js"
@@ -211,21 +212,28 @@ describe.skipIf(!isInstalled)(`a branch in PostgreSQL${isInstalled ? "" : " (not
       expect([(yield* Fiber.join(left))._tag, yield* preparedIn(sql)]).toEqual(["Failure", []])
     }))
 
-  it.scopedLive("a branch that another client has ended is logged", () =>
-    Effect.gen(function*() {
-      const { participant, sql } = yield* fresh
-      const logged: Array<string> = []
-      const logger = Logger.replace(
-        Logger.defaultLogger,
-        Logger.make(({ message }) => void logged.push(String(message)))
-      )
-      yield* participant.prepare(tx, add("x"))
-      yield* sql`ROLLBACK PREPARED 'synod:a:p:a:1:1'`
-      yield* Effect.provide(participant.commit(tx), logger)
-      expect(logged.join()).toContain("no prepared transaction synod:a:p:a:1:1")
-      yield* Effect.provide(participant.commit(tx), logger)
-      expect(logged).toHaveLength(1)
-    }))
+  it.scopedLive.each(["COMMIT", "ROLLBACK"])(
+    "a branch that another client has ended with %s is logged, and is a problem of the node if its work is lost",
+    (command) =>
+      Effect.gen(function*() {
+        const { participant, sql } = yield* fresh
+        const logged: Array<string> = []
+        const problems = new Map<string, string>()
+        const logger = Logger.replace(
+          Logger.defaultLogger,
+          Logger.make(({ message }) => void logged.push(String(message)))
+        )
+        const commit = participant.commit(tx).pipe(
+          Effect.provide(logger),
+          Effect.provideService(CurrentProblems, problems as never)
+        )
+        yield* participant.prepare(tx, add("x"))
+        yield* sql.unsafe(`${command} PREPARED 'synod:a:p:a:1:1'`)
+        yield* Effect.zipRight(commit, commit)
+        expect(logged).toEqual([expect.stringContaining("prepared transaction synod:a:p:a:1:1")])
+        expect([...problems.values()]).toEqual(command === "COMMIT" ? [] : [expect.stringContaining("has undone")])
+      })
+  )
 
   it.scopedLive("participants find only their own branches, for any names", () =>
     Effect.gen(function*() {

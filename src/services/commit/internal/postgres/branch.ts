@@ -25,7 +25,8 @@ export const code = {
   deadlock: "40P01",
   lockNotAvailable: "55P03",
   notAllowed: "42501",
-  failedBefore: "25P02"
+  failedBefore: "25P02",
+  invalidParameter: "22023"
 }
 
 /**
@@ -77,6 +78,8 @@ export interface Branch {
   readonly work: Effect.Effect<unknown, unknown>
   /** Waits for the end of the branch, and returns whether it has committed. */
   readonly outcome: Effect.Effect<boolean>
+  /** The work is done, and has this transaction id in PostgreSQL. */
+  readonly onWorked: (xid: string) => void
   /** The connection broke on the way, and this backend may still prepare the transaction. */
   readonly onUnsure: (backend: string) => void
 }
@@ -113,7 +116,7 @@ const runWork = (
     const own = cancellable(connection, Effect.suspend(() => cancelling(access, begun.backend)))
     const work = new Work(access.sql, own, begun.database)
     const concluded = (): Effect.Effect<string, SqlError | VoteNo> =>
-      isStandby ? new VoteNo({ reason: "the server is a standby" }) : restore(conclude(own, begun, branch.role))
+      isStandby ? new VoteNo({ reason: "the server is a standby" }) : restore(conclude(own, begun, branch))
     // a rollback undoes the settings, but a preparation keeps them
     const ran = Effect.tap(
       work.run(restore(branch.work), branch.outcome),
@@ -174,7 +177,7 @@ const hasWritten = (
 const conclude = (
   connection: Connection,
   begun: Begun,
-  role: string
+  { onWorked, role }: Branch
 ): Effect.Effect<string, SqlError | VoteNo> =>
   inspect(
     connection,
@@ -183,9 +186,12 @@ const conclude = (
       "SET CONSTRAINTS ALL IMMEDIATE",
       ...restoreRole(begun),
       ...takeRole(begun, role),
-      `SELECT ${marks}`
+      `SELECT ${marks}, txid_current()::text AS xid`
     ],
-    (row) => text(row, "backend")
+    (row) => {
+      onWorked(text(row, "xid"))
+      return text(row, "backend")
+    }
   ).pipe(
     Effect.flatMap((backend) => backend === undefined ? new VoteNo({ reason: rolledBack }) : Effect.succeed(backend))
   )

@@ -10,10 +10,11 @@ import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Durations from "../../../../edition/time/Durations.js"
-import { optionalRow, reading, text } from "../../../../postgres/columns.js"
+import { boolean, onlyRow, optionalRow, reading, text } from "../../../../postgres/columns.js"
 import { codeOf, quoted, reasonOf, unquoted } from "../../../../postgres/sql.js"
 import type { TxId } from "../../AtomicCommit.js"
 import { Transient, VoteNo } from "../../AtomicCommit.js"
+import { setProblem } from "../conditions.js"
 import { backendOf, code, prepare, preparing } from "./branch.js"
 import type { BranchNames } from "./branchNames.js"
 import type { Access } from "./connections.js"
@@ -36,6 +37,8 @@ export class Branches {
   private readonly prepared = new Set<TxId>()
   /** The branches whose connection broke during the preparation, with the backend that may still complete it. */
   private readonly unsure = new Map<TxId, string>()
+  /** The transaction ids of the branches that this process has prepared, by which PostgreSQL tells how they have ended. */
+  private readonly xids = new Map<TxId, string>()
   readonly waiters = new Waiters()
   /** The decisions of recent branches, in two generations. */
   private outcomes = new Map<TxId, Command>()
@@ -51,7 +54,7 @@ export class Branches {
     role: string,
     work: Effect.Effect<unknown, unknown>
   ): Effect.Effect<"Prepared" | "ReadOnly", VoteNo> {
-    const { access, prepared, undecided, unsure } = this
+    const { access, prepared, undecided, unsure, xids } = this
     const name = this.names.of(tx)
     const release = (isCommitted: boolean) =>
       Effect.sync(() => {
@@ -61,7 +64,9 @@ export class Branches {
     return Effect.suspend(() => {
       undecided.add(tx)
       const outcome = this.waiters.begin(tx)
-      return prepare(access, { name, tx, role, work, outcome, onUnsure: (backend) => unsure.set(tx, backend) })
+      const onWorked = (xid: string) => xids.set(tx, xid)
+      const onUnsure = (backend: string) => unsure.set(tx, backend)
+      return prepare(access, { name, tx, role, work, outcome, onWorked, onUnsure })
     }).pipe(
       Effect.tap((answer) => {
         if (answer === "ReadOnly") return release(true)
@@ -164,6 +169,7 @@ export class Branches {
 
   private ended(tx: TxId, isCommitted: boolean): void {
     this.unsure.delete(tx)
+    this.xids.delete(tx)
     this.access.ended(this.names.of(tx))
     this.waiters.end(tx, isCommitted)
   }
@@ -190,22 +196,41 @@ export class Branches {
     const confirmed = Effect.flatMap(sent, (isThere): Effect.Effect<void, SqlError | Transient> => {
       if (isThere) this.prepared.delete(tx)
       const isMissed = !isThere && command === "COMMIT"
-      const finish = (): Effect.Effect<void> => {
+      const finish = (isUndone = false): Effect.Effect<void> => {
         this.problem = undefined
-        this.ended(tx, command === "COMMIT")
-        return this.prepared.delete(tx) && isMissed ? Effect.logWarning(vanished(name)) : Effect.void
+        this.ended(tx, command === "COMMIT" && !isUndone)
+        if (!this.prepared.delete(tx) || !isMissed) return Effect.void
+        return isUndone
+          ? Effect.zipRight(setProblem(name, undone(name)), Effect.logError(undone(name)))
+          : Effect.logWarning(vanished(name))
       }
       if (!isMissed && !this.access.isReplicated) return finish()
       return Effect.flatMap(
         this.access.durable,
-        (all): Effect.Effect<void, Transient> =>
-          this.own(all).includes(tx) ? new Transient({ reason: "it is prepared again, as after a failover" }) : finish()
+        (all): Effect.Effect<void, Transient> => {
+          if (this.own(all).includes(tx)) return new Transient({ reason: "it is prepared again, as after a failover" })
+          return isMissed ? Effect.flatMap(this.isUndone(tx), finish) : finish()
+        }
       )
     })
     return Effect.catchAll(confirmed, (cause) => {
       const error = cause instanceof Transient ? cause : transient(cause)
       return Effect.zipRight(this.report(name, error), Effect.fail(error))
     })
+  }
+
+  /**
+   * Whether PostgreSQL says that it has rolled a branch back, or has never had its id. No other answer is certain,
+   * because a server that has lost the branch gives its id to another transaction.
+   */
+  private isUndone(tx: TxId): Effect.Effect<boolean> {
+    const xid = this.xids.get(tx)
+    if (xid === undefined) return Effect.succeed(false)
+    const status = this.access.run("SELECT (txid_status($1::bigint) = 'aborted') IS TRUE AS undone", xid)
+    return Effect.catchAll(
+      reading(status, (rows) => boolean(onlyRow(rows), "undone")),
+      (error) => Effect.succeed(codeOf(error) === code.invalidParameter)
+    )
   }
 
   /** Returns whether the branch existed under one of its names. */
@@ -259,6 +284,9 @@ const terminate = (access: Access, backend: string): Effect.Effect<void, Transie
 
 const vanished = (name: string): string =>
   `PostgreSQL has no prepared transaction ${name}, which was to be committed. Either it was committed and the answer was lost, or somebody else ended it: then check its data.`
+
+const undone = (name: string): string =>
+  `PostgreSQL has undone the prepared transaction ${name}, which the other participants commit. Somebody has rolled it back, or the server has lost it. Repeat its work by hand. A restart of this node ends this report.`
 
 const reappeared = (name: string, command: Command): string =>
   `PostgreSQL had the ended transaction ${name} prepared again, as after a failover. It was ended with ${command} as before. The server may have lost other transactions.`
