@@ -146,6 +146,16 @@ const model = (holds: (system: any) => boolean) => ({
 })
 export const trusting = model(({ nodes: [, b] }) => !b.up || [0, 1].includes(b.state))
 export const late = model((system) => system.nodes[1].state !== 1 || system.network.length === 0)
+export const restless = {
+  ...trusting,
+  protocol: {
+    ...trusting.protocol,
+    start: (_: unknown, __: unknown, out: any) => (out.setTimer("tick", 10), 0),
+    onTimer: (state: number, _: unknown, out: any) => (out.setTimer("tick", 10), state)
+  },
+  faults: { ...SystemModel.noFaults, timers: 1 },
+  properties: [...trusting.properties, { name: "ends", kind: "eventually", holds: () => false }]
+}
 export const sloppy = { ...trusting, network: { kind: "tcp" } }
 export const forgetful = { ...trusting, history: undefined }
 `
@@ -163,6 +173,22 @@ export const forgetful = { ...trusting, history: undefined }
     const { status, stderr } = await call(["simulate", `${file("telling.ts", telling)}#late`, "--tapes", folder])
     assert.strictEqual(status, 1)
     assert.include(stderr, "claim: unknown in a simulation")
+  })
+
+  it("does not pass if the budget of timers has kept every run from checking a claim about progress", async () => {
+    const model = `${file("telling.ts", telling)}#restless`
+    const { status, stderr } = await call([
+      "simulate",
+      model,
+      "--faults",
+      "declared",
+      "--seeds",
+      "5",
+      "--tapes",
+      folder
+    ])
+    assert.include(stderr, "synod: ends: unknown in a simulation")
+    assert.strictEqual(status, 1)
   })
 
   it("simulates an invalid model that can run", async () => {

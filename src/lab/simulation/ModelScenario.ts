@@ -286,6 +286,9 @@ class Run<P extends Vocabulary, H> {
         if (strategy !== "random") this.isFaultless = isFaultless
       },
       unjudged: () => [...this.unjudged],
+      progress: [...properties.filter(({ kind }) => kind !== "always"), ...ending?.claims ?? []].map(({ name }) =>
+        name
+      ),
       onSend,
       onSendToSelf: (from, message) => onSend(from, from.id, message),
       onEvent: (node, event) => {

@@ -128,6 +128,12 @@ export interface Session<P extends Vocabulary> {
    * @since 0.8.0
    */
   readonly unjudged?: () => ReadonlyArray<string>
+  /**
+   * The claims about progress, which only `atEnd` checks.
+   *
+   * @since 0.9.0
+   */
+  readonly progress?: ReadonlyArray<string>
   /** Called when a node receives a request of a client. `client` is its index in `clients`. */
   readonly onRequest?: (node: NodeId, id: RequestId, request: P["request"], client: number) => void
   /** Called when a node answers a request that it has received and that has no answer yet. */

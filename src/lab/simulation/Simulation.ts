@@ -99,6 +99,12 @@ export interface Report {
    */
   readonly unjudged: ReadonlyArray<string>
   /**
+   * The claims about progress that the run has not checked, because `faults.timers` of the model has stopped a timer.
+   *
+   * @since 0.9.0
+   */
+  readonly skipped: ReadonlyArray<string>
+  /**
    * The Byzantine nodes, each with its first 20 lies.
    *
    * @since 0.8.0
@@ -320,6 +326,7 @@ const drive = <P extends Vocabulary>(
     isWithinModel: scenario.declared !== undefined && cluster.liars.size === 0 &&
       assumptions.every((one) => course.keeps?.includes(one)),
     unjudged: cluster.unjudged,
+    skipped: cluster.skipped,
     liars: [...cluster.liars].map(([node, { lies }]) => ({ node, lies }))
   }
 }

@@ -75,7 +75,7 @@ describe("the messages of a cluster", () => {
     expect(evicted).toBeGreaterThan(10)
   })
 
-  it("law: in a log of release 0.9.0, a key stays for an hour, and longer while there is room; new keys are refused meanwhile", () => {
+  it("law: until the command KeepKeys, a key stays for an hour, and longer while there is room; new keys are refused meanwhile", () => {
     const order = (number: number) => {
       const id = String(number)
       const request = { id, key: id, heldBy: undefined, shard: "", address: "a", envelope: "{}", deliverAt: undefined }

@@ -100,7 +100,8 @@ const reader: Models.Reader<Opened | string> = {
     const scenario = scenarioOf(model)
     const { unjudged } = scenario
     // no single run can violate `sometimes`
-    const claims = model.properties.filter(({ kind }) => kind !== "sometimes").map(({ name }) => name)
+    const properties = model.properties.filter(({ kind }) => kind !== "sometimes")
+    const claims = [...properties, ...model.ending?.claims ?? []].map(({ name }) => name)
     return { ...opened(scenario), unjudged, required: model.strict === false ? [] : claims }
   }
 }

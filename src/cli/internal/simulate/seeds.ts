@@ -41,6 +41,7 @@ export interface SeedResult extends
     | "countersAtWork"
     | "isWithinModel"
     | "unjudged"
+    | "skipped"
   >
 {
   /** The recording of a failed seed. Only the first ones of a chunk have it, because recording needs a second run. */
@@ -57,7 +58,7 @@ export interface Outcome extends Omit<Summary, "failures"> {
   /** The number of seeds that were kept within the faults of the model, and the first of them that failed. */
   readonly seedsWithinModel: number
   readonly withinModel: Recording | undefined
-  /** The claims that some seed could not judge. */
+  /** The claims that some seed could not judge, or that all seeds have skipped. */
   readonly unjudged: ReadonlyArray<string>
   readonly countersAtWork: Report["counters"]
 }
@@ -117,6 +118,7 @@ const runChunk = (
       countersAtWork,
       isWithinModel,
       unjudged,
+      skipped: report.skipped,
       failure,
       hasFailed
     })
@@ -153,6 +155,7 @@ class Tally {
   private readonly digest = new Digest()
   private readonly failures: Array<Recording> = []
   private readonly unjudged = new Set<string>()
+  private skippedByAll: ReadonlyArray<string> | undefined
   private failed = 0
   private seedsWithinModel = 0
   private withinModel: Recording | undefined
@@ -172,6 +175,7 @@ class Tally {
     this.counters = this.counters === undefined ? result.counters : sum(this.counters, result.counters)
     this.countersAtWork = sum(this.countersAtWork, result.countersAtWork)
     for (const name of result.unjudged) this.unjudged.add(name)
+    this.skippedByAll = this.skippedByAll?.filter((name) => result.skipped.includes(name)) ?? result.skipped
     if (result.hasFailed) this.failed++
     if (result.isWithinModel) {
       this.seedsWithinModel++
@@ -192,7 +196,7 @@ class Tally {
       failures,
       seedsWithinModel,
       withinModel,
-      unjudged: [...this.unjudged],
+      unjudged: [...new Set([...this.unjudged, ...this.skippedByAll ?? []])],
       traceHash: digest.toString(),
       countersAtWork: this.countersAtWork,
       counters

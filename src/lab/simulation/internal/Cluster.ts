@@ -273,6 +273,10 @@ export class Cluster<P extends Vocabulary> implements Target<P> {
     return this.session.unjudged?.() ?? []
   }
 
+  get skipped(): ReadonlyArray<string> {
+    return this.limits.hasStoppedTimer ? this.session.progress ?? [] : []
+  }
+
   get operations(): number {
     return this.session.operations()
   }

@@ -116,7 +116,7 @@ describe("a start does what the check says, and keeps each value", () => {
 })
 
 describe("the parts of a combination with equal Schemas", () => {
-  /** A command sets that many keys in the part `stock`. Without `hasNames`, the description is that of release 0.9.0. */
+  /** A command sets that many keys in the part `stock`. Without `hasNames`, the description is that of earlier releases. */
   const shop = (fields: ReadonlyArray<string>, hasNames = true) => {
     const join = (...parts) => Object.fromEntries(fields.map((field, i) => [field, parts[i]]))
     const state = Codec.combine(
