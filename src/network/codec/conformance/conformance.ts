@@ -26,6 +26,7 @@ import { filterRanksOf, hasClassFilter } from "./classKeys.js"
 import { countingSimple, countingValues, ValueCensus } from "./classValues.js"
 import { persistentMap } from "./collections.js"
 import { freeze } from "./freezing.js"
+import { isOpaqueClass } from "./instances.js"
 import { allPartsOf, hasKeyFilterIn, schemasOf } from "./keyLosses.js"
 import { hasReferee, refereed } from "./keyReferee.js"
 import { roundTrip, shortRoundTrip } from "./roundTrip.js"
@@ -56,9 +57,11 @@ export const isData = <A>(codec: Codec<A>): boolean =>
   derivations.has(originalOf(codec)) || "values" in codec ||
   combinations.get(codec.encode)?.codecs.every(isData) === true
 
-/** Whether a Schema of the codec has byte arrays, which cannot be frozen. */
-export const hasBytes = <A>(codec: Codec<A>): boolean =>
-  [...allPartsOf(...schemasOf(codec))].some((ast) => ast._tag === "Declaration" && constructorOf(ast) === "Uint8Array")
+/** Whether a Schema of the codec has parts that cannot be frozen: byte arrays, or instances of the user's own classes. */
+export const hasMutableParts = <A>(codec: Codec<A>): boolean =>
+  [...allPartsOf(...schemasOf(codec))].some((ast) =>
+    isOpaqueClass(ast) || (ast._tag === "Declaration" && constructorOf(ast) === "Uint8Array")
+  )
 
 /** Freezes all of a state that is in memory, as `Walk.freezes` does with its changed parts. */
 export const freezeState = <A>(codec: Codec<A>, state: A): void => {

@@ -25,7 +25,7 @@ const isPlain = (part: object): boolean => {
 }
 
 /** The fields of a `Schema.Class`. Other properties of a class may be caches. */
-const fieldsOf = (part: object): ReadonlyArray<string> =>
+export const fieldsOf = (part: object): ReadonlyArray<string> =>
   Object.keys(
     Reflect.get(Object(part.constructor), "ast") === undefined ? {} : Reflect.get(part.constructor, "fields") ?? {}
   )

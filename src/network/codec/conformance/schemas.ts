@@ -26,7 +26,8 @@ import { countingKeys, equalityOf } from "./classKeys.js"
 import { hasFixedLayout, ValueCensus } from "./classValues.js"
 import * as Collections from "./collections.js"
 import { freezeDeep } from "./freezing.js"
-import { countingLosses, hasKeyFilterIn, hasLostBytes, keyIdOf } from "./keyLosses.js"
+import { isOpaqueClass, opaqueValues } from "./instances.js"
+import { allPartsOf, countingLosses, hasKeyFilterIn, hasLostBytes, keyIdOf } from "./keyLosses.js"
 import { data, retiredCollection } from "./retiredTypes.js"
 import { roundTrip } from "./roundTrip.js"
 import { type Entries, struct } from "./structs.js"
@@ -129,13 +130,20 @@ const whole = (ast: AST.AST, nodeOf = (go: Compile) => go(ast)): Conform => {
   const hasLost = (value: unknown, left: unknown) => hasLostBytes(keeper ??= nodeOf(compiler(true)), value, left)
   const hasRefusedKey = (value: unknown): boolean =>
     Either.getOrElse(Either.try(() => hasLost(value, dropping(value, nothing, new Walk("state")))), () => true)
+  let isOpaque: boolean | undefined
+  const protect = (part: unknown): void => {
+    freezeDeep(part)
+    if (typeof part !== "object" || part === null) return
+    isOpaque ??= [...allPartsOf(ast)].some(isOpaqueClass)
+    if (isOpaque) opaqueValues.set(part, { codec: keeper ??= nodeOf(compiler(true)) })
+  }
   const counting = lazily(() => countingKeys(ast, hasRefusedKey, equalityOf(() => nodeOf(compiler(true)))))
   return countingLosses(
     ast,
     (value, before, walk) => {
       if (!(walk.census instanceof ValueCensus)) {
         const conform = walk.census ? counting : walk.keepsKeys ? keeping : dropping
-        return walk.frozen(value, conform(value, before, walk), freezeDeep)
+        return walk.frozen(value, conform(value, before, walk), protect)
       }
       isFixed ??= hasFixedLayout(ast)
       if (isFixed) walk.census.addEncoded(keeper ??= nodeOf(compiler(true)), value)

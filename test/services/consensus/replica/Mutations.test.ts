@@ -143,6 +143,63 @@ it("a write to a byte array of the state fails its command, and one to a copy do
   expect([revision, [...state.bits], [...state.files.get(0)]]).toEqual([1, [0, 3], [0]])
 })
 
+it("so does a write to a byte array by a method of a Schema.Class", () => {
+  class Flags extends Schema.Class<Flags>("Flags")({ bits: Schema.Uint8ArrayFromSelf }) {
+    raise() {
+      this.bits[0]++
+    }
+  }
+  const initial = new Flags({ bits: new Uint8Array(1) })
+  const { revision, state } = afterCommands(Flags, initial, (flags) => [flags, flags.raise()], [1])
+  expect([revision, state.bits[0]]).toEqual([0, 0])
+})
+
+describe("an instance of a class that is no Schema.Class", () => {
+  class Tally {
+    #count: number
+    cache: string | undefined
+    constructor(count: number) {
+      this.#count = count
+    }
+    get count() {
+      return this.#count
+    }
+    add() {
+      this.#count++
+    }
+    plus(n: number) {
+      this.cache ??= `${this.#count}`
+      return new Tally(this.#count + n)
+    }
+  }
+  const OfTally = Schema.transform(Int, Schema.instanceOf(Tally), {
+    decode: (count) => new Tally(count),
+    encode: ({ count }) => count
+  })
+  const places = {
+    "the state": [OfTally, (one) => one, (state) => state],
+    "a field": [Struct({ one: OfTally }), (one) => ({ one }), (state) => state.one],
+    "a value of a map": [
+      Codec.persistentMap(Codec.fromSchema(OfTally)),
+      (one) => PersistentMap.from([["one", one]]),
+      (state) => state.get("one")
+    ]
+  } as const
+
+  it.each(Object.entries(places))(
+    "as %s may fill its caches, and any other change fails",
+    (_, [state, wrap, unwrap]) => {
+      const apply = (before, n: number) => {
+        if (n < 10) unwrap(before).add()
+        if (n === 2) throw new Error("refused")
+        return [n < 10 ? before : wrap(unwrap(before).plus(n)), undefined]
+      }
+      const after = afterCommands(state, wrap(new Tally(0)), apply, [1, 2, 10, 1, 2, 20])
+      expect([after.revision, unwrap(after.state).count]).toEqual([2, 30])
+    }
+  )
+})
+
 describe.each([0, 1, 2, 4, 5, 6])("a stored batch of kind %i that changes the state in place", (kind) => {
   const run = (replica: ReturnType<typeof batched<State, number, void>>, before, n: number, of: number) =>
     replica.apply(before, new Batch([n], new Uint8Array(1), () => [n]), 1, {}, of * 2 ** 44).state

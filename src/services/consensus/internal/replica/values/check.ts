@@ -13,7 +13,7 @@ import type { Codec } from "../../../../../network/Codec.js"
 import {
   conform,
   freezeState,
-  hasBytes,
+  hasMutableParts,
   isChecked,
   isData,
   keyChangeOf,
@@ -56,7 +56,7 @@ const rehearsals = new WeakMap<object, WeakMap<object, Rehearsals>>()
 /** Returns a function like `apply` that also throws for the changes in place that freezing does not report. */
 const rehearsed = <S, Rest extends Array<unknown>, A>(state: Codec<S>, apply: (before: S, ...rest: Rest) => A) => {
   const ofState = rehearsals.get(state) ?? new WeakMap<object, Rehearsals>()
-  const own = ofState.get(apply) ?? new Rehearsals(hasBytes(state))
+  const own = ofState.get(apply) ?? new Rehearsals(hasMutableParts(state))
   rehearsals.set(state, ofState.set(apply, own))
   return (before: S, ...rest: Rest): A => {
     if (own.areNeeded && typeof before === "object") own.assertReadOnly(before, (standIn) => apply(standIn, ...rest))
