@@ -6,6 +6,7 @@
  */
 import * as Option from "effect/Option"
 import * as AST from "effect/SchemaAST"
+import { nameOf } from "../description/shape.js"
 import { AnnotationId } from "../schema/declaredCodec.js"
 import { constructorOf } from "../schema/effectTypes.js"
 import type { Codec } from "../types.js"
@@ -26,4 +27,4 @@ export const isOpaqueClass = (ast: AST.AST): boolean =>
 
 /** Effect 4 declares JSON values like a class, but they are plain data. */
 const isJson = (ast: AST.AST): boolean =>
-  Option.exists(AST.getTitleAnnotation(ast), (title) => title === "Json" || title === "MutableJson")
+  ["Json", "MutableJson"].includes(nameOf(ast))
