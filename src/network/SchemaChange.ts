@@ -289,8 +289,8 @@ export const loss = <A, I, B, J>(
 
 /** Returns `undefined` if the bytes stay the same. */
 const resolve = (
-  written: composition.Side,
-  reader: composition.Side,
+  written: description.Side,
+  reader: description.Side,
   options: ReadOptions = {}
 ): Either.Either<Translate | undefined, IncompatibleSchema> => {
   if (isSameSide(written, reader)) return Either.right(undefined)
@@ -300,7 +300,7 @@ const resolve = (
   return Either.right(runOf(relation))
 }
 
-const derive = <A, I>(shape: Shape<A, I>): composition.Side => {
+const derive = <A, I>(shape: Shape<A, I>): description.Side => {
   if (!("ast" in shape || "encode" in shape)) {
     throw new InvalidDescription({ reason: "expected a Schema or a codec; the class of a message has its `schema`" })
   }
@@ -309,7 +309,7 @@ const derive = <A, I>(shape: Shape<A, I>): composition.Side => {
   throw new InvalidDescription({ reason: "a codec written by hand needs a format, which names its layout and version" })
 }
 
-const sideOf = <A, I>(side: Shape<A, I> | Description | string): composition.Side =>
+const sideOf = <A, I>(side: Shape<A, I> | Description | string): description.Side =>
   typeof side !== "string" && ("ast" in side || "encode" in side)
     ? derive(side)
     : Either.getOrThrowWith(readEdited(side), (reason) => new InvalidDescription({ reason }))

@@ -7,18 +7,9 @@ import { type Combination, combinations, compositions, derivations, originalOf }
 import { AnnotationId } from "../schema/declaredCodec.js"
 import { type Defaults, defaultsOf, noDefaults } from "../schema/defaults.js"
 import type { Codec } from "../types.js"
-import { describe } from "./description.js"
+import { describe, type Side } from "./description.js"
 import { detailed } from "./detail.js"
 import { type Described, unnamed } from "./shape.js"
-
-/** What the bytes of a codec or of a stored description mean. */
-export interface Side {
-  /** The layout, as every release describes it. */
-  readonly plain: Described
-  /** The layout with the details of `detail.ts`. */
-  readonly node: Described
-  readonly defaults: Defaults
-}
 
 /** Whether a codec or one of its parts was derived from a Schema, or has a `format`. */
 export const isDescribed = <A>(codec: Codec<A>): boolean => codec.format !== undefined || hasParts(codec)

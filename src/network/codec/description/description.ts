@@ -7,11 +7,19 @@ import * as Either from "effect/Either"
 import * as Predicate from "effect/Predicate"
 import * as Canonical from "../../../core/Canonical.js"
 import { type Defaults, noDefaults, storedDefaults } from "../schema/defaults.js"
-import type { Side } from "./composition.js"
 import * as firstNotation from "./firstNotation.js"
 import * as notation from "./notation.js"
 import type { Content, Part } from "./parts.js"
 import { type Described, follow, mapShape, type Shape } from "./shape.js"
+
+/** What the bytes of a codec or of a stored description mean. */
+export interface Side {
+  /** The layout, as every release describes it. */
+  readonly plain: Described
+  /** The layout with the details of `detail.ts`. */
+  readonly node: Described
+  readonly defaults: Defaults
+}
 
 export interface Description {
   readonly synod: "schema/2"

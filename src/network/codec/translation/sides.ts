@@ -1,6 +1,6 @@
 /** The translation between two whole codecs or descriptions. */
 import { bytesOf, CodecError, Reader } from "../bytes.js"
-import type { Side } from "../description/composition.js"
+import type { Side } from "../description/description.js"
 import * as description from "../description/description.js"
 import { withoutFilters } from "../description/detail.js"
 import type { Codec } from "../types.js"

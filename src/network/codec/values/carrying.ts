@@ -3,7 +3,7 @@
  * with these fields added as optional ones. So any later reader finds them by the usual translation.
  */
 import { bytesOf, Reader } from "../bytes.js"
-import type { Side } from "../description/composition.js"
+import type { Side } from "../description/description.js"
 import { type Described, type Field, mapShape, withParts } from "../description/shape.js"
 import { say } from "../description/typeNames.js"
 import { isMerge } from "../translation/differences.js"
