@@ -35,6 +35,9 @@ const effectVersion = versionOf("effect")
 /** Whether these benchmarks were compiled for Effect 4. */
 export const isEffect4 = !effectVersion.startsWith("3.")
 
+/** The script of the command `synod`, in the edition that is measured. */
+export const synodCommand = join(root, isEffect4 ? "effect4/build" : "", "dist/cli/main.js")
+
 /**
  * The version of this package, with the commit if the checkout is a git repository. Commits of only results and pages
  * do not count, so that a measurement can go on after them.

@@ -7,7 +7,7 @@ import { existsSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
 import { promisify } from "node:util"
-import { root, versionOf } from "../../harness/Checkout.js"
+import { synodCommand, versionOf } from "../../harness/Checkout.js"
 import type { Group, Implementation, Started } from "../../harness/Suite.js"
 import type { Size } from "./searches.js"
 import { checksum, searcher, twoPhaseCommit } from "./searches.js"
@@ -38,7 +38,7 @@ const ours = (size: Size, options: ReadonlyArray<string>): Implementation => ({
   start: searching(
     size,
     process.execPath,
-    [join(root, "dist/cli/main.js"), "check", ...options, "--json"],
+    [synodCommand, "check", ...options, "--json"],
     (output) => {
       const { distinctStates: states, generatedStates: edges } = JSON.parse(output) as {
         readonly distinctStates: number

@@ -1,8 +1,7 @@
 /** The peak memory of `synod graph bfs` on a path. It takes a round for each vertex, and nodes keep what they sent. */
 import { execFileSync } from "node:child_process"
-import { join } from "node:path"
 import process from "node:process"
-import { root, versionOf } from "../../harness/Checkout.js"
+import { synodCommand, versionOf } from "../../harness/Checkout.js"
 import type { Group, Implementation, Role, Round } from "../../harness/Suite.js"
 
 /** Prints the peak of the process in KiB, as the last line. */
@@ -11,7 +10,7 @@ const probe = `data:text/javascript,process.on("exit", () => console.log(process
 const search = (vertices: number, nodes: number): Round => {
   const input = Array.from({ length: vertices - 1 }, (_, i) => `${i} ${i + 1}\n`).join("")
   const options = `graph bfs --edges - --source 0 --nodes ${nodes} --json`.split(" ")
-  const command = ["--import", probe, join(root, "dist/cli/main.js"), ...options]
+  const command = ["--import", probe, synodCommand, ...options]
   const [report, peak] = execFileSync(process.execPath, command, { input, encoding: "utf8" }).split("\n")
   const { rounds } = JSON.parse(report!) as { readonly rounds: number }
   return { operations: vertices, checksum: String(rounds), value: Number(peak) * 1_024 / 1e6 }

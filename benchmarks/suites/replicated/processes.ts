@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { ended } from "../../../src/lab/benchmark/internal/reaper.js"
-import { root } from "../../harness/Checkout.js"
+import { synodCommand } from "../../harness/Checkout.js"
 
 export interface Member {
   readonly stop: () => Promise<void>
@@ -58,7 +58,7 @@ export const commandOf = (i: number, folder: string, ports: ReadonlyArray<number
     data: join(folder, nodes[i]!)
   }
   const given = Object.entries(options).flatMap(([name, value]) => [`--${name}`, value])
-  return [join(root, "dist", "cli", "main.js"), "node", ...given]
+  return [synodCommand, "node", ...given]
 }
 
 /** Waits until a member serves at this port for clients; `synod node` and etcd have the same route for it. */

@@ -7,7 +7,7 @@ import { hash } from "node:crypto"
 import { readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
-import { root } from "../../harness/Checkout.js"
+import { synodCommand } from "../../harness/Checkout.js"
 import { temporaryFolder } from "../../harness/Machine.js"
 import type { Started } from "../../harness/Suite.js"
 
@@ -44,7 +44,7 @@ const timed = (sort: (input: string, output: string) => void) => async (): Promi
 
 export const ours = timed((input, output) => {
   const options = ["--input", input, "--output", output, "--column", "3", "--header", "no"]
-  execFileSync(process.execPath, [join(root, "dist/cli/main.js"), "sort", ...options])
+  execFileSync(process.execPath, [synodCommand, "sort", ...options])
 })
 
 export const gnu = timed((input, output) => {
