@@ -137,7 +137,7 @@ export const addTasks = <A>(
 
 /**
  * Adds the cancellation of a task to the open transaction. It follows an addition that has committed before, or that is in the
- * same transaction. It needs no node.
+ * same transaction. It needs no node. It becomes a dead letter if the address lacks the task's serial key.
  *
  * @since 0.8.0
  * @category messages

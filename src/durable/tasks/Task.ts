@@ -23,13 +23,13 @@ import type * as Scope from "effect/Scope"
 import type { Needs, Program } from "../../actor/declare/internal/generators.js"
 import type { OutcomeUnknown } from "../../services/consensus/ReplicatedStateMachine.js"
 import type { Refused, StepFailed } from "../actors/internal/errors.js"
-import { DurableActors } from "../actors/internal/node.js"
+import type { DurableActors } from "../actors/internal/node.js"
 import { assertKnown } from "../actors/internal/stores/options.js"
 import type { Behavior, Type } from "../actors/internal/types.js"
 import { behaviorOf } from "./internal/behavior.js"
 import * as calls from "./internal/calls.js"
 import { define, type Definition, type Settings, titleOf } from "./internal/declaration.js"
-import { type AddOptions, type Address, type Item, keysOf, millisOf } from "./internal/options.js"
+import { type AddOptions, type Address, type Item, millisOf } from "./internal/options.js"
 
 /** @since 0.8.0 */
 export type { AddOptions, Address } from "./internal/options.js"
@@ -208,7 +208,7 @@ export const addAll = <A>(
 
 /**
  * Removes the task with this key, or its dead letter, and interrupts a running attempt. Returns false if it has found neither. Inside a
- * SQL transaction it joins that transaction, and returns whether the task exists now.
+ * SQL transaction it joins that transaction, and returns whether the task exists now. It is refused if the address lacks the task's serial key.
  *
  * @since 0.8.0
  * @category calls
@@ -217,17 +217,14 @@ export const cancel = <A>(task: Task<A>, address: Address): Effect.Effect<boolea
   calls.cancel(task.definition, address) as Effect.Effect<never> // its Schemas have decoded the outcome
 
 /**
- * Returns the status of the task with this key. It sees each addition that has committed.
+ * Returns the status of the task with this key. It sees each addition that has committed. It is refused if the address lacks the
+ * task's serial key.
  *
  * @since 0.8.0
  * @category calls
  */
 export const describe = <A>(task: Task<A>, address: Address): Effect.Effect<Status, CallError, DurableActors> =>
-  Effect.flatMap(DurableActors, (node) => {
-    const message = new task.definition.messages.Describe(keysOf(task.definition, address))
-    const answer = calls.callInTurn(node, task.definition, message, "ask") as Effect.Effect<{ dueAt?: number }> // as for `cancel`
-    return Effect.map(
-      answer,
-      ({ dueAt, ...status }) => ({ ...status, ...dueAt !== undefined && { nextAt: new Date(dueAt) } }) as Status
-    )
-  })
+  Effect.map(
+    calls.describe(task.definition, address) as Effect.Effect<{ dueAt?: number }>, // as for `cancel`
+    ({ dueAt, ...status }) => ({ ...status, ...dueAt !== undefined && { nextAt: new Date(dueAt) } }) as Status
+  )

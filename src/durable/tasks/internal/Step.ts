@@ -16,7 +16,18 @@ import { EncodedMessage, encodeMessage } from "../../actors/internal/step/messag
 import { draftOf } from "../../actors/internal/step/self.js"
 import { cutOff } from "./attempt.js"
 import { blockedIn, type Causes, counted, uncounted } from "./causes.js"
-import type { Definition, Of, Outcome, Self, Slot, State, Status, Stored, Ticket } from "./declaration.js"
+import {
+  type Definition,
+  type Of,
+  type Outcome,
+  type Self,
+  type Slot,
+  type State,
+  type Status,
+  type Stored,
+  type Ticket,
+  windowSize
+} from "./declaration.js"
 import {
   awaitingRows,
   calmShardsOf,
@@ -30,9 +41,7 @@ import {
   roomFor
 } from "./memory.js"
 import { hasLane, headOf, idOf, isSameLane, jobNameOf, type Keys, laneOf, named, type Numbered } from "./names.js"
-
-/** How many tasks a shard has as jobs at once. A task stays there for about three commits. */
-const windowSize = 32
+import { indexKeyOf } from "./serialKeys.js"
 
 /** Retries leave slots to the first attempts of their priority. While some of those wait, each side gets half. */
 const maxRetries = 24
@@ -73,6 +82,8 @@ export class Step {
   /** The numbers of the tasks that have begun to wait for their first attempts, and of those that no longer do. */
   private readonly queued = new Set<number>()
   private readonly dequeued: Array<number> = []
+  /** By their ids, the tasks with both keys that it may have added or ended. */
+  private readonly touched = new Map<string, Numbered>()
   /** How many more jobs it may start. */
   private room: number
   /** The same for the part of the outbox that retries may have to themselves. */
@@ -275,6 +286,7 @@ export class Step {
     const { Poll } = this.task.messages
     const { epoch, key } = this.draft.actor
     if (!((yield* this.takeOffers()) && (yield* this.fill()))) this.self.remind("continue", { after: 0 }, new Poll())
+    yield* this.updateIndex()
     const readyCount = yield* ready.size
     const parkedCount = yield* parked.size
     this.report(readyCount, parkedCount)
@@ -288,6 +300,21 @@ export class Step {
     this.pollMillis = millis
     if (millis === 0) this.self.cancel("poll")
     else this.self.remind("poll", { every: millis }, new Poll())
+  }
+
+  private touch(task: Numbered): void {
+    if (task.key !== "" && task.serialKey !== "") this.touched.set(idOf(task), task)
+  }
+
+  private *updateIndex(): Program {
+    const { serialKeys } = this.rows
+    for (const [id, task] of this.touched) {
+      const exists = (yield* this.slotWithKeys(task)) !== undefined || (yield* this.stored(id)) !== undefined
+      const key = indexKeyOf(task)
+      if (exists === Option.isSome(yield* serialKeys.get(key))) continue
+      if (exists) serialKeys.set(key, task.serialKey)
+      else serialKeys.remove(key)
+    }
   }
 
   /** Tells `status` and the metrics how many tasks wait, since when, and why. */
@@ -369,6 +396,7 @@ export class Step {
 
   /** Takes a task out of the window, or else out of the holders. */
   private *release(task: Numbered): Program {
+    this.touch(task)
     if (this.slotOf(task) !== undefined) this.window = this.window.filter(({ seq }) => seq !== task.seq)
     else if (hasLane(task)) this.rows.held.remove(laneOf(task))
     yield* this.unpark(task)
@@ -394,6 +422,7 @@ export class Step {
 
   /** Deletes the stored task with these keys. Returns false if no task has them. */
   private *drop(keys: Numbered): Program<boolean> {
+    this.touch(keys)
     const task = yield* this.stored(idOf(keys))
     if (task === undefined) return false
     if (task.earlier !== undefined) this.jobs.abandon(task.earlier)
@@ -532,6 +561,7 @@ export class Step {
     const slot = this.slotOf(head)
     const isFresh = isUntouched(job) && job.notedAt === undefined && !isHeldUp(job)
     this.cancelJob(head)
+    this.touch(head)
     this.bytes += job.row.job.bytes.length
     if (yield* this.isFollowed(head)) return slot && (yield* this.release(slot))
 

@@ -4,12 +4,25 @@ import { reply } from "../../../actor/declare/Actor.js"
 import { briefOf } from "../../actors/internal/errors.js"
 import { DurableActors } from "../../actors/internal/node.js"
 import type { Value } from "../../actors/internal/rows/records.js"
+import { addDeadLetter } from "../../actors/internal/step/deadLetters.js"
+import { draftOf } from "../../actors/internal/step/self.js"
 import { assertKnown } from "../../actors/internal/stores/options.js"
 import type { Behavior, Code as ActorCode } from "../../actors/internal/types.js"
 import { attemptOf, type Code, giveUpOf, type OnGiveUp } from "./attempt.js"
 import type { Definition, Of, Self, State } from "./declaration.js"
 import { named } from "./names.js"
+import { lacksSerialKey, serialKeysOf } from "./serialKeys.js"
 import { Step } from "./Step.js"
+
+/** Nobody gets the answer to a row of the SQL inbox, so one that lacks its task's serial key becomes a dead letter. */
+const reportMiss = Effect.fnUntraced(function*(task: Definition, self: Self, message: Of<"Cancel">) {
+  const { actor: { epoch: { env } }, input } = draftOf(self)
+  if (input.source !== "send" || env.tasks.mode.outside(env.store) === undefined) return
+  const { key } = message
+  const [serialKey] = yield* Effect.orDie(serialKeysOf(env, task, key))
+  if (serialKey === undefined) return
+  addDeadLetter(self, message, `nothing was cancelled: ${lacksSerialKey(task, { key, serialKey })}`)
+})
 
 const handlersOf = (task: Definition, self: Self) => {
   const { Add, Begin, Cancel, Describe, Drop, Due, Forget, GivenUp, Hurry, Poll, Stopped, Succeeded } = task.messages
@@ -32,7 +45,12 @@ const handlersOf = (task: Definition, self: Self) => {
     [Succeeded._tag]: (state: State, message: Of<"Succeeded">) => change(state, (step) => step.succeeded(message)),
     [Stopped._tag]: (state: State, message: Of<"Stopped">) => change(state, (step) => step.stopped(message)),
     [Poll._tag]: (state: State) => change(state, (step) => step.reconcile()),
-    [Cancel._tag]: (state: State, message: Of<"Cancel">) => request(state, (step) => step.cancel(named(message))),
+    [Cancel._tag]: (state: State, message: Of<"Cancel">) =>
+      request(state, function*(step) {
+        const isFound = yield* step.cancel(named(message))
+        if (!isFound && message.serialKey === "") yield* reportMiss(task, self, message)
+        return isFound
+      }),
     [Drop._tag]: (state: State, { task }: Of<"Drop">) => request(state, (step) => step.cancelOnly(task)),
     [Hurry._tag]: (state: State, { id }: Of<"Hurry">) => request(state, (step) => step.hurry(id)),
     [GivenUp._tag]: (state: State, message: Of<"GivenUp">) => change(state, (step) => step.givenUp(message)),

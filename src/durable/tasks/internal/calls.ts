@@ -9,12 +9,14 @@ import { joinOr, mayOnlyRead } from "../../actors/internal/calls/openTransaction
 import { Refused } from "../../actors/internal/errors.js"
 import { contentOf } from "../../actors/internal/keys/digest.js"
 import { DurableActors, type Node } from "../../actors/internal/node.js"
+import { inTime } from "../../actors/internal/operations/overview.js"
 import { assertListed } from "../../actors/internal/partition/Environment.js"
 import { typeOf } from "../../actors/internal/schemas/ActorType.js"
 import { type RunningJob, runningOrigin } from "../../actors/internal/step/Origin.js"
 import type { Definition, Of, Status } from "./declaration.js"
 import { hasLane, type Keys, laneOf, shardOf, shardOfKeys } from "./names.js"
 import { addOf, type AddOptions, type Address, type Item, keysOf } from "./options.js"
+import { lacksSerialKey, serialKeysOf } from "./serialKeys.js"
 
 /** Places a task without keys by its content. A `job` names that as its idempotency key does, which outlasts a change of the Schema. */
 export const shardOfAdd = ({ type: { declared } }: Definition, add: Of<"Add">, job?: RunningJob): string => {
@@ -41,23 +43,52 @@ const callWithLane = (node: Node, { type }: Definition, message: Keys & Tagged, 
   })
 
 /** Calls the shard of these keys after it has handled their committed rows of the SQL inbox. */
-export const callInTurn = (node: Node, task: Definition, message: Keys & Tagged, mode: Mode) =>
+const askInTurn = (node: Node, task: Definition, message: Keys & Tagged) =>
   Effect.gen(function*() {
     assertListed(node.env, typeOf(task.type.declared))
     yield* awaitRows(node, task, message)
-    return yield* callWithLane(node, task, message, mode)
+    return yield* callWithLane(node, task, message, "ask")
   })
+
+const statusOf = (node: Node, task: Definition, keys: Keys) =>
+  askInTurn(node, task, new task.messages.Describe(keys)) as Effect.Effect<Status, unknown> // its Schema has decoded it
+
+const exists = ({ _tag }: Status): boolean => _tag !== "Unknown" && _tag !== "Succeeded" && _tag !== "Cancelled"
+
+/** Call it when no task has these keys. It fails if they lack the serial key of a task that has this key. */
+const checkMiss = Effect.fnUntraced(function*(node: Node, task: Definition, { key, serialKey: given }: Keys) {
+  const { env, env: { settings, tasks } } = node
+  if (given !== "" || tasks.mode.outside(env.store) === undefined) return
+  const serialKeys = yield* Effect.mapError(
+    inTime(serialKeysOf(env, task, key), settings.timeout),
+    ({ message }) => new Refused({ reason: "Unreachable", detail: message })
+  )
+  for (const serialKey of serialKeys) {
+    if (!exists(yield* statusOf(node, task, { key, serialKey }))) continue
+    return yield* new Refused({ reason: "Unsupported", detail: lacksSerialKey(task, { key, serialKey }) })
+  }
+})
+
+export const describe = Effect.fnUntraced(function*(task: Definition, address: Address) {
+  const keys = keysOf(task, address)
+  const node = yield* DurableActors
+  const status = yield* statusOf(node, task, keys)
+  if (status._tag === "Unknown") yield* checkMiss(node, task, keys)
+  return status
+})
 
 export const cancel = Effect.fnUntraced(function*(task: Definition, address: Address) {
   const keys = keysOf(task, address)
   const node = yield* DurableActors
   const message = new task.messages.Cancel(keys)
-  if (!mayOnlyRead(yield* Effect.context<never>())) return yield* callInTurn(node, task, message, "ask")
+  const mustJoin = mayOnlyRead(yield* Effect.context<never>())
+  const isFound = mustJoin ? exists(yield* statusOf(node, task, keys)) : yield* askInTurn(node, task, message)
+  if (!isFound) yield* checkMiss(node, task, keys)
+  if (!mustJoin) return isFound
 
-  const { _tag } = (yield* callInTurn(node, task, new task.messages.Describe(keys), "ask")) as Status // its Schema has decoded it
   const row = { type: task.type, rows: Effect.succeed([{ id: shardOfKeys(keys), lane: laneOf(keys), message }]) }
   yield* joinOr(node.env, { ...row, title: `the cancellation of ${task.title}`, explicit: "cancelTask" }, Effect.void)
-  return _tag !== "Unknown" && _tag !== "Succeeded" && _tag !== "Cancelled"
+  return isFound
 })
 
 /** Returns the messages that add these tasks. It throws if an option or a payload is invalid. */

@@ -26,6 +26,9 @@ import type { Self as AnySelf, Type } from "../../actors/internal/types.js"
 
 const { Boolean: Flag, Int, Number: Num, optional, String: Text } = Schema
 
+/** How many tasks a shard has as jobs at once. A task stays there for about three commits. */
+export const windowSize = 32
+
 const keys = { key: Text, serialKey: Text }
 const numbered = { ...keys, seq: Int }
 const ranked = { ...numbered, priority: Int }
@@ -100,7 +103,9 @@ const collections = {
   /** By lane, the tasks that await another attempt. */
   held: map(Text, Slot),
   /** By `idOf`, for as long as `retention` says. */
-  outcomes: map(Text, Outcome)
+  outcomes: map(Text, Outcome),
+  /** By `indexKeyOf`, the serial key of each task that also has a key, while it is stored or in the window. */
+  serialKeys: map(Schema.Tuple(Text, Text), Text)
 }
 
 export type Self = AnySelf<Tagged, never, Tagged> & {

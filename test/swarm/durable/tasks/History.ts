@@ -99,6 +99,8 @@ export class History {
   readonly additions: Array<Addition> = []
   readonly cancellations: Array<Call> = []
   private readonly attempts: Array<Attempt> = []
+  /** The rows of the inbox that have certainly missed a task because they lack its serial key. */
+  readonly missedRows: Array<Call> = []
   /** The virtual time of each tick. */
   private readonly times: Array<number> = []
 
@@ -111,10 +113,53 @@ export class History {
   /** Notes that a call has returned. */
   onAnswer(call: Call): void {
     call.to = call.appliedBy = this.tick()
+    this.noteEarlierRows(call, call.to)
+  }
+
+  /** The rows that had committed before a call about their lane have taken effect by this tick, at which its shard has answered. */
+  private noteEarlierRows(call: Call, tick: number): void {
     if (laneOf(call) === undefined) return
     for (const other of [...this.additions, ...this.cancellations]) {
-      if (laneOf(other) === laneOf(call) && precedes(other, call)) other.appliedBy = Math.min(other.appliedBy, call.to)
+      if (laneOf(other) !== laneOf(call) || !precedes(other, call) || other.appliedBy < Infinity) continue
+      other.appliedBy = tick
+      const isMiss = other.task === undefined && this.isAbsent(other)
+      if (isMiss && this.underSerialKey(other) !== undefined) this.missedRows.push(other)
     }
+  }
+
+  /** Judges a call that has found nothing, and was not refused. */
+  judgeMiss(call: Call): void {
+    const missed = this.underSerialKey(call)
+    if (missed === undefined) return
+    this.stage.violation("a call that lacks the serial key is refused", `${call.text} misses ${missed.text}`)
+  }
+
+  /** Judges a call that was refused because its task has this serial key. */
+  judgeRefusal(call: Call, serialKey: string): void {
+    this.stage.count("tasks: a call lacks the serial key")
+    this.judgeAnswer(call, false)
+    this.noteEarlierRows(call, this.tick())
+    if (call.serialKey === undefined && !this.isAbsent({ ...call, serialKey })) return
+    this.stage.violation("only a call that lacks the serial key is refused", `${call.text} is refused for ${serialKey}`)
+  }
+
+  /** Returns a task with the key of a call and a serial key that the call lacks. It has been waiting or running since before that call. */
+  private underSerialKey(call: Call): Addition | undefined {
+    if (call.key === undefined || call.serialKey !== undefined) return undefined
+    const mayHaveEnded = ({ kind, task }: Call) =>
+      task === undefined || mayHaveLeft(task) || task.attempts.some(({ outcome }) => outcome === "failure") ||
+      (kind.name === names.once && (task.dueAt ?? 0) <= this.stage.now())
+    return this.additions.find((one) =>
+      one.kind === call.kind && one.key === call.key && one.serialKey !== undefined && one.appliedBy < call.from &&
+      !mayHaveEnded(one) && this.about(one).filter(mayHaveEnded).every((other) => precedes(other, one))
+    )
+  }
+
+  /** True if each task with the keys of a call was cancelled before it. */
+  private isAbsent(call: Call): boolean {
+    const others = this.about(call)
+    const cancellations = others.filter((one) => one.task === undefined && precedes(one, call))
+    return others.every((one) => one.task === undefined || cancellations.some((other) => precedes(one, other)))
   }
 
   /** Judges whether `describe` or `cancel` was right to find a task, or none. Call it when the answer arrives. */
@@ -128,8 +173,7 @@ export class History {
     if (present !== undefined && !isFound) {
       violation("describe and cancel see each committed addition", `${call.text} misses ${present.text}`)
     }
-    const cancellations = others.filter((one) => one.task === undefined && precedes(one, call))
-    if (isFound && additions.every((one) => cancellations.some((other) => precedes(one, other)))) {
+    if (isFound && this.isAbsent(call)) {
       violation("describe and cancel see each committed cancellation", `${call.text} finds a task`)
     }
   }

@@ -32,11 +32,19 @@ export const judgeOfStore = ({ violation }: Stage, store: SharedStore, kinds: Re
 
 /** These laws hold after each commit. */
 function* disagreements(store: SharedStore, kinds: ReadonlyArray<Definition>): Iterable<Finding> {
-  for (const { causes, held, name, marks, parked, ready, retries, tasks } of shardsOf(store, kinds)) {
+  for (
+    const { causes, held, name, marks, window, parked, ready, retries, serialKeys, tasks } of shardsOf(store, kinds)
+  ) {
     const failed = tasks.filter(({ group }) => group !== undefined)
     const queued = tasks.filter(({ group, isDelayed }) => group === undefined && !isDelayed)
     const counted = causes.flatMap(({ count, group }) => Array.from({ length: count }, () => group))
+    const indexed = [...tasks, ...window].filter(({ key, serialKey }) => key !== "" && serialKey !== "")
     const pairs = [
+      [
+        "a shard has an index of its tasks with both keys",
+        serialKeys,
+        Array.from(new Map(indexed.map((task) => [idOf(task), task.serialKey])).values())
+      ],
       ["the counts of a shard's causes equal its rows", counted, failed.map(({ group }) => group)],
       ["a shard holds the lanes of its failed rows", numbersOf(held), numbersOf(failed.filter(hasLane))],
       ["each due row has one ticket", numbersOf(retries), numbersOf(failed.filter(({ isDelayed }) => !isDelayed))],
@@ -53,7 +61,8 @@ function* disagreements(store: SharedStore, kinds: ReadonlyArray<Definition>): I
 
 /** Returns what the shards still have, although all their tasks have ended. */
 export function* leftovers(store: SharedStore, kinds: ReadonlyArray<Definition>): Iterable<Finding> {
-  for (const { name, ...parts } of shardsOf(store, kinds)) {
+  // a task that was given up or discarded has its slot until the shard's next step. `disagreements` compares the index with those
+  for (const { name, serialKeys: _index, window: _slots, ...parts } of shardsOf(store, kinds)) {
     for (const [part, { length }] of Object.entries(parts)) {
       if (length > 0) yield ["a task that has ended leaves no row", `${name} has ${length} in its ${part}`]
     }
@@ -83,9 +92,12 @@ function* shardsIn(rows: ReadonlyArray<readonly [string, Uint8Array]>, kinds: Re
             entryOf(type.read("collection", { ...collectionRow.decode(value), tag }, undefined))[1] as A // its Schema has decoded it
           )
         )
+      const { causes = [], window = [] } = (state && type.read("state", state, undefined)) as State ?? {} // likewise
       yield {
         name,
-        causes: (state && type.read("state", state, undefined) as State)?.causes ?? [], // likewise
+        causes,
+        window: window.filter(({ isCancelled }) => !isCancelled),
+        serialKeys: valuesOf<string>("serialKeys"),
         marks: marks.filter(([, value]) => shelfRow.decode(value) === name).map(([key]) => key),
         tasks: valuesOf<Stored>("tasks"),
         ready: valuesOf("ready"),

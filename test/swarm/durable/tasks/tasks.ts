@@ -7,6 +7,7 @@
  * - A serial key runs one task at a time, with its finalizers, by priority and then by arrival.
  * - A task that runs at most once begins again only if the operator retries it.
  * - `describe` and `cancel` see each committed addition and cancellation.
+ * - If they lack the serial key of a task that waits or runs, they are refused, and a row of the inbox becomes a dead letter.
  * - A cron task runs no time early, its runs do not overlap, and it goes on after the faults.
  * - A task keeps its idempotency key, the number of its attempt and the progress of its Schedule. The retry of its dead letter
  *   keeps its place in its serial key.
@@ -51,6 +52,8 @@ import { askShard, judgeOfStore, leftovers } from "./shards.js"
 export const rareEvents = [
   "tasks: a call follows a committed row",
   "tasks: a call has an unknown outcome",
+  "tasks: a call lacks the serial key",
+  "tasks: a row lacks the serial key",
   "tasks: a dead letter is retried",
   "tasks: a dead letter is discarded",
   "tasks: a job is discarded",
@@ -80,6 +83,8 @@ type AtNode<A> = Effect.Effect<A, { readonly _tag: string }, DurableActors.Durab
 type Begin = (place: Place, text: string, running: JobAttempt) => Attempt
 
 const idIn = ({ json }: { readonly json?: string | null | undefined }): number => JSON.parse(json!).payload.id // it is small
+
+const isOfRow = ({ tag }: DurableActors.DeadLetter): boolean => tag.endsWith(".Cancel")
 
 const deadLetters = Effect.map(
   Stream.runCollect(DurableActors.deadLetters),
@@ -149,7 +154,10 @@ class Trial implements Load {
     const every = (most: number, act: () => Effect.Effect<unknown>) => () =>
       Effect.delay(Effect.suspend(act), draws.between(0, most * tempo))
     const pace = draws.pick([2, 4, 8])
-    const client = every(pace, () => draws.chance(0.6) ? this.add() : this.ask())
+    const client = every(pace, () => {
+      const target = draws.pick(this.targets)
+      return draws.chance(0.6) ? this.add(target) : this.ask(target)
+    })
     const sampler = () => Effect.delay(Effect.sync(() => this.hosts.sample()), tempo / 2)
     const inspector = () => Effect.delay(Effect.sync(() => this.judgeStore()), tempo)
     return [
@@ -159,6 +167,7 @@ class Trial implements Load {
       client,
       client,
       client,
+      every(12, () => this.slip()),
       sampler,
       inspector,
       ...allows("operator") ? [every(6, () => this.repair()), every(6, () => this.steer())] : [],
@@ -238,13 +247,20 @@ class Trial implements Load {
     return { ...target, text, epochs, from: this.history.tick(), to: Infinity, appliedBy: Infinity, isVoid: false }
   }
 
-  private add(): Effect.Effect<unknown> {
-    const { history, stage: { draws, now, setting: { beginning, tempo } }, targets } = this
-    const target = draws.pick(targets)
+  /** Adds a task with both keys for later, and then asks about its key alone. */
+  private slip(): Effect.Effect<unknown> {
+    const { application: { once, retried }, stage: { draws, setting: { tempo } } } = this
+    const target = { kind: draws.pick([retried, once]), key: "n" }
+    const add = this.add({ ...target, serialKey: draws.pick(["s", "u"]) }, 10 * tempo)
+    return Effect.zipRight(add, Effect.replicateEffect(Effect.suspend(() => this.ask(target)), 4))
+  }
+
+  private add(target: Target, after?: number): Effect.Effect<unknown> {
+    const { history, stage: { draws, now, setting: { beginning, tempo } } } = this
     const { key, kind, serialKey } = target
     const id = history.additions.length
     const priority = draws.pick([0, 0, 0, -1, 1])
-    const delay = draws.chance(0.25) ? draws.size(tempo / 10, 10 * tempo) : undefined
+    const delay = after ?? (draws.chance(0.25) ? draws.size(tempo / 10, 10 * tempo) : undefined)
     const dueAt = delay && now() + delay
     const time = dueAt === undefined ? {} : draws.pick([{ after: delay }, { at: new Date(beginning + dueAt) }])
     const options = { key, serialKey, priority, ...time }
@@ -255,9 +271,8 @@ class Trial implements Load {
     return this.call(addition, Task.add(kind, { id }, options), () => {})
   }
 
-  private ask(): Effect.Effect<unknown> {
-    const { history, stage: { count, draws }, targets } = this
-    const target = draws.pick(targets)
+  private ask(target: Target): Effect.Effect<unknown> {
+    const { history, stage: { count, draws } } = this
     const { key, kind, serialKey } = target
     if (key === undefined) return Effect.void
     const address = { key, serialKey }
@@ -266,12 +281,16 @@ class Trial implements Load {
       return this.call(call, Task.describe(kind, address), ({ _tag }) => {
         count(`tasks: a key is ${_tag}`)
         history.judgeAnswer(call, !["Cancelled", "Succeeded", "Unknown"].includes(_tag))
+        if (_tag === "Unknown") history.judgeMiss(call)
       })
     }
     const call = this.callOf(`cancellation ${history.cancellations.length}`, target)
     history.cancellations.push(call)
     if (draws.chance(0.3)) return this.insert(call, cancelTaskBody(kind.definition, address))
-    return this.call(call, Task.cancel(kind, address), (isFound) => history.judgeAnswer(call, isFound))
+    return this.call(call, Task.cancel(kind, address), (isFound) => {
+      history.judgeAnswer(call, isFound)
+      if (!isFound) history.judgeMiss(call)
+    })
   }
 
   private call<A>(call: Call, effect: AtNode<A>, onAnswer: (answer: A) => void): Effect.Effect<unknown> {
@@ -288,6 +307,8 @@ class Trial implements Load {
       onFailure: (error) => {
         tell(`${call.text} fails: ${String(error)}`)
         call.isVoid = error._tag !== "OutcomeUnknown"
+        const serialKey = /has the serial key "(\w+)"/.exec(String(error))?.[1]
+        if (serialKey !== undefined) history.judgeRefusal(call, serialKey)
         if (call.isVoid && call.task?.attempts[0] !== undefined) violation("a refused task does not run", call.text)
       }
     })
@@ -336,9 +357,12 @@ class Trial implements Load {
     return cluster.at(caller, Effect.ignore(repair))
   }
 
-  private readonly letters = Effect.tap(deadLetters, (letters) => {
-    for (const letter of letters) this.history.additions[idIn(letter)]!.task.wasDead = true
-  })
+  private readonly letters = Effect.tap(
+    Effect.map(deadLetters, (all) => all.filter((one) => !isOfRow(one))),
+    (letters) => {
+      for (const letter of letters) this.history.additions[idIn(letter)]!.task.wasDead = true
+    }
+  )
 
   private retry(letter: Pick<DurableActors.DeadLetter, "json" | "key">) {
     return Effect.gen(this, function*() {
@@ -417,12 +441,30 @@ class Trial implements Load {
     yield* eventually("nodes stop", Effect.as(stops, undefined))
   })
 
-  private *findings(letters: ReadonlyArray<DurableActors.DeadLetter>, healedAt: number): Iterable<Finding> {
+  /** Judges the dead letters of the cancellations in the inbox. */
+  private *findingsOfRows(letters: ReadonlyArray<DurableActors.DeadLetter>): Iterable<Finding> {
+    const { history: { additions, missedRows }, stage: { count } } = this
+    const isAbout = ({ cause, type }: DurableActors.DeadLetter, { key, kind }: Call) =>
+      type === kind.name && cause.includes(`the key "${key}" has the serial key`)
+    if (missedRows.length > 0) count("tasks: a row lacks the serial key")
+    for (const row of missedRows) {
+      if (letters.some((letter) => isAbout(letter, row))) continue
+      yield ["a row that lacks the serial key becomes a dead letter", row.text]
+    }
+    for (const letter of letters) {
+      if (additions.some((one) => isAbout(letter, one) && letter.cause.includes(`key "${one.serialKey}"`))) continue
+      yield ["only a row that lacks the serial key becomes a dead letter", letter.cause]
+    }
+  }
+
+  private *findings(all: ReadonlyArray<DurableActors.DeadLetter>, healedAt: number): Iterable<Finding> {
     const { cronTime, history, messages, store } = this
+    const letters = all.filter((one) => !isOfRow(one))
     if (messages.waiting.length > 0) yield ["the inbox empties", `it has ${messages.waiting.length} rows`]
     if (cronTime < healedAt) yield ["a cron task runs after the faults", `its last time is ${cronTime}`]
     const other = letters.find(({ tag }) => !tag.endsWith(".Run"))
     if (other !== undefined) yield ["only tasks become dead letters", `${other.tag}: ${other.cause}`]
+    yield* this.findingsOfRows(all.filter(isOfRow))
     const dead = new Set(letters.map(idIn))
     yield* history.unfinished(dead)
     if (this.application.hasOnGiveUp) yield* history.unnoticed(dead)

@@ -80,17 +80,19 @@ export const stateOfRow = ({ group, isDelayed }: TaskRow): TaskState => {
 }
 
 /** Returns the value in a row of a collection, or undefined if it is damaged. JSON is the slow way, with a number for each byte. */
-export const valueIn = Effect.fnUntraced(function*<A>(env: Environment, shard: Shard, tag: string, bytes: Uint8Array) {
-  const [row] = readable(() => records.collectionRow.decode(bytes))
-  if (row === undefined) return undefined
-  const value = { ...row, tag }
-  const type = env.types.get(shard.type)?.type
-  const format = type && (yield* env.formats.fetch(type, value))
-  const manifest = yield* env.formats.manifestOf(value.format)
-  const [map] = readable(() => type?.read("collection", value, format, shard.id))
-  const [entry] = readable(() => entryOf(map ?? JSON.parse(jsonIn(manifest, "collection", value)!)))
-  return entry?.[1] as A | undefined // the caller knows the collection
-})
+export const valueIn = Effect.fnUntraced(
+  function*<A>(env: Environment, shard: Address, tag: string, bytes: Uint8Array) {
+    const [row] = readable(() => records.collectionRow.decode(bytes))
+    if (row === undefined) return undefined
+    const value = { ...row, tag }
+    const type = env.types.get(shard.type)?.type
+    const format = type && (yield* env.formats.fetch(type, value))
+    const manifest = yield* env.formats.manifestOf(value.format)
+    const [map] = readable(() => type?.read("collection", value, format, shard.id))
+    const [entry] = readable(() => entryOf(map ?? JSON.parse(jsonIn(manifest, "collection", value)!)))
+    return entry?.[1] as A | undefined // the caller knows the collection
+  }
+)
 
 const get = Effect.fnUntraced(function*({ store }: Environment, shard: Shard, collection: string, rest: string) {
   const prefix = prefixOf(shard, collection)
