@@ -9,6 +9,7 @@ import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import { isOpen } from "../../../../edition/OpenTransactions.js"
 import type { Environment } from "../partition/Environment.js"
+import { addressOf } from "../rows/rowKeys.js"
 import { cached } from "../schemas/manifests.js"
 
 /** The last row for an actor. */
@@ -19,10 +20,18 @@ interface Joined {
   readonly fiber: WeakRef<AnyFiber> | undefined
 }
 
-/** By the key of the actor, with the oldest first. */
-const nodes = new WeakMap<Environment, Map<string, Joined>>()
+interface Memory {
+  /** By the key of the actor, with the oldest first. */
+  readonly actors: Map<string, Joined>
+  /** By type, when the last row was joined whose actor had no room there. Any actor of such a type may have a row. */
+  readonly droppedAt: Map<string, number>
+  /** The actors of those types that are known to have none. */
+  readonly delivered: Set<string>
+}
 
-/** A node remembers this many actors, in about 20 MB. */
+const nodes = new WeakMap<Environment, Memory>()
+
+/** A node remembers this many actors with rows, in about 20 MB, and as many without. */
 const maxActors = 100_000
 
 /** A transaction is taken to have ended this long after it has joined a row. */
@@ -33,21 +42,38 @@ const isOfOthers = (env: Environment, { at, fiber }: Joined, own: AnyFiber): boo
   fiber?.deref() !== own && env.tasks.now() - at < longestTransactionMillis
 
 export const noteJoinedRow = (env: Environment, actorKey: string, fiber: AnyFiber): void => {
-  const actors = cached(nodes, env, () => new Map<string, Joined>())
+  const { actors, delivered, droppedAt } = cached(nodes, env, (): Memory => (
+    { actors: new Map(), droppedAt: new Map(), delivered: new Set() }
+  ))
   const earlier = actors.get(actorKey)
   const isShared = earlier !== undefined && isOfOthers(env, earlier, fiber)
+  delivered.delete(actorKey)
   actors.delete(actorKey)
   actors.set(actorKey, { at: env.tasks.now(), fiber: isShared ? undefined : new WeakRef(fiber) })
-  if (actors.size > maxActors) actors.delete(actors.keys().next().value!)
+  if (actors.size <= maxActors) return
+
+  // many at once, because the search for a Map's first entry passes all that were deleted before it
+  for (const [oldest, { at }] of actors.entries().take(maxActors / 10)) {
+    actors.delete(oldest)
+    droppedAt.set(addressOf(oldest).type, at)
+  }
 }
 
 /** Returns undefined if no row of this node can wait for the actor. Otherwise the result must be called after a delivery. */
 export const joinedRowsOf = (env: Environment, actorKey: string, fiber: AnyFiber): (() => void) | undefined => {
-  const actors = nodes.get(env)
-  const joined = actors?.get(actorKey)
-  if (actors === undefined || joined === undefined) return undefined
-  const hasEnded = !isOpen(Fibers.contextOf(fiber)) && !isOfOthers(env, joined, fiber)
+  const memory = nodes.get(env)
+  if (memory === undefined) return undefined
+  const { actors, delivered, droppedAt } = memory
+  const joined = actors.get(actorKey)
+  const lastDrop = () => droppedAt.size === 0 ? undefined : droppedAt.get(addressOf(actorKey).type)
+  if (joined === undefined && (delivered.has(actorKey) || lastDrop() === undefined)) return undefined
+
+  const begunAt = env.tasks.now()
+  const hasEnded = !isOpen(Fibers.contextOf(fiber)) && (joined === undefined || !isOfOthers(env, joined, fiber))
   return () => {
-    if (hasEnded && actors.get(actorKey) === joined) actors.delete(actorKey)
+    if (!hasEnded || actors.get(actorKey) !== joined) return
+    actors.delete(actorKey)
+    if (delivered.size >= maxActors) delivered.clear()
+    if (begunAt - (lastDrop() ?? Infinity) >= longestTransactionMillis) delivered.add(actorKey)
   }
 }
