@@ -1,6 +1,6 @@
 /** An attempt whose calls differ from those of an earlier one has no second effect, and does not succeed on an undone one. */
-import { Effect, Schema } from "effect"
-import { Actor, DurableActor, Task } from "synod"
+import { Effect, Schema, Stream } from "effect"
+import { Actor, DurableActor, DurableActors, Task } from "synod"
 import { describe, expect } from "vitest"
 import { ask } from "./bank.js"
 import { call, deadLetters, message, notes, outcomeOf, post, puppet, range, request, story, work } from "./stage.js"
@@ -53,6 +53,61 @@ describe("a message that changes with each attempt takes effect once, and its jo
   story("after a crash of the host", function*(stage) {
     const pay = (n) => Effect.zipRight(call(Bank, "x", `note ${n}`), Effect.never)
     expect(yield* runJob(stage, pay, 500)).toEqual(refused(["1"]))
+  })
+})
+
+describe("a call that would create another actor in each attempt", () => {
+  const open = (id, options?) => call(Bank, String(id), "note open", options)
+  const banks = Effect.map(Stream.runCollect(DurableActors.ids(Bank)), (ids) => [...ids].sort())
+  const refusal = [expect.stringMatching(/has changed Bank "1".*Bank "2".*`key`/)]
+
+  /** Runs a task for two minutes. Returns the causes of the dead letters, and the actors that exist. */
+  const runTask = ({ host }, attempt, { before = Effect.void, killAfter = 0 } = {}) =>
+    Effect.gen(function*() {
+      let attempts = 0
+      const Open = Task.make("Open", { payload: {} })
+      const a = yield* host("a", [Bank, Open.on(() => attempt(++attempts))])
+      yield* a.run(Effect.zipRight(before, Task.add(Open, {})))
+      if (killAfter > 0) yield* Effect.all([Effect.sleep(killAfter), a.kill, a.restart()])
+      yield* Effect.sleep(120_000)
+      return [(yield* a.run(deadLetters)).map(({ cause }) => cause), yield* a.run(banks)]
+    })
+
+  story("is refused in a job", function*(stage) {
+    const { attempts, causes } = yield* runJob(stage, failingOnce(open))
+    expect([attempts, causes]).toEqual([2, refusal])
+  })
+
+  story("is refused in a task, also from another fiber", function*(stage) {
+    expect(yield* runTask(stage, failingOnce((n) => Effect.timeout(open(n), "5 minutes")))).toEqual([refusal, ["1"]])
+  })
+
+  story("is refused after a crash of the host", function*(stage) {
+    const attempt = (n) => Effect.zipRight(open(n), Effect.never)
+    expect(yield* runTask(stage, attempt, { killAfter: 500 })).toEqual([refusal, ["1"]])
+  })
+
+  story("is refused if the first attempt has changed nothing", function*(stage) {
+    const attempt = (n) => Effect.zipRight(n === 1 ? call(Bank, "0", "pass") : open(n - 1), down)
+    expect(yield* runTask(stage, attempt)).toEqual([refusal, ["1"]])
+  })
+
+  const passing = {
+    "after the earlier calls": (n) => Effect.forEach(range(n), (i) => open(i + 1)),
+    "beside the earlier calls": (n) =>
+      Effect.forEach(range(n), (i) => Effect.delay(open(i + 1), 1_000 * (n - i)), { concurrency: 2 }),
+    "with a key of its own": (n) => open(n, { key: "open" }),
+    "with a key of its own after an automatic one": (n) => open(n, n === 1 ? undefined : { key: "open" })
+  }
+  for (const [way, attempt] of Object.entries(passing)) {
+    story(`takes effect ${way}`, function*(stage) {
+      expect(yield* runTask(stage, failingOnce(attempt))).toEqual([[], ["1", "2"]])
+    })
+  }
+
+  story("is not one that skips finished work at actors that exist", function*(stage) {
+    const before = Effect.all([open(1), open(2)])
+    expect(yield* runTask(stage, failingOnce(open), { before })).toEqual([[], ["1", "2"]])
   })
 })
 

@@ -16,11 +16,12 @@ import type { ActorType } from "../schemas/ActorType.js"
 import type { Gated } from "../step/gate.js"
 import { jobRecordOf } from "../step/journal.js"
 import { type Callee, Origin, type RunningJob } from "../step/Origin.js"
-import { isDivergence, isOmission, Omission } from "../step/Repetitions.js"
+import { type CountedCall, isDivergence, isOmission, Omission } from "../step/Repetitions.js"
 import { isAbandoned, runWithin, TimedOut } from "../step/timeouts.js"
 import { attempt, Hopeless, Parked } from "./attempts.js"
 import { callsByContent, contentIn, gateAtOwner, isUncounted, type KeyUse } from "./callKeys.js"
 import { Elements, type Forward } from "./Elements.js"
+import { FirstCallees } from "./FirstCallees.js"
 import { type Diagnosis, type Job, labelOf, subjectOf } from "./Job.js"
 import { formatsOfCall } from "./migrations.js"
 
@@ -59,6 +60,8 @@ export class Attempt implements RunningJob {
   readonly isUncounted: boolean
   readonly mayOmit: boolean
   private readonly isByContent: boolean
+  /** Set at its first call with a key by content. */
+  private firstCallees: FirstCallees | undefined = undefined
   /** Set if its handler has returned a Stream. */
   private elements: Elements | undefined = undefined
 
@@ -86,13 +89,23 @@ export class Attempt implements RunningJob {
 
   gate(callee: Callee, deadline: number, isByContent: boolean): Effect.Effect<void, Refused> {
     const call = { callee, deadline }
-    const formats = isByContent ? formatsOfCall(this.job, callee.type) : []
+    const { epoch, formats: noted } = this.job
+    const formats = isByContent
+      ? [
+        ...formatsOfCall(this.job, callee.type),
+        ...(this.firstCallees ??= new FirstCallees(epoch.env, noted)).note(callee)
+      ]
+      : []
     const use = { formats, hasOwnKeys: this.origin.hasOwnKeys }
     // the partition may move while the call waits
     return Effect.suspend(() =>
       this.remote?.gate(call, use) ??
         Effect.catchAll(gateAtOwner(this.job, call, use), (error) => this.remote?.gate(call, use) ?? Effect.fail(error))
     )
+  }
+
+  guard<A, E>(call: CountedCall, exchange: (obstacle?: string) => Effect.Effect<A, E>): Effect.Effect<A, E> {
+    return this.firstCallees?.guard(call, exchange) ?? exchange()
   }
 
   /** `gate` makes the fibers of all jobs share the node's time with its actors. */

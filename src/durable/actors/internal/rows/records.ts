@@ -264,7 +264,10 @@ const JobNote = Struct({
   streak: UndefinedOr(
     Struct({ digest: Text, count: Num, inputs: List(Struct({ json: UndefinedOr(Text), count: Num })) })
   ),
-  /** Each type that the job has called with keys by content, and then also its own, as they were at the first such call. */
+  /**
+   * Each type that the job has called with keys by content, and then also its own, as they were at the first such call. It also
+   * has the entries of `jobs/FirstCallees.ts`.
+   */
   formats: List(CallFormat),
   /** How often an operator has forced it past a migration. Each time, its calls get new automatic keys. */
   generation: Num,

@@ -22,7 +22,7 @@ import { hashed } from "../rows/rowKeys.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import { cached } from "../schemas/manifests.js"
 import { earlierSteps } from "./gate.js"
-import { Omission, Repetitions, retriedDetail } from "./Repetitions.js"
+import { type CountedCall, Omission, Repetitions, retriedDetail } from "./Repetitions.js"
 import { type Round, type Rounds, roundsAround } from "./Rounds.js"
 
 export class CurrentOrigin extends Context.Tag("synod/DurableActors/Origin")<CurrentOrigin, Origin>() {}
@@ -125,6 +125,8 @@ export interface RunningJob {
   contentOf(type: ActorType, message: Value): string | undefined
   /** Waits until a call may leave. */
   gate(callee: Callee, deadline: number, isByContent: boolean): Effect.Effect<void, Refused>
+  /** Makes a call that is compared with those of earlier attempts. It may give `exchange` a reason why that must have no effect. */
+  guard?<A, E>(call: CountedCall, exchange: (obstacle?: string) => Effect.Effect<A, E>): Effect.Effect<A, E>
   /** Runs before a call gets the answer that an earlier attempt has got. */
   onRepetition?(callee: Callee): Effect.Effect<void>
   /** Runs a call or a transaction to actors of these types. It may refuse the call, or repeat it. */
@@ -437,10 +439,10 @@ export class Origin {
     }
     key.rounds = rounds && roundsAround(rounds.of(fiber))
     const retried = isRetried(key) ? retriedDetail(tag) : undefined
-    const sent = (this.repetitions ??= new Repetitions(epoch.env)).send(
-      call,
-      (progress) => exchange({ obstacle: retried, progress })
-    )
+    const sent = (this.repetitions ??= new Repetitions(epoch.env)).send(call, (progress) => {
+      const once = (obstacle?: string) => exchange({ obstacle: retried ?? obstacle, progress })
+      return job?.guard?.(call, once) ?? once()
+    })
     if (job?.onRepetition === undefined) return sent
     return Effect.tap(
       sent,

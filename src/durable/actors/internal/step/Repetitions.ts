@@ -35,6 +35,18 @@ export const retriedDetail = (tag: string): string =>
   `${earlierAttempt} made an equal ${tag} take effect in the same Effect.retry, so this one could take effect a second ` +
   "time. Give the call a `key`, or move it out of Effect.retry"
 
+const titleOf = (actorKey: string): string => {
+  const { id, type } = addressOf(actorKey)
+  return nameOf(type, id)
+}
+
+export const newActorDetail = (changed: string, callee: string): string =>
+  `${earlierAttempt} changed ${titleOf(changed)}, which this attempt has not called, so a call that creates ${
+    titleOf(callee)
+  } ` +
+  "could take effect a second time. Call the same actors in each attempt: take an id from the payload or from the `key` of " +
+  "the job. If it skips finished work, give each call a `key` of your own"
+
 const skippedDetail = (actor: string): string =>
   `${earlierAttempt} made calls to ${actor}, and this attempt has repeated one of them without those that followed. If ` +
   "they have undone it, its effect is missing. Undo a call only after the last attempt, or give the calls a `key` of your own"
@@ -109,9 +121,7 @@ export class Repetitions {
   /** Says why the attempt must not succeed, if it has relied on a call that an earlier attempt may have undone. */
   get omission(): string | undefined {
     const lagging = [...this.progress.values()].find(({ due, repeated }) => repeated < due)
-    if (lagging === undefined) return undefined
-    const { id, type } = addressOf(lagging.actorKey)
-    return skippedDetail(nameOf(type, id))
+    return lagging && skippedDetail(titleOf(lagging.actorKey))
   }
 
   /** False if all its calls to this actor are known to have changed nothing. */
