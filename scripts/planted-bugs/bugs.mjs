@@ -1107,14 +1107,14 @@ export const bugs = [
   {
     name: "key-keeps-its-waiting-job",
     file: "src/durable/tasks/internal/Step.ts",
-    at: "if («slot === undefined || !this.isRunning(slot)»)",
+    at: "if («slot === undefined || !shard.isRunning(slot)»)",
     bug: "slot === undefined",
     scenario: "tasks",
     law: "a replaced task does not begin"
   },
   {
     name: "followed-task-is-retried",
-    file: "src/durable/tasks/internal/Step.ts",
+    file: "src/durable/tasks/internal/Shard.ts",
     at: "return «task.key !== \"\"» && (yield* this.stored(idOf(task)))",
     bug: "false",
     scenario: "tasks",
@@ -1129,16 +1129,24 @@ export const bugs = [
     law: "describe and cancel see each committed addition"
   },
   {
+    name: "miss-ignores-other-serial-keys",
+    file: "src/durable/tasks/internal/serialKeys.ts",
+    at: "«ranges.length === 0» ? []",
+    bug: "true",
+    scenario: "tasks",
+    law: "a call that lacks the serial key is refused"
+  },
+  {
     name: "failing-task-frees-its-serial-key",
-    file: "src/durable/tasks/internal/Step.ts",
-    at: "if («hasLane(head)») this.rows.held.set",
+    file: "src/durable/tasks/internal/scheduling.ts",
+    at: "if («hasLane(head)») shard.rows.held.set",
     bug: "false",
     scenario: "tasks",
     law: "a serial key keeps its order"
   },
   {
     name: "serial-key-takes-its-last-task",
-    file: "src/durable/tasks/internal/Step.ts",
+    file: "src/durable/tasks/internal/Shard.ts",
     at: "parked.range(«{ prefix: [laneOf(task)], limit: 1 }»)",
     bug: "{ prefix: [laneOf(task)], limit: 1, reverse: true }",
     scenario: "tasks",
@@ -1163,16 +1171,16 @@ export const bugs = [
   {
     name: "cancellation-keeps-the-stored-task",
     file: "src/durable/tasks/internal/Step.ts",
-    at: "this.cancelRest(task, «yield* this.drop(task)»)",
-    bug: "(yield* this.stored(idOf(task))) !== undefined",
+    at: "this.cancelRest(task, «yield* this.shard.drop(task)»)",
+    bug: "(yield* this.shard.stored(idOf(task))) !== undefined",
     scenario: "tasks",
     law: "a cancelled task does not begin"
   },
   {
     name: "cancellation-spares-a-running-task",
     file: "src/durable/tasks/internal/Step.ts",
-    at: "«this.cancelJob(task)»\n    if (slot !== undefined) yield* this.vacate(slot, isReporting ||",
-    bug: "_tag === \"running\" || this.cancelJob(task)",
+    at: "«shard.cancelJob(task)»\n    if (slot !== undefined) yield* this.vacate(slot, isReporting ||",
+    bug: "_tag === \"running\" || shard.cancelJob(task)",
     scenario: "tasks",
     law: "a cancellation interrupts its task"
   },
@@ -1194,7 +1202,7 @@ export const bugs = [
   },
   {
     name: "retries-take-the-whole-window",
-    file: "src/durable/tasks/internal/Step.ts",
+    file: "src/durable/tasks/internal/scheduling.ts",
     at: "if («running.length < most && fits»)",
     bug: "true",
     scenario: "tasks",
@@ -1202,12 +1210,12 @@ export const bugs = [
   },
   {
     name: "retried-letter-gets-a-new-number",
-    file: "src/durable/tasks/internal/Step.ts",
+    file: "src/durable/tasks/internal/scheduling.ts",
     at: "const task = «{ ...head, run: job.row.job }»",
     bug: `job.lastError === undefined || isHeldUp(job) ? { ...head, run: job.row.job } : (({ type }, seq) => {
-      const run = new this.task.messages.Run({ ...type.read("message", job.row.job, undefined), seq })
-      return { ...head, seq, run: encodeMessage(job.epoch, type, run) }
-    })(this.draft.actor, ++this.seq)`,
+      const run = new shard.task.messages.Run({ ...type.read("message", job.row.job, undefined), seq })
+      return { ...head, seq, run: type.write("message", run._tag, run) }
+    })(shard.draft.actor, ++shard.seq)`,
     scenario: "tasks",
     law: "a retried dead letter keeps its place"
   },

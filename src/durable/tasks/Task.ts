@@ -225,6 +225,6 @@ export const cancel = <A>(task: Task<A>, address: Address): Effect.Effect<boolea
  */
 export const describe = <A>(task: Task<A>, address: Address): Effect.Effect<Status, CallError, DurableActors> =>
   Effect.map(
-    calls.describe(task.definition, address) as Effect.Effect<{ dueAt?: number }>, // as for `cancel`
+    calls.describe(task.definition, address) as Effect.Effect<{ _tag: string; dueAt?: number | undefined }>, // as for `cancel`
     ({ dueAt, ...status }) => ({ ...status, ...dueAt !== undefined && { nextAt: new Date(dueAt) } }) as Status
   )

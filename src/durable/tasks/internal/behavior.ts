@@ -11,7 +11,9 @@ import type { Behavior, Code as ActorCode } from "../../actors/internal/types.js
 import { attemptOf, type Code, giveUpOf, type OnGiveUp } from "./attempt.js"
 import type { Definition, Of, Self, State } from "./declaration.js"
 import { named } from "./names.js"
+import { finish } from "./scheduling.js"
 import { lacksSerialKey, serialKeysOf } from "./serialKeys.js"
+import { Shard } from "./Shard.js"
 import { Step } from "./Step.js"
 
 /** Nobody gets the answer to a row of the SQL inbox, so one that lacks its task's serial key becomes a dead letter. */
@@ -26,14 +28,14 @@ const reportMiss = Effect.fnUntraced(function*(task: Definition, self: Self, mes
 
 const handlersOf = (task: Definition, self: Self) => {
   const { Add, Begin, Cancel, Describe, Drop, Due, Forget, GivenUp, Hurry, Poll, Stopped, Succeeded } = task.messages
-  const stepOn = (state: State) => Effect.map(DurableActors, (node) => new Step(task, node, self, state))
+  const shardWith = (state: State) => Effect.map(DurableActors, (node) => new Shard(task, node, self, state))
   const answer = <A>(state: State, handle: (step: Step) => Effect.fn.Return<A>) =>
     Effect.gen(function*() {
-      const step = yield* stepOn(state)
-      yield* step.migrate()
-      const value = yield* handle(step)
-      yield* step.finish()
-      return { value, next: step.state }
+      const shard = yield* shardWith(state)
+      yield* shard.migrate()
+      const value = yield* handle(new Step(shard))
+      yield* finish(shard)
+      return { value, next: shard.state }
     })
   const change = (state: State, handle: (step: Step) => Effect.fn.Return<unknown>) =>
     Effect.map(answer(state, handle), ({ next }) => next)
@@ -57,7 +59,7 @@ const handlersOf = (task: Definition, self: Self) => {
     [Begin._tag]: (state: State, message: Of<"Begin">) => request(state, (step) => step.begin(message)),
     [Describe._tag]: (state: State, message: Of<"Describe">) =>
       Effect.gen(function*() {
-        const step = yield* stepOn(state)
+        const step = new Step(yield* shardWith(state))
         return reply(yield* step.describe(message), state)
       }),
     [Forget._tag]: (state: State, { id }: Of<"Forget">) => {

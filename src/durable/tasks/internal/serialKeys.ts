@@ -31,13 +31,14 @@ export const serialKeysOf = Effect.fnUntraced(function*(env: Environment, { type
     const key = actorKey(name, id)
     return { table: "actors", partition: partitionOf(key, store.partitions), key } as const
   })
-  const { after, before } = intervalOf({ prefix: [digestOf(key)] })
+  const range = { prefix: [digestOf(key)], limit: windowSize + 1 }
+  const { after, before, limit } = intervalOf(range)
   const ranges = (yield* store.get(shards)).flatMap((row, i) => {
     const [head] = readable(() => row && actorRow.decode(row).collections?.find((one) => one.name === "serialKeys"))
     if (head === undefined) return []
     const prefix = generationPrefix(head.generation)
     const { partition, table } = shards[i]!
-    return { table, partition, after: prefix + after, before: prefix + before, limit: windowSize + 1 }
+    return { table, partition, after: prefix + after, before: prefix + before, limit }
   })
 
   const pages = ranges.length === 0 ? [] : yield* store.scan(ranges)

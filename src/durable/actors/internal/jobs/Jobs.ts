@@ -45,7 +45,7 @@ const isSameJob = ({ epoch: { env: { formats } }, type }: Subject, earlier: reco
 type HasWaitingResult = (draft: Draft, name: string) => boolean
 
 /** What one step does to the jobs of its actor. */
-class JobsPart implements StepPart {
+export class JobsPart implements StepPart {
   readonly hasEffects = true
   /** The escaped names of the earlier jobs that end with this step. */
   cancelledNames: Array<string> = []
