@@ -1,5 +1,5 @@
 /** A cancellation or a description that gives only the key of a task which also has a serial key. */
-import { Effect, Schedule } from "effect"
+import { Clock, Effect, Schedule } from "effect"
 import { DurableActors } from "synod"
 import { cancelTaskBody } from "synod/durable/inbox/internal/tasks"
 import { expect } from "vitest"
@@ -56,6 +56,14 @@ story("a task without a serial key is still found by its key, and the other stay
   yield* a.run(p.add("serial", { key: "k", serialKey: "ann", after: 10_000 }))
   expect(yield* a.run(Effect.all([p.status("k"), p.cancel("k")]))).toEqual(["Delayed", true])
   expect(yield* a.run(Effect.all([p.cancel("k", "ann"), p.cancel("k")]))).toEqual([true, false])
+})
+
+story("a miss in a finalizer does not wait for its timeout", function*({ host }) {
+  const p = probe()
+  const a = yield* host("a", p.types)
+  const start = yield* Clock.currentTimeMillis
+  expect(yield* a.run(Effect.uninterruptible(p.cancel("k")))).toBe(false)
+  expect((yield* Clock.currentTimeMillis) - start).toBeLessThan(5_000)
 })
 
 story("a row of the inbox without the serial key becomes a dead letter", function*({ host }) {

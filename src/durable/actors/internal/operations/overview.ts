@@ -16,8 +16,11 @@ import { fieldsOf } from "./values.js"
 /** Ends the wait for a silent store. */
 export const inTime = <A, E>(read: Effect.Effect<A, E>, millis = 2_000) =>
   Effect.raceFirst(
-    read,
-    Effect.zipRight(Durations.sleep(millis), Effect.fail({ message: `the store has not answered within ${millis} ms` }))
+    Effect.interruptible(read),
+    Effect.zipRight(
+      Effect.interruptible(Durations.sleep(millis)),
+      Effect.fail({ message: `the store has not answered within ${millis} ms` })
+    )
   )
 
 /** An operator cannot send the private ones. */
