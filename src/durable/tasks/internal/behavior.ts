@@ -4,23 +4,38 @@ import { reply } from "../../../actor/declare/Actor.js"
 import { briefOf } from "../../actors/internal/errors.js"
 import { DurableActors } from "../../actors/internal/node.js"
 import type { Value } from "../../actors/internal/rows/records.js"
+import { addDeadLetter } from "../../actors/internal/step/deadLetters.js"
+import { draftOf } from "../../actors/internal/step/self.js"
 import { assertKnown } from "../../actors/internal/stores/options.js"
 import type { Behavior, Code as ActorCode } from "../../actors/internal/types.js"
 import { attemptOf, type Code, giveUpOf, type OnGiveUp } from "./attempt.js"
 import type { Definition, Of, Self, State } from "./declaration.js"
 import { named } from "./names.js"
+import { finish } from "./scheduling.js"
+import { lacksSerialKey, serialKeysOf } from "./serialKeys.js"
+import { Shard } from "./Shard.js"
 import { Step } from "./Step.js"
+
+/** Nobody gets the answer to a row of the SQL inbox, so one that lacks its task's serial key becomes a dead letter. */
+const reportMiss = Effect.fnUntraced(function*(task: Definition, self: Self, message: Of<"Cancel">) {
+  const { actor: { epoch: { env } }, input } = draftOf(self)
+  if (input.source !== "send" || env.tasks.mode.outside(env.store) === undefined) return
+  const { key } = message
+  const [serialKey] = yield* Effect.orDie(serialKeysOf(env, task, key))
+  if (serialKey === undefined) return
+  addDeadLetter(self, message, `nothing was cancelled: ${lacksSerialKey(task, { key, serialKey })}`)
+})
 
 const handlersOf = (task: Definition, self: Self) => {
   const { Add, Begin, Cancel, Describe, Drop, Due, Forget, GivenUp, Hurry, Poll, Stopped, Succeeded } = task.messages
-  const stepOn = (state: State) => Effect.map(DurableActors, (node) => new Step(task, node, self, state))
+  const shardWith = (state: State) => Effect.map(DurableActors, (node) => new Shard(task, node, self, state))
   const answer = <A>(state: State, handle: (step: Step) => Effect.fn.Return<A>) =>
     Effect.gen(function*() {
-      const step = yield* stepOn(state)
-      yield* step.migrate()
-      const value = yield* handle(step)
-      yield* step.finish()
-      return { value, next: step.state }
+      const shard = yield* shardWith(state)
+      yield* shard.migrate()
+      const value = yield* handle(new Step(shard))
+      yield* finish(shard)
+      return { value, next: shard.state }
     })
   const change = (state: State, handle: (step: Step) => Effect.fn.Return<unknown>) =>
     Effect.map(answer(state, handle), ({ next }) => next)
@@ -32,14 +47,19 @@ const handlersOf = (task: Definition, self: Self) => {
     [Succeeded._tag]: (state: State, message: Of<"Succeeded">) => change(state, (step) => step.succeeded(message)),
     [Stopped._tag]: (state: State, message: Of<"Stopped">) => change(state, (step) => step.stopped(message)),
     [Poll._tag]: (state: State) => change(state, (step) => step.reconcile()),
-    [Cancel._tag]: (state: State, message: Of<"Cancel">) => request(state, (step) => step.cancel(named(message))),
+    [Cancel._tag]: (state: State, message: Of<"Cancel">) =>
+      request(state, function*(step) {
+        const isFound = yield* step.cancel(named(message))
+        if (!isFound && message.serialKey === "") yield* reportMiss(task, self, message)
+        return isFound
+      }),
     [Drop._tag]: (state: State, { task }: Of<"Drop">) => request(state, (step) => step.cancelOnly(task)),
     [Hurry._tag]: (state: State, { id }: Of<"Hurry">) => request(state, (step) => step.hurry(id)),
     [GivenUp._tag]: (state: State, message: Of<"GivenUp">) => change(state, (step) => step.givenUp(message)),
     [Begin._tag]: (state: State, message: Of<"Begin">) => request(state, (step) => step.begin(message)),
     [Describe._tag]: (state: State, message: Of<"Describe">) =>
       Effect.gen(function*() {
-        const step = yield* stepOn(state)
+        const step = new Step(yield* shardWith(state))
         return reply(yield* step.describe(message), state)
       }),
     [Forget._tag]: (state: State, { id }: Of<"Forget">) => {
