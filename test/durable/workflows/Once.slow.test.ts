@@ -49,10 +49,8 @@ describe("after the default retention", () => {
     yield* advance("8 days")
     expect(yield* finish("ann")).toMatch(/has ended as succeeded.*synod actors purge WorkflowExecution/)
     yield* Effect.all([start("ann"), signal("go", "late", "ann"), advance("2 days")])
-    expect([(yield* ActorWorkflows.list()).items, yield* stored(["reminders", "events", "dead_letters"])]).toEqual([
-      [],
-      []
-    ])
+    expect([(yield* ActorWorkflows.list()).items, yield* stored(["reminders", "events"])]).toEqual([[], []])
+    expect(yield* deadLetters).toMatchObject([{ tag: "Dropped" }])
     expect(runs.filter((id) => id === "ann")).toHaveLength(1)
 
     yield* purge("ann")

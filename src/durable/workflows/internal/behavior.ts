@@ -14,6 +14,7 @@ import { presentation } from "./checks.js"
 import { CurrentEngine, Engine } from "./Engine.js"
 import { type State, typeName, workflowIn } from "./execution/data.js"
 import { type Cascade, editionTag, Execution } from "./execution/declaration.js"
+import { dropAgain } from "./execution/dropped.js"
 import * as handlers from "./execution/handlers.js"
 import * as repairs from "./execution/repairs.js"
 import { type Self, Step } from "./execution/Step.js"
@@ -89,6 +90,7 @@ const handlersOf = (self: Self) => {
     Fire: silent(handlers.fire),
     Expire: silent(handlers.expire),
     Unclaimed: silent(handlers.unclaimed),
+    Dropped: silent(dropAgain),
     Tidy: silent(handlers.tidy),
     Cascade: silent((step, message: Cascade) => step.cascade(message)),
     Quarantined: silent(handlers.quarantined)

@@ -36,7 +36,7 @@ import {
   Terminate,
   Tidy
 } from "./declaration.js"
-import { lostResultOf, type Mark, markOf } from "./marks.js"
+import { lostResultOf, type Mark, markOf, textOfMark } from "./marks.js"
 
 type Handlers = Parameters<typeof Execution.on>[0]
 export type Self = Parameters<Extract<Handlers, (self: never) => unknown>>[0]
@@ -74,6 +74,13 @@ export class Step {
   get mark(): Mark | undefined {
     const text = this.state.status === "absent" ? draftOf(this.self).before.mark : undefined
     return text === undefined ? undefined : markOf(text)
+  }
+
+  /** Deletes the execution, and keeps only this. */
+  leaveMark(mark: Mark): void {
+    const draft = draftOf(this.self)
+    draft.row = { ...draft.row, mark: textOfMark(mark) }
+    this.self.delete()
   }
 
   /** True if it has ended, however long ago. */

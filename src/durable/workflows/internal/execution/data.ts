@@ -281,6 +281,8 @@ export const State = Schema.Struct({
   payloadHash: Schema.optional(Text),
   /** The key of the dead letter that shows an early one. */
   letter: Schema.optional(Text),
+  /** The digests of the latest signals from outside, also of the dropped ones. */
+  heard: Schema.optional(Schema.Array(Text)),
   /** It applies while the status is `failed` or `suspended`. */
   failureKind: Schema.optional(FailureKind),
   /** True if a compensation has failed, until an operator retries or dismisses it. Its retention waits for that. */

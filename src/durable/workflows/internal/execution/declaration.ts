@@ -169,6 +169,10 @@ export class Fire extends Message("Fire", { name: Text }) {}
 export class Expire extends Message("Expire") {}
 /** The message in the dead letter of an execution that has only signals. */
 export class Unclaimed extends Message("Unclaimed") {}
+/** The message in the dead letter of a signal that had no effect. `first` is the exit that counts in its place. */
+export class Dropped
+  extends Message("Dropped", { name: Text, exit: Text, first: Schema.optional(Text), cause: Text })
+{}
 /** These two continue work that is too much for one step. */
 export class Tidy extends Message("Tidy") {}
 export class Cascade extends Message("Cascade", { after: Text, before: Int, terminates: Flag }) {}
@@ -208,7 +212,7 @@ export const Execution = make(typeName, {
     Troubled,
     ItemTroubled
   ],
-  private: [OnEffect, Fire, Expire, Quarantined, permits.Review, Unclaimed],
+  private: [OnEffect, Fire, Expire, Quarantined, permits.Review, Unclaimed, Dropped],
   jobs: [Run],
   jobOptions: {
     Run: {

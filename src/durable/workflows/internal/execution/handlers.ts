@@ -32,10 +32,11 @@ import {
   withChildren
 } from "./data.js"
 import * as messages from "./declaration.js"
+import { drop, hear } from "./dropped.js"
 import { offerFirstRun } from "./firstRuns.js"
 import { keyIn, maxKeyLength } from "./ids.js"
 import { addDeadLetter, refusedStart, unclaimedSignals } from "./letters.js"
-import { purgeCommandOf, textOfMark } from "./marks.js"
+import { purgeCommandOf } from "./marks.js"
 import { type Step, timerName } from "./Step.js"
 
 const { ChildEnded, Execution, Fire, Interrupt, Start, Unclaimed } = messages
@@ -177,14 +178,20 @@ export const signal = Effect.fnUntraced(function*(step: Step, message: messages.
   const { edition: theirs = edition, exit, name } = message
   if (theirs !== edition && step.state.version === 0) return yield* refuse(name, otherEdition(theirs))
   const [key, entry] = [keys.deferred(name), entryOf("signal", { name, value: exit })]
+  // a model check tries each order, so some of its signals are always late
+  const isWatched = step.circumstances.mode.forOperators(isSignal(key)) === true
   // the result of an item belongs to an execution that has been deleted, and not to the next one
-  if (step.isOver || (isItem(key) && !step.isOpen) || (yield* step.isSettled(key))) return null
+  if (step.isOver || (isItem(key) && !step.isOpen) || (yield* step.isSettled(key))) {
+    if (isWatched) yield* drop(step, message)
+    return null
+  }
   const refusal = step.state.waits.includes(key) ? null : refusalOf(step, sizeOf(entry))
   if (refusal !== null) return yield* refuse(name, refusal)
   if (step.state.status === "absent") {
     step.set({ status: "early", edition })
     step.expireAfter(step.circumstances.settings.earlySignalLifetime)
   }
+  if (isWatched) hear(step, message)
   count(step, entry)
   step.arrive(key, entry)
   // it may be the new name of a deferred, which only a run can find out
@@ -263,14 +270,10 @@ export const fire = Effect.fnUntraced(function*(step: Step, { name }: messages.F
 
 /** A start cancels this reminder, so it fires only for early signals, or at the end of the retention. */
 export const expire = (step: Step): Effect.Effect<void> | void => {
-  const { circumstances: { settings }, self, state: { status } } = step
+  const { circumstances: { settings }, self, state: { heard = [], status } } = step
   if (status === "early" && settings.keepsSignals) return unclaimed(step)
   if (!hasEnded(status) || !settings.keepsKeys) return self.delete()
-  return Effect.map(step.payloadDigest(), (digest) => {
-    const draft = draftOf(self)
-    draft.row = { ...draft.row, mark: textOfMark({ status, digest }) }
-    self.delete()
-  })
+  return Effect.map(step.payloadDigest(), (digest) => step.leaveMark({ status, digest, heard }))
 }
 
 /** Shows the signals of an execution that has not started. Its start removes the dead letter. */

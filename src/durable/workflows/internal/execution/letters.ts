@@ -2,13 +2,14 @@
 import type { Tagged } from "../../../../actor/internal/types.js"
 import { draftOf } from "../../../actors/internal/step/self.js"
 
-/** These two begin the causes. */
+/** These begin the causes. */
 export const refusedStart = "a start was refused, because "
 export const unclaimedSignals = "an execution has got signals, and has not started in time (earlySignalLifetime). "
+export const droppedSignal = "a signal had no effect, because "
 
 /** True for the cause of a dead letter for which no execution waits. */
 export const mayBeDiscarded = (cause: string): boolean =>
-  cause.startsWith(refusedStart) || cause.startsWith(unclaimedSignals)
+  [refusedStart, unclaimedSignals, droppedSignal].some((start) => cause.startsWith(start))
 
 /** Adds a dead letter to the running step of an actor, and returns its key. Its retry sends `message` to that actor. */
 export const addDeadLetter = (self: object, message: Tagged, cause: string): string => {

@@ -13,7 +13,7 @@ import * as ActorQueues from "../../../../../src/durable/workflows/ActorQueues.j
 import * as ActorRateLimits from "../../../../../src/durable/workflows/ActorRateLimits.js"
 import * as ActorWorkflows from "../../../../../src/durable/workflows/ActorWorkflows.js"
 import { hasEnded, type State, typeName } from "../../../../../src/durable/workflows/internal/execution/data.js"
-import { Read } from "../../../../../src/durable/workflows/internal/execution/declaration.js"
+import { type Dropped, Read } from "../../../../../src/durable/workflows/internal/execution/declaration.js"
 import { together } from "../../../workloads/callers.js"
 import type { Finding } from "../../Finding.js"
 import type { Feature, Part, Run } from "../Feature.js"
@@ -149,7 +149,7 @@ class Workflows implements Part {
     const name = `execution ${program.number}`
     return Effect.gen(this, function*() {
       const look = Effect.flatMap(customers.refOf(program), DurableActors.describe)
-      const { isStored, jobs, problems, reminders, sends, state } = yield* customers.insist(look, caller)
+      const { deadLetters, isStored, jobs, problems, reminders, sends, state } = yield* customers.insist(look, caller)
       if (isStored === null) return problems.join("; ")
       const { detail = "", status = "absent", waits }: Partial<State> = JSON.parse(state ?? "{}")
       if (status === "blocked") this.judgeBlock(program, detail)
@@ -162,6 +162,9 @@ class Workflows implements Part {
       if (timers !== (status === "absent" ? "" : "expire")) {
         violation("a finished execution keeps only the timer of its retention", `${name} has [${timers}]`)
       }
+      const dropped = deadLetters.items.map(({ json }): Dropped => JSON.parse(json ?? "{}"))
+      const distinct = new Set(dropped.filter(({ exit, first }) => exit !== first).map((one) => one.name + one.exit))
+      if (distinct.size < dropped.length) violation("a repeated signal makes no dead letter", JSON.stringify(dropped))
       if (program.isChild && !isUnborn) this.results.set(program, yield* customers.resultOf(program))
       if (this.tuning.loss > 0) yield* this.judgeHistory(program)
       this.closed.add(program)
@@ -276,7 +279,8 @@ export const workflows: Feature = {
     "sleep": "A signal, a timer or a child wakes an execution that has left the memory, and its replay agrees.",
     "deletion": "The calls of an activity take effect once, also if their actor is deleted between two of its starts.",
     "pause": "An activity waits for a paused actor without failing, and a paused execution loses no wake.",
-    "retry": "An activity's call takes effect once beside the retry of a dead letter, and no execution makes one.",
+    "retry":
+      "An activity's call takes effect once beside the retry of a dead letter, and only dropped signals make one.",
     "deploy": "An open execution keeps its version and its side of each patch, and unchanged code is not blocked.",
     "rollback": "An execution that needs the later code is blocked without a compensation, and goes on with that code.",
     "restore": "An execution goes on from the backup with its signals and timers, and each call takes effect once.",
