@@ -1,9 +1,10 @@
 /** An activity whose calls differ from those of an earlier attempt blocks its execution. */
 import { Activity } from "@effect/workflow"
 import { Effect } from "effect"
+import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
-import { call, notes, post, puppet } from "../actors/stage.js"
-import { body, finish, resume, start, statusAfter, story } from "./office.js"
+import { call, notes, post, puppet, range } from "../actors/stage.js"
+import { body, finish, Job, resume, start, statusAfter, story } from "./office.js"
 
 const note = (Wallet, id, text) => Effect.orDie(call(Wallet, id, `note ${text}`))
 const failsOnce = Effect.flatMap(Activity.CurrentAttempt, (n) => n === 1 ? Effect.fail("busy") : Effect.void)
@@ -53,3 +54,22 @@ story(
     expect(yield* c.run(Effect.all([resume(), finish(), notes(Wallet, "w")]))).toEqual([undefined, "pay", ["5 euros"]])
   }
 )
+
+for (const undone of [[], ["pay"]]) {
+  const verb = undone.length === 0 ? "is refused if its step stands" : "takes effect if its step was undone"
+  story(`a changed call after a restart ${verb}`, function*({ compute, host, step }) {
+    const Wallet = puppet("Wallet")
+    const hostOf = (name, text, end) =>
+      host(name, Job.toLayer(() => step("pay", Effect.zipRight(note(Wallet, "w", text), end))), { actors: [Wallet] })
+    const a = yield* hostOf("a", "5 euros", Effect.fail("no"))
+    yield* a.run(finish())
+    // longer than the lifetime of keys
+    for (const _ of range(3)) yield* Effect.delay(Effect.sync(() => compute(86_400_000)), "1 minute")
+    yield* Effect.delay(a.stop, "1 minute")
+    const b = yield* hostOf("b", "EUR 5", Effect.void)
+    const { revision } = yield* b.run(ActorWorkflows.previewRestart(Job, "a", { undone }))
+    yield* b.run(ActorWorkflows.restart(Job, "a", { undone, revision }))
+    expect([yield* statusAfter(b, 8_000), yield* b.run(notes(Wallet, "w"))])
+      .toEqual(undone.length === 0 ? ["blocked", ["5 euros"]] : ["succeeded", ["5 euros", "EUR 5"]])
+  })
+}
