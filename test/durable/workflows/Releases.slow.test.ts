@@ -1,20 +1,23 @@
 /** The engine comes and goes with releases, and a store has the workflows of one edition of Effect at a time. */
 import { Cause, Effect, Fiber, Schema } from "effect"
+import { createHash } from "node:crypto"
 import { Actor, ActorChange, DurableActor, DurableActors } from "synod"
+import { draftOf } from "synod/durable/actors/internal/step/self"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { actorIdOf } from "synod/durable/workflows/internal/execution/data"
 import { editionTag, Execution, Signal, Start } from "synod/durable/workflows/internal/execution/declaration"
+import { digestOf } from "synod/durable/workflows/internal/payloads"
 import { edition } from "synod/edition/Workflows"
 import { expect, it } from "vitest"
 import { ask } from "../actors/bank.js"
 import { deadLetters, puppet, range, together } from "../actors/stage.js"
-import { body, finish, Job, sleep, start, stateOf, story, wait } from "./office.js"
+import { body, capturing, declare, finish, Job, sleep, start, stateOf, story, wait } from "./office.js"
 
 const other = 7 - edition
 const Notes = puppet("Notes")
 
-/** The engine as the other edition declares it. Each execution succeeds at once, and is retained for a minute. */
-const foreignEngine = () => {
+/** The engine as the other edition declares it. Each execution succeeds at once, and after a minute leaves only `mark`. */
+const foreignEngine = (mark?) => {
   class Marker extends Actor.Message(`OnEffect${other}`) {}
   const own = ActorWorkflows.engine().declared
   const swap = (classes) => classes?.map((one) => one._tag === editionTag ? Marker : one)
@@ -25,10 +28,15 @@ const foreignEngine = () => {
     ...Object.fromEntries(all.map(({ _tag }) => [_tag, () => Effect.die("unexpected")])),
     Start: (state) => {
       self.remind("expire", { after: "1 minute" }, new Expire())
+      self.publish("end")
       const summary = { status: "succeeded", exit: "{}", event: 0 }
       return Actor.reply(summary, { ...state, status: "succeeded", version: 1, edition: other })
     },
-    Expire: (state) => (self.delete(), state)
+    Expire: (state) => {
+      if (mark !== undefined) draftOf(self).row = { ...draftOf(self).row, mark }
+      self.delete()
+      return state
+    }
   }), { Run: () => Effect.void })
 }
 
@@ -74,6 +82,34 @@ story(
     expect(yield* d.run(finish())).toBe("a")
   }
 )
+
+const Composed = declare("Composed", { idempotencyKey: ({ id }) => `order-${id}` })
+
+// Effect 3 does not show how a workflow makes its keys
+for (const [workflow, key] of edition === 3 ? [[Job, "a"]] : [[Job, "a"], [Composed, "order-a"]]) {
+  story(`the key ${key} of the other edition runs again only after a purge`, function*({ host, log, ...office }) {
+    const name = workflow === Job ? "Job" : "Composed"
+    const text = other === 3 ? `${name}-${key}` : `${name.length}:${name}:${key}`
+    const actorId = `${name}/${createHash("sha256").update(text).digest("hex").slice(0, 32)}`
+    const Foreign = foreignEngine(`0${digestOf({ id: "a" })}`)
+    const a = yield* office.start("a", DurableActors.layer([Foreign]))
+    yield* a.run(ask(Foreign, actorId, startOf(other)))
+    yield* Effect.zipRight(Effect.delay(a.stop, "5 minutes"), office.restorePaused)
+
+    const Parent = declare("Parent")
+    const b = yield* host("b", [
+      workflow.toLayer(({ id }) => office.step(id)),
+      capturing(Parent).toLayer(() => workflow.execute({ id: "a" }))
+    ])
+    yield* b.run(Effect.zipRight(DurableActors.resume("store"), start("a", workflow)))
+    const refusal = expect.stringMatching(`has ended as succeeded.*purge WorkflowExecution ${actorId}`)
+    const results = Effect.all([finish("a", workflow), finish("p", Parent), finish("b", workflow)])
+    expect([yield* b.run(results), log]).toEqual([[refusal, refusal, "b"], ["b"]])
+
+    yield* b.run(Effect.flatMap(DurableActor.ref(Execution, actorId), DurableActors.purge))
+    expect(yield* b.run(finish("a", workflow))).toBe("a")
+  }, { crashes: true })
+}
 
 story("of two editions that start at once, one is refused", function*(office) {
   const starts = [office.start("a", DurableActors.layer([foreignEngine()])), office.host("b", quick)]

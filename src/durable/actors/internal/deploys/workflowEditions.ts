@@ -29,11 +29,17 @@ export const editionConflict = (other: Manifest | undefined, own: Manifest | und
   ]
 }
 
+/** The nodes whose store has served the engine of the other edition, by their types. */
+const afterChange = new WeakSet<Environment["types"]>()
+
+/** True if the store may have marks of executions under the ids of the other edition. */
+export const hasHadOtherEdition = ({ types }: Environment): boolean => afterChange.has(types)
+
 /** No host writes a state while one of the other edition is stored, so all states have the same edition. */
 const sampledStates = 64
 
 /** Fails if the store retains an execution of the other edition. Call it when the hosts of that edition are known to be gone. */
-export const admitEdition = ({ formats, store }: Environment, type: ActorType): Effect.Effect<void, Failure> =>
+export const admitEdition = ({ formats, store, types }: Environment, type: ActorType): Effect.Effect<void, Failure> =>
   engineEditionOf(type.manifest) === undefined ? Effect.void : Effect.gen(function*() {
     const conflicts = new Map<string, ReadonlyArray<string>>()
     for (const format of (yield* formats.ranks(type.name)).keys()) {
@@ -41,6 +47,7 @@ export const admitEdition = ({ formats, store }: Environment, type: ActorType): 
       if (conflict.length > 0) conflicts.set(format, conflict)
     }
     if (conflicts.size === 0) return
+    afterChange.add(types)
     yield* Stream.runForEach(Stream.take(contentsOf(store, type.name, ""), sampledStates), ({ id, state }) => {
       const conflict = conflicts.get(state.format)
       return conflict === undefined

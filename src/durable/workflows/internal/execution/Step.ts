@@ -1,6 +1,7 @@
 /** One step of an execution's actor: the changes of which its handlers are made. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import * as Durations from "../../../../edition/time/Durations.js"
 import type { Environment } from "../../../actors/internal/partition/Environment.js"
 import { hashed } from "../../../actors/internal/rows/rowKeys.js"
 import type { Mode } from "../../../actors/internal/runtime/Mode.js"
@@ -61,6 +62,8 @@ export const attentionJob = "attention"
 const failingItemJob = "item"
 
 export class Step {
+  /** Set if the key of a start has run under the other edition of Effect, with the id that it had there. */
+  former: { readonly id: string; readonly mark: Mark } | undefined = undefined
   private hasPublished: Event | undefined = undefined
 
   constructor(readonly self: Self, public state: State, readonly circumstances: Circumstances) {}
@@ -73,7 +76,7 @@ export class Step {
   /** Returns what is left of an execution whose retention has ended. */
   get mark(): Mark | undefined {
     const text = this.state.status === "absent" ? draftOf(this.self).before.mark : undefined
-    return text === undefined ? undefined : markOf(text)
+    return text === undefined ? this.former?.mark : markOf(text)
   }
 
   /** Deletes the execution, and keeps only this. */
@@ -96,6 +99,15 @@ export class Step {
       const { kind, value } = Option.getOrThrow(found)
       return kind === "payload" ? Effect.succeed(digestOf(JSON.parse(value))) : this.payloadDigest(position + 1)
     })
+  }
+
+  /** A host takes the starts that have waited for it before the layers of its workflows are built. This waits for those. */
+  awaitLayer(version: number): Effect.Effect<void> {
+    const { circumstances: { engine, env }, state: { workflow } } = this
+    const grace = engine.graceAt(env.tasks.now(), 0)
+    return grace > 0 && !engine.hasRegistered(workflow)
+      ? Effect.raceFirst(engine.awaitChange(workflow, version, undefined), Durations.sleep(grace))
+      : Effect.void
   }
 
   set(fields: Partial<State>): void {
@@ -195,7 +207,7 @@ export class Step {
   /** The result is the last entry. */
   get exit(): Effect.Effect<string> {
     const { mark, state: { failure, length, status } } = this
-    if (mark !== undefined) return Effect.succeed(defectExit(lostResultOf(this.self.id, mark)))
+    if (mark !== undefined) return Effect.succeed(defectExit(lostResultOf(this.former?.id ?? this.self.id, mark)))
     return hasEnded(status)
       ? Effect.map(this.self.collections.history.get(length - 1), (entry) => Option.getOrThrow(entry).value)
       : Effect.succeed(failure)

@@ -5,8 +5,8 @@ import type * as Tracer from "effect/Tracer"
 import { withFiber } from "../../../../actor/internal/fiber.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import * as Spans from "../../../../edition/Spans.js"
-import * as Durations from "../../../../edition/time/Durations.js"
 import { edition } from "../../../../edition/Workflows.js"
+import { hasHadOtherEdition } from "../../../actors/internal/deploys/workflowEditions.js"
 import { countedSuffix } from "../../../actors/internal/jobs/callKeys.js"
 import { removal } from "../../../actors/internal/partition/Epoch.js"
 import { hashed } from "../../../actors/internal/rows/rowKeys.js"
@@ -34,6 +34,7 @@ import {
 import * as messages from "./declaration.js"
 import { drop, hear } from "./dropped.js"
 import { offerFirstRun } from "./firstRuns.js"
+import { findFormerMark } from "./formerEdition.js"
 import { keyIn, maxKeyLength } from "./ids.js"
 import { addDeadLetter, refusedStart, unclaimedSignals } from "./letters.js"
 import { purgeCommandOf } from "./marks.js"
@@ -92,12 +93,15 @@ export const start = (step: Step, message: messages.Start): messages.Summary | E
   const isTraced = mode.forOperators(env.settings.tracing) === true
   const { parent } = message
   if (message.edition !== edition) throw new Error(`the execution was not started: ${otherEdition(message.edition)}`)
-  const isNew = (status === "absent" || status === "early") && !step.isOver
-  if (isNew && !isTraced && parent === null) {
+  const isUnknown = (status === "absent" || status === "early") && !step.isOver
+  const mayHaveRun = isUnknown && mode.outside(hasHadOtherEdition)?.(env) === true
+  if (isUnknown && !mayHaveRun && !isTraced && parent === null) {
     open(step, message, undefined)
     return step.summaryWith("")
   }
   return Effect.gen(function*() {
+    if (mayHaveRun) yield* findFormerMark(step, message)
+    const isNew = isUnknown && !step.isOver
     if (isNew) open(step, message, isTraced ? yield* currentSpan : undefined)
     const summary = yield* step.summary
     const firstPayload = isNew ? undefined : yield* otherPayload(step, message)
@@ -115,17 +119,13 @@ const isSent = ({ self }: Step): boolean => draftOf(self).input.source === "send
 
 /** Returns the digest of the first payload, if that of this start differs. */
 const otherPayload = Effect.fnUntraced(function*(step: Step, { payload, version }: messages.Start) {
-  const { circumstances: { engine, env }, state: { payloadHash, workflow } } = step
+  const { circumstances: { engine }, state: { payloadHash, workflow } } = step
   if (payloadHash === hashed(payload)) return undefined
   const json: unknown = JSON.parse(payload)
   const first = yield* step.payloadDigest()
   if (digestOf(json) === first) return undefined
 
-  // a host takes the starts that have waited for it before the layers of its workflows are built
-  const grace = engine.graceAt(env.tasks.now(), 0)
-  if (grace > 0 && isSent(step) && !engine.hasRegistered(workflow)) {
-    yield* Effect.raceFirst(engine.awaitChange(workflow, version, undefined), Durations.sleep(grace))
-  }
+  if (isSent(step)) yield* step.awaitLayer(version)
   const found = engine.find(workflow, version)
   if (found === undefined) return first
   const isSame = isSamePayload(found.workflow.payloadSchema, json, first)

@@ -9,8 +9,8 @@ export const maxKeyLength = 200
 const maxCandidates = 32
 
 /** Does what `executionId` of a workflow does, without the workflow and without a promise. */
-export const executionIdOf = (workflow: string, key: string): string =>
-  createHash("sha256").update(edition === 3 ? `${workflow}-${key}` : `${workflow.length}:${workflow}:${key}`)
+export const executionIdOf = (workflow: string, key: string, ofEdition: number = edition): string =>
+  createHash("sha256").update(ofEdition === 3 ? `${workflow}-${key}` : `${workflow.length}:${workflow}:${key}`)
     .digest("hex").slice(0, 32)
 
 /** Returns the idempotency key of an execution if it is one of the first values in the JSON of its payload. */
