@@ -1,4 +1,5 @@
 /** A signal from outside that has no effect becomes a dead letter, unless it only repeats one that the execution knows. */
+import { Workflow } from "@effect/workflow"
 import { Effect } from "effect"
 import { DurableActor, DurableActors } from "synod"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
@@ -51,6 +52,26 @@ story("a late signal becomes one dead letter, whose retry changes nothing", func
 
   const [{ key }] = yield* a.run(deadLetters)
   expect(yield* a.run(Effect.all([DurableActors.discard(key), signal("paid"), dropped]))).toEqual([true, undefined, []])
+})
+
+story("a signal that the body never reads becomes a dead letter at its end", function*({ host }) {
+  const release = (name) => Job.toLayer(() => Effect.zipRight(sleep("first", "2 minutes"), orTimeout(name)))
+  const a = yield* host("a", release("old"))
+  yield* Effect.zipRight(a.run(Effect.all([start(), signal("old")])), Effect.delay(a.stop, 5_000))
+  const b = yield* host("b", release("new"))
+  expect(yield* b.run(Effect.zipLeft(finish(), signal("old")))).toBe("timed out")
+  expect(yield* b.run(dropped)).toMatchObject([{ name: "old", cause: expect.stringMatching(/never read "old"/) }])
+})
+
+story("signals that come early and in another order make no dead letter", function*({ host, step }) {
+  const undone = Workflow.withCompensation(step("book"), () => Effect.ignore(wait("undone")))
+  const waits = [wait("plain"), step("inner", wait("inner")), orTimeout("raced"), sleep("rest", "2 minutes")]
+  const layer = Job.toLayer(() => Effect.zipRight(Effect.all([undone, wait("last"), ...waits]), Effect.fail("no")))
+  const a = yield* host("a", layer)
+  yield* a.run(Effect.all([...["undone", "raced", "inner", "plain"].map((name) => signal(name)), start()]))
+  yield* Effect.delay(a.stop, 5_000)
+  const b = yield* host("b", layer)
+  expect(yield* b.run(Effect.all([signal("last"), finish(), dropped]))).toEqual([undefined, "failed: no", []])
 })
 
 story("what an execution knows of its signals outlasts a restore and its retention, until a purge", function*(office) {

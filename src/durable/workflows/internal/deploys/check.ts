@@ -13,7 +13,8 @@ import { assertKnown } from "../../../actors/internal/stores/options.js"
 import type { ActorStoreError } from "../../../actors/internal/stores/types.js"
 import { absenceOf } from "../attempt.js"
 import { CurrentEngine, type Engine } from "../Engine.js"
-import { type State, workflowIn } from "../execution/data.js"
+import { keys, type State, workflowIn } from "../execution/data.js"
+import { isOutsideSignal } from "../operations/retry.js"
 import { type Objection, Replay } from "./replay.js"
 import { type CheckReport, Tally } from "./report.js"
 import { listOpen, type Open, readOpen, type Unreadable } from "./stored.js"
@@ -101,6 +102,9 @@ class Check {
         (yield* replay.with(engine.find(workflow, stored.state.version)!))
       for (const [patch, applies] of replay.link.history.patches) if (!applies) tally.patches.add({ workflow, patch })
       for (const activity of replay.unfinishedCallers) tally.activities.add({ workflow, activity })
+      for (const { name } of stored.entries.filter(isOutsideSignal)) {
+        if (!replay.link.history.received.has(keys.deferred(name))) tally.signals.add({ workflow, signal: name })
+      }
       end(objection)
     }).pipe(
       Effect.catchAllDefect((error) =>

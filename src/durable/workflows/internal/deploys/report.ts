@@ -8,7 +8,7 @@ import type { Objection } from "./replay.js"
  */
 export interface CheckReport {
   /**
-   * - `Safe`: each open execution was replayed, and can continue with this release. See `activities` for a condition.
+   * - `Safe`: each open execution was replayed, and can continue with this release. See `activities` and `signals` for conditions.
    * - `Unsafe`: a version is missing, or an execution would be blocked or diverted.
    * - `Incomplete`: nothing of that was found, but some executions were not checked, or the store is new.
    */
@@ -34,6 +34,11 @@ export interface CheckReport {
    * changed is refused with `KeyReused`. The check runs no activity, so it cannot see that.
    */
   readonly activities: ReadonlyArray<{ readonly workflow: string; readonly activity: string; readonly open: number }>
+  /**
+   * The signals that open executions hold, and have not read. The check cannot see whether the code that they have still to reach
+   * waits for these names.
+   */
+  readonly signals: ReadonlyArray<{ readonly workflow: string; readonly signal: string; readonly open: number }>
   /** The first `maxFindings` executions of each kind that have not passed. */
   readonly findings: ReadonlyArray<{
     readonly kind: "blocked" | "diverted" | "unchecked"
@@ -45,13 +50,16 @@ export interface CheckReport {
   readonly gaps: ReadonlyArray<string>
 }
 
-/** Maximum number of versions, of patches, and of activities. */
+/** Maximum number of versions, of patches, of activities, and of signals. */
 const maxNames = 1_000
 
 const kinds = ["blocked", "diverted", "unchecked"] as const
 
 const condition = "the activities below will run again, and must send the same messages as before. A message with " +
   "other content is refused with KeyReused. The check cannot see that"
+
+const conditionOfSignals = "the signals below are stored and unread, so this release must still wait for each under " +
+  "that name. The check cannot see that"
 
 /** Counts the open executions for each value of some fields. */
 class Counts<A extends { readonly open: number }> {
@@ -77,6 +85,7 @@ export class Tally {
   readonly versions = new Counts<CheckReport["versions"][number]>("versions", this.gaps)
   readonly patches = new Counts<CheckReport["patches"][number]>("patches", this.gaps)
   readonly activities = new Counts<CheckReport["activities"][number]>("unfinished activities", this.gaps)
+  readonly signals = new Counts<CheckReport["signals"][number]>("unread signals", this.gaps)
   private readonly findings: Array<CheckReport["findings"][number]> = []
 
   constructor(private readonly maxFindings: number) {}
@@ -94,6 +103,7 @@ export class Tally {
     const versions = this.versions.sorted
     const patches = this.patches.sorted
     const activities = this.activities.sorted
+    const signals = this.signals.sorted
     const findings = kinds.flatMap((kind) => this.findings.filter((one) => one.kind === kind))
     const _tag = blocked + diverted > 0 ? "Unsafe" : unchecked + gaps.length > 0 ? "Incomplete" : "Safe"
     const message = [
@@ -102,6 +112,10 @@ export class Tally {
       ...activities.length > 0 ? [condition] : [],
       ...activities.map(({ activity, open, workflow }) =>
         `the activity ${JSON.stringify(activity)} of ${workflow}: ${open} unfinished after calls of actors`
+      ),
+      ...signals.length > 0 ? [conditionOfSignals] : [],
+      ...signals.map(({ open, signal, workflow }) =>
+        `the signal ${JSON.stringify(signal)} of ${workflow}: ${open} unread`
       ),
       ...versions.map(({ isMissing, open, version, workflow }) =>
         `version ${version} of ${workflow}: ${open} open${isMissing ? ", and this release lacks it" : ""}`
@@ -113,6 +127,6 @@ export class Tally {
       ...kinds.filter((kind) => counts[kind] > this.maxFindings)
         .map((kind) => `${kind}: ${counts[kind] - this.maxFindings} more (maxFindings)`)
     ].join("\n")
-    return { _tag, message, counts, versions, patches, activities, findings, gaps }
+    return { _tag, message, counts, versions, patches, activities, signals, findings, gaps }
   }
 }

@@ -110,7 +110,7 @@ export const FailureKind = Schema.Literal("error", "defect")
  * | `timer` | the deferred of a clock | | an exit |
  * | `time` | | the number of turns before it, and a half more among compensations | the time of day that the body has read |
  * | `child` | the id of the child's actor | | an exit |
- * | `received` | the key of a signal, timer or child whose result the body has taken | | |
+ * | `received` | the key of a signal, timer or child whose result the body has taken. An activity notes only its signals, without a turn | | |
  * | `sleep` | the deferred of a clock | milliseconds | |
  * | `start`, `detach` | the id of a child's actor | its version | its payload, which only the child stores |
  * | `patch` | the patch | 1 if it applies | |
@@ -283,6 +283,8 @@ export const State = Schema.Struct({
   letter: Schema.optional(Text),
   /** The digests of the latest signals from outside, also of the dropped ones. */
   heard: Schema.optional(Schema.Array(Text)),
+  /** Signals from outside that the body has not read: the hash of each key, and the position of its entry. */
+  unread: Schema.optional(Schema.Array(Schema.Struct({ hash: Text, position: Int }))),
   /** It applies while the status is `failed` or `suspended`. */
   failureKind: Schema.optional(FailureKind),
   /** True if a compensation has failed, until an operator retries or dismisses it. Its retention waits for that. */

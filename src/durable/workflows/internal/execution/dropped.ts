@@ -3,15 +3,20 @@
  * error, because a provider would then repeat its webhook for days.
  */
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import { hashed } from "../../../actors/internal/rows/rowKeys.js"
 import { digestOf } from "../payloads.js"
 import { subjectOf } from "../transitions.js"
-import { quote } from "./data.js"
+import { keys, quote } from "./data.js"
 import { Dropped, type Signal } from "./declaration.js"
 import { addDeadLetter, droppedSignal } from "./letters.js"
 import type { Step } from "./Step.js"
 
 /** The state and the mark of an execution remember this many of the latest signals. */
 const maxHeard = 8
+
+/** The state follows this many unread signals at once. */
+const maxUnread = 16
 
 /** A dead letter has only the beginning of a longer value. */
 const maxValueLength = 2_000
@@ -22,7 +27,7 @@ const remedy = "If it reports something that has happened, such as a payment, se
 const digestOfSignal = (name: string, exit: string): string => digestOf([name, JSON.parse(exit)])
 
 /** Remembers a signal. Returns false if it is known. */
-export const hear = (step: Step, { exit, name }: Signal): boolean => {
+const hear = (step: Step, { exit, name }: Signal): boolean => {
   const { mark } = step
   const digest = digestOfSignal(name, exit)
   const earlier = (mark ?? step.state).heard ?? []
@@ -32,6 +37,21 @@ export const hear = (step: Step, { exit, name }: Signal): boolean => {
   if (mark === undefined) step.set({ heard })
   else step.leaveMark({ ...mark, heard })
   return true
+}
+
+/** Call it just before the entry of a signal is appended. */
+export const onAccepted = (step: Step, signal: Signal): void => {
+  const { length: position, unread = [] } = step.state
+  const hash = hashed(keys.deferred(signal.name))
+  hear(step, signal)
+  if (unread.length < maxUnread) step.set({ unread: [...unread, { hash, position }] })
+}
+
+export const onRead = (step: Step, key: string): void => {
+  const { unread } = step.state
+  if (unread === undefined) return
+  const rest = unread.filter(({ hash }) => hash !== hashed(key))
+  step.set({ unread: rest.length === 0 ? undefined : rest })
 }
 
 /** Returns the exit that a deferred has got, if the history has one from this position on. */
@@ -74,6 +94,20 @@ export const drop = Effect.fnUntraced(function*(step: Step, signal: Signal) {
     ? `has ended as ${status} without ${quote(name)}`
     : `has ended as ${mark.status}, and its history is deleted, so it may have ended without ${quote(name)}`
   report(step, signal, reason, first)
+})
+
+/** Call it when a run has ended the execution. */
+export const dropUnread = Effect.fnUntraced(function*(step: Step) {
+  const { status, unread = [] } = step.state
+  step.set({ unread: undefined })
+  for (const { position } of unread) {
+    const { kind, name, value } = Option.getOrThrow(yield* step.self.collections.history.get(position))
+    const reason =
+      `has ended as ${status}, and has never read ${quote(name)}. The signal came too late for its wait, ` +
+      "or the code has no wait of that name, as after a renaming. A restart of the execution keeps it"
+    // an operator may have replaced it
+    if (kind === "signal") report(step, { name, exit: value }, reason)
+  }
 })
 
 /** Keeps the dead letter after its retry. The operator would otherwise take the signal for delivered. */

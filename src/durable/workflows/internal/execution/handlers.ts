@@ -32,7 +32,7 @@ import {
   withChildren
 } from "./data.js"
 import * as messages from "./declaration.js"
-import { drop, hear } from "./dropped.js"
+import { drop, dropUnread, onAccepted, onRead } from "./dropped.js"
 import { offerFirstRun } from "./firstRuns.js"
 import { findFormerMark } from "./formerEdition.js"
 import { keyIn, maxKeyLength } from "./ids.js"
@@ -191,7 +191,7 @@ export const signal = Effect.fnUntraced(function*(step: Step, message: messages.
     step.set({ status: "early", edition })
     step.expireAfter(step.circumstances.settings.earlySignalLifetime)
   }
-  if (isWatched) hear(step, message)
+  if (isWatched) onAccepted(step, message)
   count(step, entry)
   step.arrive(key, entry)
   // it may be the new name of a deferred, which only a run can find out
@@ -320,6 +320,9 @@ const apply = (step: Step, entry: Entry): Effect.Effect<void> | void => {
       return Effect.map(step.isSettled(keys.deferred(name)), (isSettled) => {
         if (!isSettled) step.settle(keys.deferred(name), entry)
       })
+    case "received":
+      onRead(step, name)
+      return step.append(entry)
     case "sleep":
       self.collections.timers.set(hashed(name), true)
       self.remind(timerName(hashed(name)), { after: number }, new Fire({ name }))
@@ -417,7 +420,10 @@ export const end = (step: Step, message: messages.End) => {
   noteKey(step, key)
   if (status === "failed") step.set({ failureKind: hasDefects(exit) ? "defect" : "error" })
   if (needsAttention === true) step.askForAttention(detail)
-  const finish = () => Effect.as(step.end(status, exit, detail, compensations), true)
+  const finish = () => {
+    const ended = step.end(status, exit, detail, compensations)
+    return Effect.as(step.state.unread === undefined ? ended : Effect.zipRight(ended, dropUnread(step)), true)
+  }
   const reads = applyAll(step, entries)
   return reads === undefined ? finish() : Effect.flatMap(reads, finish)
 }

@@ -91,6 +91,8 @@ export class History {
   readonly racesToReplay = new Set<string>()
   /** The times of day that the body has read, by their moments. */
   readonly times = new Map<number, number>()
+  /** The keys of the signals, timers and children whose results the body or an activity has taken. */
+  readonly received = new Set<string>()
   readonly keysWithTurns = new Set<string>()
   /** The keys of the clocks and children that have been started. A child that is only detached maps to false. */
   readonly started = new Map<string, boolean>()
@@ -139,8 +141,7 @@ export class History {
       case "postpone":
         return this.takeBack(name)
       case "cancel":
-        this.cancelled.add(name)
-        return
+        return void this.cancelled.add(name)
       case "begin":
         this.postponed.clear()
         this.closeStart(name)
@@ -179,6 +180,7 @@ export class History {
         this.allCues = this.allCues.filter(({ moment, sleep }) => moment !== number && sleep?.name !== name)
         return void this.times.delete(number)
       case "received":
+        this.received.add(name)
         this.maySkip = false
         if (this.postponed.has(name)) this.postponed.clear()
         return this.addTurn(name, turn, position)

@@ -25,6 +25,7 @@ import {
   divergence,
   entryOf,
   isItem,
+  isSignal,
   isSleep,
   keys,
   racePrefix,
@@ -157,6 +158,13 @@ export const deferred = (scene: Scene, instance: Instance, given: AnyDeferred): 
     ? inTask(scene, () => lookUp(scene, instance, given))
     : lookUp(scene, instance, given)
 
+/** A wait inside an activity takes no turn, so nothing else tells the actor that its signal was read. */
+const noteRead = ({ history: { received }, mode, setup: { link } }: Run, key: string): void => {
+  if (received.has(key)) return
+  received.add(key)
+  mode.forOperators(link)?.defer(entryOf("received", { name: key }))
+}
+
 const lookUp = (scene: Scene, instance: Instance, given: AnyDeferred): Effect.Effect<AnyExit | undefined> => {
   const { run, run: { history, races, turns } } = scene
   const use = useOf(scene, instance, given)
@@ -176,7 +184,10 @@ const lookUp = (scene: Scene, instance: Instance, given: AnyDeferred): Effect.Ef
     : use === undefined && !isSleep(key) && history.hasPresentRules
     ? resultOfSignal(scene, key, turn)
     : resultOf(scene, key, turn)
-  const stored = Effect.map(result, ({ exit }) => exitOf(exit, "encoded"))
+  const stored = Effect.map(result, ({ exit }) => {
+    if (turn === null && use === undefined && isSignal(key)) noteRead(run, key)
+    return exitOf(exit, "encoded")
+  })
   const checked = nested(scene, Effect.tap(stored, (exit) => decoded(run, key, () => checkExit(given, exit))))
   return use === undefined ? checked : Effect.ensuring(checked, Effect.sync(() => run.uses.end(use)))
 }
