@@ -126,6 +126,50 @@ if (edition === 4) {
       }, { crashes: true })
     }
 
+    /** Charges, and ships at the second attempt. `rest` gets the shipment. */
+    const saga = ({ log, step }, rest, retry = Activity.retry({ times: 1 }), charge: Effect.Effect<unknown> = key) => {
+      const ship = step(
+        "ship",
+        Effect.suspend(() => log.indexOf("ship") < log.length - 1 ? Effect.void : Effect.fail("no"))
+      )
+      return Job.toLayer(() => retry(Effect.zipRight(step("charge", charge), rest(ship))))
+    }
+    const refunding = ({ step }) => Effect.tapError(() => Effect.zipRight(step("refund"), rest))
+
+    const retries = { "Activity.retry": Activity.retry({ times: 1 }), "Effect.retry": Effect.retry(Schedule.recurs(1)) }
+    for (const [name, retry] of Object.entries(retries)) {
+      story(`is refused to ${name} after an error handler has run an activity`, function*(office) {
+        const a = yield* office.host("a", saga(office, refunding(office), retry))
+        const { detail, status } = yield* settled(a)
+        expect([status, office.log]).toEqual(["blocked", ["charge", "ship", "refund", "charge"]])
+        expect(detail).toMatch(/"charge" .* key "pay".* "refund" .*includeAttempt/)
+        expect(yield* a.run(Effect.zipRight(force, finish()))).toBe("ship")
+      }, { crashes: true })
+    }
+
+    story("is new with includeAttempt, also if that attempt runs twice", function*(office) {
+      const keys = []
+      const charge = Effect.flatMap(
+        Activity.idempotencyKey("pay", { includeAttempt: true }),
+        (one) => keys.push(one) === 2 ? Effect.zipRight(office.step("inner"), Effect.die("reset")) : Effect.void
+      )
+      const a = yield* office.host("a", saga(office, refunding(office), undefined, charge))
+      expect([(yield* settled(a)).status, keys.length, new Set(keys).size]).toEqual(["succeeded", 3, 2])
+    }, { crashes: true })
+
+    story("is kept by a retry whose round has only handled an earlier failure", function*(office) {
+      const quote = Effect.orElse(office.step("quote", Effect.fail("no")), () => office.step("guess"))
+      const a = yield* office.host("a", saga(office, (ship) => Effect.zipRight(quote, ship)))
+      expect((yield* settled(a)).status).toBe("succeeded")
+    })
+
+    story("is kept by a retry while another branch works", function*(office) {
+      const beside = Effect.forEach(["x", "y", "z"], (name) => office.step(name, Effect.sleep(300)))
+      const retry = (round) => Effect.zipLeft(Effect.retry(round, Schedule.spaced(2_000)), beside, { concurrent: true })
+      const a = yield* office.host("a", saga(office, (ship) => ship, retry))
+      expect((yield* settled(a)).status).toBe("succeeded")
+    })
+
     story("is shared with the retries of the body, of an activity and inside it", function*({ host, step }) {
       const keys = []
       const once = Effect.retry(Schedule.recurs(1))

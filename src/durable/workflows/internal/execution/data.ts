@@ -123,7 +123,7 @@ export const FailureKind = Schema.Literal("error", "defect")
  * | `use` | which use of a name inside a race, an activity or a compensation it is | | the name that it has got |
  * | `postpone` | the key whose turn is taken back, because it has made a branch fail beside running work | | |
  * | `cancel` | the key of a child or a queue item that must end, because the body's wait for it is cut off | | |
- * | `key` | the hash of an `Activity.idempotencyKey` | | the activity that has derived it |
+ * | `key` | the hash of an `Activity.idempotencyKey` | the attempt | the activity that has derived it |
  * | `ending` | `withChildren`, if its open children must end first | 1 if it was interrupted | the exit for which compensations run |
  * | `result` | | | an exit |
  *

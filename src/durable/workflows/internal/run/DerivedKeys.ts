@@ -45,13 +45,30 @@ export class DerivedKeys {
     const owner = history.keyOwners.get(hash)
     if (within === undefined) {
       // the body may take over the key of an activity in a later release, but a compensation gets it from its step
-      if (owner !== undefined && run.isEnding) refuse(`the activity ${quote(owner)} and a compensation both derive`)
+      if (owner !== undefined && run.isEnding) {
+        refuse(`the activity ${quote(owner.name)} and a compensation both derive`)
+      }
       return
     }
-    if (owner === within.name) return
-    if (owner !== undefined) return refuse(`the activities ${quote(owner)} and ${quote(within.name)} both derive`)
+    if (owner?.name === within.name) return this.assertNotUndone(within, owner.attempt, argument)
+    if (owner !== undefined) return refuse(`the activities ${quote(owner.name)} and ${quote(within.name)} both derive`)
     if (this.ofBody.has(text)) return refuse(`the body and the activity ${quote(within.name)} both derive`)
-    history.keyOwners.set(hash, within.name)
-    link.defer(entryOf("key", { name: hash, value: within.name }))
+    history.keyOwners.set(hash, { name: within.name, attempt: within.attempt })
+    link.defer(entryOf("key", { name: hash, number: within.attempt, value: within.name }))
+  }
+
+  /** Throws if a retry gets the key of an attempt that has succeeded, and that an error handler may have undone since. */
+  private assertNotUndone(within: Running, firstAttempt: number, argument: string): void {
+    const { name, use } = within
+    const undoer = firstAttempt <= (use.success?.number ?? -1) ? this.run.uses.undoerOf(use) : undefined
+    if (undoer === undefined || !this.run.refusesDoubtsIn(within)) return
+    throw new BlockingDefect(
+      `the activity ${quote(name)} has succeeded, and its retry derives the same idempotency key ${quote(argument)}. ` +
+        `The activity ${
+          quote(undoer)
+        } has run after the failure. If that has undone it, retry with Activity.retry, and ` +
+        "pass { includeAttempt: true } to Activity.idempotencyKey in both. Otherwise resume with force, and move the " +
+        "error handler out of the retry"
+    )
   }
 }

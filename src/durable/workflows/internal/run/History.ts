@@ -61,8 +61,8 @@ export class History {
   /** The names that uses have got where a replay may not count them (`Uses.ts`), by their places. */
   readonly uses = new Map<string, string>()
   readonly namesOfUses = new Set<string>()
-  /** The activities that have derived idempotency keys, by the hashes of those. */
-  readonly keyOwners = new Map<string, string>()
+  /** The activities that have derived idempotency keys, by the hashes of those, each with its first attempt that has. */
+  readonly keyOwners = new Map<string, { readonly name: string; readonly attempt: number }>()
   /** The keys whose turns wait for running work (`Postponement.ts`), and all that have ever done so. */
   readonly postponed = new Set<string>()
   readonly everPostponed = new Set<string>()
@@ -137,7 +137,7 @@ export class History {
         this.namesOfUses.add(value)
         return
       case "key":
-        return void this.keyOwners.set(name, value)
+        return void this.keyOwners.set(name, { name: value, attempt: number })
       case "postpone":
         return this.takeBack(name)
       case "cancel":

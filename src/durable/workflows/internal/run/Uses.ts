@@ -10,7 +10,7 @@ import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import { cached } from "../../../actors/internal/schemas/manifests.js"
 import { isInLoop, type Round, type Rounds, roundsAround } from "../../../actors/internal/step/Rounds.js"
-import { describeKey, entryOf, isSleep, keys, quote } from "../execution/data.js"
+import { clockPrefix, describeKey, entryOf, isSleep, keys, quote, racePrefix, retryPrefix } from "../execution/data.js"
 import type { Bursts } from "./Bursts.js"
 import type { Link } from "./Link.js"
 import { BlockingDefect } from "./phases.js"
@@ -32,12 +32,22 @@ export interface Use {
   youngestAtEnd: number
   /** The outermost loop that has led to its latest attempt, and the fiber that has asked for that. */
   retry?: { readonly loop: Round["loop"]; readonly fiber: AnyFiber } | undefined
+  /** Its latest attempt, and the latest one that has succeeded. */
+  latest: Attempt
+  success?: Attempt & { readonly number: number }
   /** Where it was made. */
   readonly section: Section
   readonly race: string | undefined
   readonly round: Round
   readonly fiber: AnyFiber
   readonly burst: number
+}
+
+/** The round in which an attempt was asked for. `from` and `to` order the beginnings and the ends of all attempts in a run. */
+interface Attempt {
+  readonly round: Round
+  readonly from: number
+  readonly to: number
 }
 
 /** The running activity around a use. */
@@ -90,6 +100,9 @@ class Section {
   }
 }
 
+/** False for the names of sleeps and races, and of the activities with which Effect follows a Schedule. */
+const isStep = (name: string): boolean => ![clockPrefix, racePrefix, retryPrefix].some((one) => name.startsWith(one))
+
 const ownNames = "each use its own name, and pass that name to Activity.idempotencyKey too"
 
 /** Throws if the keys of this use cannot be chosen. */
@@ -113,6 +126,7 @@ export class Uses {
   private readonly given = new Map<string, Use>()
   private readonly firstFree = new Map<string, number>()
   private readonly payloads = new Map<string, Effect.Effect<string>>()
+  private moments = 0
 
   constructor(private readonly link: Link, private readonly bursts: Bursts, readonly rounds: Rounds) {}
 
@@ -126,6 +140,22 @@ export class Uses {
     const other = this.given.get(otherName)
     if (use?.retry === undefined || other?.section !== use.section) return false
     return other.fiber !== use.retry.fiber && !isInLoop(other.round, use.retry.loop)
+  }
+
+  /**
+   * Returns an activity that may have undone the success of a use which is now retried. It has run after the last failure of that
+   * round, as a refund in an error handler does.
+   */
+  undoerOf({ latest, section, success }: Use): string | undefined {
+    if (success === undefined) return undefined
+    const present = roundsAround(latest.round)
+    const failedRound = roundsAround(success.round).findLast((one) => !present.includes(one)) ?? success.round
+    const later = [...this.given.values()].filter(({ latest: { round, to }, name, section: its }) =>
+      its === section && success.to < to && to < latest.from && roundsAround(round).includes(failedRound) &&
+      isStep(name)
+    ).toSorted((a, b) => a.latest.to - b.latest.to)
+    const failure = later.findLast(({ outcome }) => outcome !== "succeeded")
+    return failure && later.find((one) => one.latest.from > failure.latest.to)?.name
   }
 
   /** Call it before each finalizer of an ending workflow. `label` must be the same in each replay. */
@@ -159,6 +189,7 @@ export class Uses {
       // an attempt that was cut off has no result, so its number is still free
       use.attempt = Math.max(attempt, use.attempt + Number(use.outcome !== "cut off"))
       use.outcome = "open"
+      use.latest = { round, from: this.moments++, to: Infinity }
       use.youngestAtEnd = Infinity
       const loop = roundsAround(round).findLast((one) => one.repetitions > 0 && isInLoop(use.round, one.loop))?.loop
       use.retry = loop && { loop, fiber: Fibers.current()! }
@@ -175,7 +206,9 @@ export class Uses {
   end(use: Use, outcome: Exclude<Use["outcome"], "open"> = "succeeded"): void {
     use.outcome = outcome
     use.youngestAtEnd = this.bursts.youngest
-    if (outcome !== "succeeded") use.section.unsettledIn(use.round, use.plain).add(use)
+    use.latest = { ...use.latest, to: this.moments++ }
+    if (outcome === "succeeded") use.success = { ...use.latest, number: use.attempt }
+    else use.section.unsettledIn(use.round, use.plain).add(use)
   }
 
   /** A child or a queue item has a key of the application, so a second use joins the first. It dies if their payloads differ. */
@@ -262,6 +295,7 @@ export class Uses {
     const name = recorded ?? this.freeName(plain)
     if (recorded === undefined && !isCounted) this.record(slot, name, site)
 
+    const round = this.rounds.of(fiber)
     const use: Use = {
       name,
       plain,
@@ -270,9 +304,10 @@ export class Uses {
       outcome: "open",
       isDoubtful: false,
       youngestAtEnd: Infinity,
+      latest: { round, from: this.moments++, to: Infinity },
       section,
       race,
-      round: this.rounds.of(fiber),
+      round,
       fiber,
       burst: bursts.number
     }
