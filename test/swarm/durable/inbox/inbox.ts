@@ -23,6 +23,7 @@ import * as ActorArchive from "../../../../src/durable/actors/ActorArchive.js"
 import * as DurableActors from "../../../../src/durable/actors/DurableActors.js"
 import { OperationRefused } from "../../../../src/durable/actors/internal/errors.js"
 import * as ActorWorkflows from "../../../../src/durable/workflows/ActorWorkflows.js"
+import { droppedSignal } from "../../../../src/durable/workflows/internal/execution/letters.js"
 import type { Process } from "../../../../src/lab/testing/internal/Process.js"
 import type { Draws } from "../../Draws.js"
 import type { Observations } from "../../Observations.js"
@@ -303,6 +304,8 @@ class Trial implements Load {
     }
     // the dead letter of a malformed row names its id
     const letters = store.rowsOf("dead_letters").map(([, value]) => Buffer.from(value).toString())
+      // a cancellation is paid for after its interruption, so that signal has no effect
+      .filter((text) => !text.includes(`${droppedSignal}the execution cancellation/`))
     const dead = letters.flatMap((text) => orders.all.find(({ rows }) => text.includes(rows[0]!))?.id ?? [])
     if (dead.length < letters.length) yield ["work ends", `a dead letter is among ${JSON.stringify(letters)}`]
     yield* orders.judge([...noted, ...dead], workers.receipts.changes)
