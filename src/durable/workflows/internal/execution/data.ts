@@ -110,7 +110,7 @@ export const FailureKind = Schema.Literal("error", "defect")
  * | `timer` | the deferred of a clock | | an exit |
  * | `time` | | the number of turns before it, and a half more among compensations | the time of day that the body has read |
  * | `child` | the id of the child's actor | | an exit |
- * | `received` | the key of a signal, timer or child whose result the body has taken | | |
+ * | `received` | the key of a signal, timer or child whose result the body has taken. An activity notes only its signals, without a turn | | |
  * | `sleep` | the deferred of a clock | milliseconds | |
  * | `start`, `detach` | the id of a child's actor | its version | its payload, which only the child stores |
  * | `patch` | the patch | 1 if it applies | |
@@ -123,7 +123,7 @@ export const FailureKind = Schema.Literal("error", "defect")
  * | `use` | which use of a name inside a race, an activity or a compensation it is | | the name that it has got |
  * | `postpone` | the key whose turn is taken back, because it has made a branch fail beside running work | | |
  * | `cancel` | the key of a child or a queue item that must end, because the body's wait for it is cut off | | |
- * | `key` | the hash of an `Activity.idempotencyKey` | | the activity that has derived it |
+ * | `key` | the hash of an `Activity.idempotencyKey` | the attempt | the activity that has derived it |
  * | `ending` | `withChildren`, if its open children must end first | 1 if it was interrupted | the exit for which compensations run |
  * | `result` | | | an exit |
  *
@@ -281,6 +281,10 @@ export const State = Schema.Struct({
   payloadHash: Schema.optional(Text),
   /** The key of the dead letter that shows an early one. */
   letter: Schema.optional(Text),
+  /** The digests of the latest signals from outside, also of the dropped ones. */
+  heard: Schema.optional(Schema.Array(Text)),
+  /** Signals from outside that the body has not read: the hash of each key, and the position of its entry. */
+  unread: Schema.optional(Schema.Array(Schema.Struct({ hash: Text, position: Int }))),
   /** It applies while the status is `failed` or `suspended`. */
   failureKind: Schema.optional(FailureKind),
   /** True if a compensation has failed, until an operator retries or dismisses it. Its retention waits for that. */

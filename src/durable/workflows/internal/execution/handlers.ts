@@ -5,8 +5,8 @@ import type * as Tracer from "effect/Tracer"
 import { withFiber } from "../../../../actor/internal/fiber.js"
 import * as Fibers from "../../../../edition/Fibers.js"
 import * as Spans from "../../../../edition/Spans.js"
-import * as Durations from "../../../../edition/time/Durations.js"
 import { edition } from "../../../../edition/Workflows.js"
+import { hasHadOtherEdition } from "../../../actors/internal/deploys/workflowEditions.js"
 import { countedSuffix } from "../../../actors/internal/jobs/callKeys.js"
 import { removal } from "../../../actors/internal/partition/Epoch.js"
 import { hashed } from "../../../actors/internal/rows/rowKeys.js"
@@ -32,10 +32,12 @@ import {
   withChildren
 } from "./data.js"
 import * as messages from "./declaration.js"
+import { drop, dropUnread, onAccepted, onRead } from "./dropped.js"
 import { offerFirstRun } from "./firstRuns.js"
+import { findFormerMark } from "./formerEdition.js"
 import { keyIn, maxKeyLength } from "./ids.js"
 import { addDeadLetter, refusedStart, unclaimedSignals } from "./letters.js"
-import { purgeCommandOf, textOfMark } from "./marks.js"
+import { purgeCommandOf } from "./marks.js"
 import { type Step, timerName } from "./Step.js"
 
 const { ChildEnded, Execution, Fire, Interrupt, Start, Unclaimed } = messages
@@ -91,12 +93,15 @@ export const start = (step: Step, message: messages.Start): messages.Summary | E
   const isTraced = mode.forOperators(env.settings.tracing) === true
   const { parent } = message
   if (message.edition !== edition) throw new Error(`the execution was not started: ${otherEdition(message.edition)}`)
-  const isNew = (status === "absent" || status === "early") && !step.isOver
-  if (isNew && !isTraced && parent === null) {
+  const isUnknown = (status === "absent" || status === "early") && !step.isOver
+  const mayHaveRun = isUnknown && mode.outside(hasHadOtherEdition)?.(env) === true
+  if (isUnknown && !mayHaveRun && !isTraced && parent === null) {
     open(step, message, undefined)
     return step.summaryWith("")
   }
   return Effect.gen(function*() {
+    if (mayHaveRun) yield* findFormerMark(step, message)
+    const isNew = isUnknown && !step.isOver
     if (isNew) open(step, message, isTraced ? yield* currentSpan : undefined)
     const summary = yield* step.summary
     const firstPayload = isNew ? undefined : yield* otherPayload(step, message)
@@ -114,17 +119,13 @@ const isSent = ({ self }: Step): boolean => draftOf(self).input.source === "send
 
 /** Returns the digest of the first payload, if that of this start differs. */
 const otherPayload = Effect.fnUntraced(function*(step: Step, { payload, version }: messages.Start) {
-  const { circumstances: { engine, env }, state: { payloadHash, workflow } } = step
+  const { circumstances: { engine }, state: { payloadHash, workflow } } = step
   if (payloadHash === hashed(payload)) return undefined
   const json: unknown = JSON.parse(payload)
   const first = yield* step.payloadDigest()
   if (digestOf(json) === first) return undefined
 
-  // a host takes the starts that have waited for it before the layers of its workflows are built
-  const grace = engine.graceAt(env.tasks.now(), 0)
-  if (grace > 0 && isSent(step) && !engine.hasRegistered(workflow)) {
-    yield* Effect.raceFirst(engine.awaitChange(workflow, version, undefined), Durations.sleep(grace))
-  }
+  if (isSent(step)) yield* step.awaitLayer(version)
   const found = engine.find(workflow, version)
   if (found === undefined) return first
   const isSame = isSamePayload(found.workflow.payloadSchema, json, first)
@@ -177,14 +178,20 @@ export const signal = Effect.fnUntraced(function*(step: Step, message: messages.
   const { edition: theirs = edition, exit, name } = message
   if (theirs !== edition && step.state.version === 0) return yield* refuse(name, otherEdition(theirs))
   const [key, entry] = [keys.deferred(name), entryOf("signal", { name, value: exit })]
+  // a model check tries each order, so some of its signals are always late
+  const isWatched = step.circumstances.mode.forOperators(isSignal(key)) === true
   // the result of an item belongs to an execution that has been deleted, and not to the next one
-  if (step.isOver || (isItem(key) && !step.isOpen) || (yield* step.isSettled(key))) return null
+  if (step.isOver || (isItem(key) && !step.isOpen) || (yield* step.isSettled(key))) {
+    if (isWatched) yield* drop(step, message)
+    return null
+  }
   const refusal = step.state.waits.includes(key) ? null : refusalOf(step, sizeOf(entry))
   if (refusal !== null) return yield* refuse(name, refusal)
   if (step.state.status === "absent") {
     step.set({ status: "early", edition })
     step.expireAfter(step.circumstances.settings.earlySignalLifetime)
   }
+  if (isWatched) onAccepted(step, message)
   count(step, entry)
   step.arrive(key, entry)
   // it may be the new name of a deferred, which only a run can find out
@@ -263,14 +270,10 @@ export const fire = Effect.fnUntraced(function*(step: Step, { name }: messages.F
 
 /** A start cancels this reminder, so it fires only for early signals, or at the end of the retention. */
 export const expire = (step: Step): Effect.Effect<void> | void => {
-  const { circumstances: { settings }, self, state: { status } } = step
+  const { circumstances: { settings }, self, state: { heard = [], status } } = step
   if (status === "early" && settings.keepsSignals) return unclaimed(step)
   if (!hasEnded(status) || !settings.keepsKeys) return self.delete()
-  return Effect.map(step.payloadDigest(), (digest) => {
-    const draft = draftOf(self)
-    draft.row = { ...draft.row, mark: textOfMark({ status, digest }) }
-    self.delete()
-  })
+  return Effect.map(step.payloadDigest(), (digest) => step.leaveMark({ status, digest, heard }))
 }
 
 /** Shows the signals of an execution that has not started. Its start removes the dead letter. */
@@ -317,6 +320,9 @@ const apply = (step: Step, entry: Entry): Effect.Effect<void> | void => {
       return Effect.map(step.isSettled(keys.deferred(name)), (isSettled) => {
         if (!isSettled) step.settle(keys.deferred(name), entry)
       })
+    case "received":
+      onRead(step, name)
+      return step.append(entry)
     case "sleep":
       self.collections.timers.set(hashed(name), true)
       self.remind(timerName(hashed(name)), { after: number }, new Fire({ name }))
@@ -414,7 +420,10 @@ export const end = (step: Step, message: messages.End) => {
   noteKey(step, key)
   if (status === "failed") step.set({ failureKind: hasDefects(exit) ? "defect" : "error" })
   if (needsAttention === true) step.askForAttention(detail)
-  const finish = () => Effect.as(step.end(status, exit, detail, compensations), true)
+  const finish = () => {
+    const ended = step.end(status, exit, detail, compensations)
+    return Effect.as(step.state.unread === undefined ? ended : Effect.zipRight(ended, dropUnread(step)), true)
+  }
   const reads = applyAll(step, entries)
   return reads === undefined ? finish() : Effect.flatMap(reads, finish)
 }

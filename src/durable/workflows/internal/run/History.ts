@@ -61,8 +61,8 @@ export class History {
   /** The names that uses have got where a replay may not count them (`Uses.ts`), by their places. */
   readonly uses = new Map<string, string>()
   readonly namesOfUses = new Set<string>()
-  /** The activities that have derived idempotency keys, by the hashes of those. */
-  readonly keyOwners = new Map<string, string>()
+  /** The activities that have derived idempotency keys, by the hashes of those, each with its first attempt that has. */
+  readonly keyOwners = new Map<string, { readonly name: string; readonly attempt: number }>()
   /** The keys whose turns wait for running work (`Postponement.ts`), and all that have ever done so. */
   readonly postponed = new Set<string>()
   readonly everPostponed = new Set<string>()
@@ -91,6 +91,8 @@ export class History {
   readonly racesToReplay = new Set<string>()
   /** The times of day that the body has read, by their moments. */
   readonly times = new Map<number, number>()
+  /** The keys of the signals, timers and children whose results the body or an activity has taken. */
+  readonly received = new Set<string>()
   readonly keysWithTurns = new Set<string>()
   /** The keys of the clocks and children that have been started. A child that is only detached maps to false. */
   readonly started = new Map<string, boolean>()
@@ -135,12 +137,11 @@ export class History {
         this.namesOfUses.add(value)
         return
       case "key":
-        return void this.keyOwners.set(name, value)
+        return void this.keyOwners.set(name, { name: value, attempt: number })
       case "postpone":
         return this.takeBack(name)
       case "cancel":
-        this.cancelled.add(name)
-        return
+        return void this.cancelled.add(name)
       case "begin":
         this.postponed.clear()
         this.closeStart(name)
@@ -179,6 +180,7 @@ export class History {
         this.allCues = this.allCues.filter(({ moment, sleep }) => moment !== number && sleep?.name !== name)
         return void this.times.delete(number)
       case "received":
+        this.received.add(name)
         this.maySkip = false
         if (this.postponed.has(name)) this.postponed.clear()
         return this.addTurn(name, turn, position)
