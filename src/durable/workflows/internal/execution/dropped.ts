@@ -5,11 +5,12 @@
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { hashed } from "../../../actors/internal/rows/rowKeys.js"
+import { addDeadLetter } from "../../../actors/internal/step/deadLetters.js"
 import { digestOf } from "../payloads.js"
 import { subjectOf } from "../transitions.js"
 import { keys, quote } from "./data.js"
 import { Dropped, type Signal } from "./declaration.js"
-import { addDeadLetter, droppedSignal } from "./letters.js"
+import { droppedSignal } from "./letters.js"
 import type { Step } from "./Step.js"
 
 /** The state and the mark of an execution remember this many of the latest signals. */

@@ -9,9 +9,9 @@
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { removal } from "../../../actors/internal/partition/Epoch.js"
+import { addDeadLetter } from "../../../actors/internal/step/deadLetters.js"
 import { draftOf } from "../../../actors/internal/step/self.js"
 import { queuePrefix } from "../execution/data.js"
-import { addDeadLetter } from "../execution/letters.js"
 import { maxValueBytesOf } from "../settings.js"
 import { Due, type Failure, RetryItem, type Self, type State } from "./declaration.js"
 
