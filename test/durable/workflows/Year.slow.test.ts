@@ -12,7 +12,7 @@ import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { advance } from "synod/lab/testing/DurableActorTest"
 import { ownedTables, sharedTables } from "synod/protocols/durable-actors/Rows"
 import { mentions, rowsOf } from "../actors/remains.js"
-import { call, message, puppet, range, request, work } from "../actors/stage.js"
+import { call, deadLetters, message, puppet, range, request, work } from "../actors/stage.js"
 import { body, declare, interrupt, signal, sleep, start, timed, wait } from "./office.js"
 
 const Ledger = puppet("Ledger", {}, { order: "strict" })
@@ -117,12 +117,24 @@ const answer = (id) => {
   return fateOf(id) === "interrupted" ? interrupt(id) : signal("received", "", id)
 }
 
+/** The interrupted order and the misprinted one end before they have read a signal. */
+const discardLetters = Effect.flatMap(deadLetters, (letters) => {
+  expect(letters.map(({ message }) => message.name).toSorted()).toEqual(["early", "received"])
+  return Effect.forEach(letters, ({ key }) => DurableActors.discard(key))
+})
+
 /** The host restarts while the orders are open. They end within a week, and their lifetimes within two more. */
 const month = (number) =>
   Effect.gen(function*() {
     const ids = range(ordersInMonth).map((n) => `order-${number * ordersInMonth + n}`)
     yield* Effect.provide(Effect.zipRight(Effect.forEach(ids, place), advance("1 hour")), Layer.fresh(shop))
-    const rest = Effect.all([advance("1 minute"), Effect.forEach(ids, answer), advance("29 days")])
+    const rest = Effect.all([
+      advance("1 minute"),
+      Effect.forEach(ids, answer),
+      advance("10 days"),
+      discardLetters,
+      advance("19 days")
+    ])
     yield* Effect.provide(rest, Layer.fresh(shop))
   })
 

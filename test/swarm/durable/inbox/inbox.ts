@@ -304,8 +304,10 @@ class Trial implements Load {
     }
     // the dead letter of a malformed row names its id
     const letters = store.rowsOf("dead_letters").map(([, value]) => Buffer.from(value).toString())
-      // a cancellation is paid for after its interruption, so that signal has no effect
-      .filter((text) => !text.includes(`${droppedSignal}the execution cancellation/`))
+      // these two kinds are paid for after their interruption, so that signal has no effect
+      .filter((text) =>
+        !["cancellation", "interruption"].some((one) => text.includes(`${droppedSignal}the execution ${one}/`))
+      )
     const dead = letters.flatMap((text) => orders.all.find(({ rows }) => text.includes(rows[0]!))?.id ?? [])
     if (dead.length < letters.length) yield ["work ends", `a dead letter is among ${JSON.stringify(letters)}`]
     yield* orders.judge([...noted, ...dead], workers.receipts.changes)
