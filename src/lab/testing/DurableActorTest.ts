@@ -10,6 +10,7 @@ import type * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
+import type * as Types from "effect/Types"
 import type { AnyRequest, Failure, Success, Tagged } from "../../actor/Actor.js"
 import type { JobWork, Needs as NeedsOfAll } from "../../actor/declare/internal/generators.js"
 import type { NeedsOf } from "../../actor/declare/internal/types.js"
@@ -167,7 +168,8 @@ export const run: <
 ) => Effect.Effect<
   A,
   E,
-  NoInfer<
+  // TypeScript's own `NoInfer` would stay around the union, and no service could be taken out of it
+  Types.NoInfer<
     Exclude<
       R | W | Needs<T, Jobs> | NeedsOf<Others[number]>,
       Scope.Scope | DurableActors.DurableActors | Provided<Others[number]>

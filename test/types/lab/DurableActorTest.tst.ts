@@ -43,6 +43,11 @@ test("a replaced job needs the services of its replacement", () => {
     .type.toBe<Effect.Effect<void, never, Mailer | Rates>>()
 })
 
+test("its services can be provided one at a time", () => {
+  expect(run(Live, "a", {}, nothing).pipe(Effect.provideService(Mailer, ""))).type
+    .toBe<Effect.Effect<void, never, Rates>>()
+})
+
 test("a behavior with an annotation needs all its services", () => {
   const annotated: DurableActor.Behavior<Add, number, string, Mailer | Rates> = Live
   expect(run(annotated, "a", {}, (actor) => actor.state)).type.toBe<Effect.Effect<number, never, Mailer | Rates>>()

@@ -26,5 +26,4 @@ export const isOpaqueClass = (ast: AST.AST): boolean =>
   ast.annotations[AnnotationId] === undefined && Option.isNone(AST.getSurrogateAnnotation(ast))
 
 /** Effect 4 declares JSON values like a class, but they are plain data. */
-const isJson = (ast: AST.AST): boolean =>
-  ["Json", "MutableJson"].includes(nameOf(ast))
+const isJson = (ast: AST.AST): boolean => ["Json", "MutableJson"].includes(nameOf(ast))
