@@ -35,12 +35,11 @@ const open = () => {
 /** Collects the data of the events of a response. */
 const dataOf = ({ body }: Effect.Effect.Success<ReturnType<typeof Streams.watch>>) => {
   const data: Array<unknown> = []
-  const collect = (bytes: Uint8Array) =>
+  const collect = (text: string) =>
     Effect.sync(() => {
-      for (const [, json] of new TextDecoder().decode(bytes).matchAll(/^data: (.*)$/gm)) data.push(JSON.parse(json!))
+      for (const [, json] of text.matchAll(/^data: (.*)$/gm)) data.push(JSON.parse(json!))
     })
-  if (body._tag !== "Stream") return Effect.die("no stream")
-  return Effect.as(Effect.forkScoped(Stream.runForEach(body.stream, collect)), data)
+  return Effect.as(Effect.forkScoped(body.body.run(collect)), data)
 }
 
 it.scoped("law: writes of other keys wake no watch, observer or claim, and leave none behind", () =>

@@ -37,8 +37,10 @@ export class Identity {
   ) {
     const stored = storedIn(recovered.frames)
     const start = recovered.checkpointUpTo + recovered.frames.length
+    // a first start that crashes before it has written its identity can leave frames without records
+    const hasData = recovered.checkpointUpTo > 0 || recovered.frames.some(([, records]) => records!.length > 0)
     this.disk = stored === undefined
-      ? newDisk(id ?? lifetime, { id: lifetime, start })
+      ? newDisk(id ?? lifetime, { id: lifetime, start }, hasData)
       : opened(stored.disk, { id: lifetime, start }, stored.isShown)
     this.position = start + 1
     this.wasBlank = start === 0

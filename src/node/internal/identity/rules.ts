@@ -55,11 +55,11 @@ export const volatile = 0
 const maxLifetimes = 16
 const maxHistory = 256
 
-export const newDisk = (id: number, lifetime: Lifetime): Disk => ({
+export const newDisk = (id: number, lifetime: Lifetime, isAdopted: boolean): Disk => ({
   id,
   generation: 0,
   replaced: [],
-  isAdopted: lifetime.start > 0,
+  isAdopted,
   lifetimes: [lifetime],
   history: []
 })
