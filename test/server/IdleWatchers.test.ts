@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Stream from "effect/Stream"
 import * as TestClock from "effect/TestClock"
-import type { Request } from "synod/server/http/routing"
+import { type Request, writerOf } from "synod/server/http/routing"
 import { LockQueue } from "synod/server/routes/lockQueue"
 import * as Streams from "synod/server/routes/streams"
 import { Cursor } from "synod/services/consensus/internal/replica/client/Cursor"
@@ -33,13 +33,13 @@ const open = () => {
 }
 
 /** Collects the data of the events of a response. */
-const dataOf = ({ body }: Effect.Effect.Success<ReturnType<typeof Streams.watch>>) => {
+const dataOf = (response) => {
   const data: Array<unknown> = []
   const collect = (text: string) =>
     Effect.sync(() => {
       for (const [, json] of text.matchAll(/^data: (.*)$/gm)) data.push(JSON.parse(json!))
     })
-  return Effect.as(Effect.forkScoped(body.body.run(collect)), data)
+  return Effect.as(Effect.forkScoped(writerOf(response)(collect)), data)
 }
 
 it.scoped("law: writes of other keys wake no watch, observer or claim, and leave none behind", () =>

@@ -8,7 +8,6 @@ import * as ParseResult from "effect/ParseResult"
 import * as Runtime from "effect/Runtime"
 import * as Schema from "effect/Schema"
 import type { Scope } from "effect/Scope"
-import * as Stream from "effect/Stream"
 import * as Api from "../../cluster/contract/api.js"
 import type { Answer } from "../../cluster/http/answer.js"
 import { statusOf } from "../../edition/Annotations.js"
@@ -27,12 +26,17 @@ export interface Request {
 export type Response = HttpServerResponse.HttpServerResponse
 
 /** Sends a part of a body at once. Its Effect waits until the connection takes more. */
-export type Write = (text: string) => Effect.Effect<void>
+export type Write = (part: string | Uint8Array) => Effect.Effect<void>
 
-/** The body of a raw response that several fibers write. It needs a fraction of the time and memory of merged Streams. */
-export class Writer {
-  constructor(readonly run: (write: Write) => Effect.Effect<unknown, never, Scope>) {}
-}
+/** A body that is sent in parts. Several fibers may write, which needs a fraction of the time and memory of merged Streams. */
+export type Writer = (write: Write) => Effect.Effect<unknown, unknown, Scope>
+
+export const streaming = (writer: Writer, headers: Record<string, string>): Response =>
+  HttpServerResponse.raw(writer, { headers })
+
+/** Only `streaming` makes raw responses. */
+export const writerOf = ({ body }: Response): Writer | undefined =>
+  body._tag === "Raw" ? body.body as Writer : undefined
 
 /** The Scope closes when the response has been written. */
 export type App = (request: Request) => Effect.Effect<Response, never, Scope>
@@ -126,14 +130,14 @@ export const runnerOf = (app: App): Effect.Effect<(answer: Answer) => void> =>
   })
 
 /** A stream that fails breaks the connection off, so that its response does not look complete. */
-const send = (answer: Answer, { body, headers, status }: Response): Effect.Effect<void, unknown, Scope> =>
+const send = (answer: Answer, response: Response): Effect.Effect<void, unknown, Scope> =>
   Effect.gen(function*() {
+    const { body, headers, status } = response
+    const writer = writerOf(response)
     answer.writeHead(status, { ...headers })
-    if (answer.req.method !== "HEAD") {
+    if (writer !== undefined && answer.req.method !== "HEAD") {
       const drained = Effect.async<void>((resume) => void answer.once("drain", () => resume(Effect.void)))
-      const write = (bytes: Uint8Array) => answer.write(bytes) ? Effect.void : drained
-      if (body._tag === "Stream") yield* Stream.runForEach(body.stream, write)
-      if (body._tag === "Raw" && body.body instanceof Writer) yield* body.body.run((text) => write(Buffer.from(text)))
+      yield* writer((part) => answer.write(typeof part === "string" ? Buffer.from(part) : part) ? Effect.void : drained)
     }
     answer.end(body._tag === "Uint8Array" ? body.body : undefined)
   })

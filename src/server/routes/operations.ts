@@ -1,5 +1,4 @@
 /** The routes of an operator. */
-import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Stream from "effect/Stream"
@@ -20,7 +19,7 @@ import type { KeyValueService } from "../../services/key-value/KeyValue.js"
 import type { Head } from "../backupFormat.js"
 import { backupOf } from "../backupFormat.js"
 import { failure, notExecuted } from "../http/refusals.js"
-import type { Handlers } from "../http/routing.js"
+import { type Handlers, streaming } from "../http/routing.js"
 
 interface Options {
   readonly cluster?: string | undefined
@@ -126,7 +125,7 @@ export const backupRoutes = ({ cluster = "synod", store: { replica } }: Options)
           Stream.flatMap((backup) => Stream.fromIteratorSucceed(backup, 1)),
           Stream.tap(() => turn)
         )
-        return HttpServerResponse.stream(pieces, { contentType: "application/x-ndjson" })
+        return streaming((write) => Stream.runForEach(pieces, write), { "content-type": "application/x-ndjson" })
       })
   }
 }

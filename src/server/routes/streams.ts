@@ -18,7 +18,7 @@ import type { KeyValueService } from "../../services/key-value/KeyValue.js"
 import type { Freshness } from "../freshness.js"
 import { notExecuted } from "../http/refusals.js"
 import type { RequestGate } from "../http/requestGate.js"
-import { type Request, type Write, Writer } from "../http/routing.js"
+import { type Request, streaming, type Write, type Writer } from "../http/routing.js"
 import type { LockQueue } from "./lockQueue.js"
 
 /** How often a stream gives a sign of life. It also keeps proxies from closing the connection. */
@@ -39,11 +39,12 @@ const event = (name: string, data: object, id?: string): string =>
 const unavailable = ({ _tag, executed, message, reason }: Api.NotExecuted): string =>
   event("unavailable", { _tag, executed, reason, message })
 
-const respond = ({ cluster = "synod", gate }: Source, request: Request, run: Writer["run"]) => {
+const respond = ({ cluster = "synod", gate }: Source, request: Request, writer: Writer) => {
   gate.markStream(request.answer)
-  return HttpServerResponse.raw(new Writer(run), {
-    contentType: "text/event-stream",
-    headers: { "cache-control": "no-store", "synod-cluster": encodeURIComponent(cluster) }
+  return streaming(writer, {
+    "content-type": "text/event-stream",
+    "cache-control": "no-store",
+    "synod-cluster": encodeURIComponent(cluster)
   })
 }
 

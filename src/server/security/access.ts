@@ -2,10 +2,8 @@
  * Decides which HTTP requests a token permits. The target of a request says what it needs. A route that is not named
  * here needs the role `admin`, so a new route is closed until somebody opens it.
  */
-import * as HttpBody from "@effect/platform/HttpBody"
 import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
-import * as Stream from "effect/Stream"
 import type * as Http from "node:http"
 import type * as Api from "../../cluster/contract/api.js"
 import type { Answer } from "../../cluster/http/answer.js"
@@ -13,7 +11,7 @@ import type { Role, Token, Tokens } from "../../cluster/http/tokens.js"
 import { permits } from "../../cluster/http/tokens.js"
 import type { RequestGate } from "../http/requestGate.js"
 import { resolve } from "../http/requestTarget.js"
-import type { App, Headers } from "../http/routing.js"
+import { type App, type Headers, streaming, writerOf } from "../http/routing.js"
 import { isPage } from "../monitoring/statusPage.js"
 
 /** A role for a key, or for all keys with a prefix. */
@@ -92,12 +90,11 @@ export const whilePermitted = (tokens: Tokens | undefined, app: App): App =>
       return Effect.raceFirst(app(request), refused)
     }
     return Effect.map(app(request), (response) => {
-      const { body } = response
-      if (body._tag !== "Stream") return response
+      const writer = writerOf(response)
+      if (writer === undefined) return response
       // a backup that ends in order would look complete
-      const breakOff = () => body.contentType === "text/event-stream" || request.answer.destroy()
-      const stream = Stream.interruptWhen(body.stream, Effect.map(revoked, breakOff))
-      return HttpServerResponse.setBody(response, HttpBody.stream(stream, body.contentType, body.contentLength))
+      const breakOff = () => response.headers["content-type"] === "text/event-stream" || request.answer.destroy()
+      return streaming((write) => Effect.raceFirst(writer(write), Effect.map(revoked, breakOff)), response.headers)
     })
   }
 
