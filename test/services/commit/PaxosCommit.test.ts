@@ -95,8 +95,8 @@ describe("Paxos Commit as a service", () => {
     Effect.gen(function*() {
       const { a, begin, c, stores } = yield* three()
       stores.c.failures = 1_000
-      const outcome = yield* going(a.commit.run([enlist(at("b"), {}), enlist(at("c"), {})]))
-      expect(outcome._tag).toBe("Committed")
+      const outcome = yield* going(a.commit.run([enlist(at("b"), {}), enlist(at("c"), {})], { await: "decision" }))
+      expect([outcome._tag, stores.c.committed.size]).toEqual(["Committed", 0])
       yield* going(c.stop)
       stores.c.failures = 0
       yield* begin("c")

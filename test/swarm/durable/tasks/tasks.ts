@@ -393,14 +393,15 @@ class Trial implements Load {
   /** Hurries or drops a recent task without a key that has begun. */
   private steer(): Effect.Effect<unknown> {
     const { cluster, history, stage: { count, draws, tell } } = this
-    const begun = history.additions.filter(({ task }) => task.address !== undefined)
+    // the id of a key may be that of a later task, which must not run early
+    const begun = history.additions.filter(({ key, task }) => key === undefined && task.address !== undefined)
     if (begun.length === 0) return Effect.void
     const addition = draws.pick(
       begun.toSorted((a, b) => b.task.attempts.at(-1)!.from - a.task.attempts.at(-1)!.from).slice(0, 4)
     )
-    const { key, kind, kind: { definition }, task: { address, id } } = addition
+    const { kind, kind: { definition }, task: { address, id } } = addition
     const { seq, shard } = address!
-    if (key === undefined && draws.chance(0.4)) {
+    if (draws.chance(0.4)) {
       // it takes no rows from the inbox, so it has no serial key here
       const call = this.callOf(`the drop of task ${id}`, { kind, id })
       history.cancellations.push(call)
@@ -413,8 +414,6 @@ class Trial implements Load {
         }
       )
     }
-    // the id of a key may be that of a later task, which must not run early
-    if (key !== undefined) return Effect.void
     const row = idOf({ key: "", serialKey: "", seq })
     tell(`the shard ${shard} of ${kind.name} is hurried: "${row}"`)
     const hurry = askShard(definition, shard, new definition.messages.Hurry({ id: row }))
