@@ -1,6 +1,6 @@
 import { expect, it } from "@effect/vitest"
 import { Activity, DurableClock, DurableQueue } from "@effect/workflow"
-import { Effect, Layer, Schema } from "effect"
+import { Effect, Layer, Option, Schema } from "effect"
 import { ActorStore, DurableActor, DurableActors } from "synod"
 import { overviewLines } from "synod/cli/internal/actors/views"
 import * as ActorQueues from "synod/durable/ActorQueues"
@@ -252,14 +252,10 @@ const Child = declare("Child")
 const step = (fail) => Activity.make({ name: "pay", success: Schema.String, error: Schema.String, execute: fail })
 const retries = {
   "Effect.retry around an activity": [Effect.retry, step, undefined],
-  "Effect.retry around a child": [
-    Effect.retry,
-    (_, id) => Child.execute({ id }),
-    /child workflow Child.*CurrentAttempt/
-  ],
-  "Activity.retry around a child": [Activity.retry, (_, id) => Child.execute({ id }), /child workflow Child/],
-  "Effect.retry around an item": [Effect.retry, (_, id) => DurableQueue.process(Pdfs, { id }), /queue "Pdfs".*worker/],
-  "Activity.retry around an item": [Activity.retry, (_, id) => DurableQueue.process(Pdfs, { id }), /queue "Pdfs"/],
+  "Effect.retry around a child": [Effect.retry, (_, id) => Child.execute({ id }), /into the child/],
+  "Activity.retry around a child": [Activity.retry, (_, id) => Child.execute({ id }), /into the child/],
+  "Effect.retry around an item": [Effect.retry, (_, id) => DurableQueue.process(Pdfs, { id }), /into the worker/],
+  "Activity.retry around an item": [Activity.retry, (_, id) => DurableQueue.process(Pdfs, { id }), /into the worker/],
   "Activity.retry around an activity": [Activity.retry, step, undefined],
   "Activity.retry around a child for each attempt": [
     Activity.retry,
@@ -269,7 +265,7 @@ const retries = {
 }
 
 for (const [name, [retry, workOf, advice]] of Object.entries(retries)) {
-  story(`${name} ${advice ? "never runs it again, and is warned of once" : "runs it again"}`, function*(stage) {
+  story(`${name} ${advice ? "is a defect, which names the remedy" : "runs it again"}`, function*(stage) {
     let runs = 0
     const fail = Effect.suspend(() => (runs++, Effect.fail("no")))
     const parent = body(function*(id) {
@@ -277,8 +273,8 @@ for (const [name, [retry, workOf, advice]] of Object.entries(retries)) {
     })
     const layers = Layer.mergeAll(parent, Child.toLayer(() => step(fail)), DurableQueue.worker(Pdfs, () => fail))
     const a = yield* stage.start("a", hostOf(layers))
-    for (const id of ["x", "y"]) expect(yield* Effect.delay(a.run(finish(id)), 20_000)).toBe("failed: no")
-    expect(runs).toBe(advice ? 2 : 6)
-    expect(stage.logged(/never runs again/)).toEqual(advice ? [expect.stringMatching(advice)] : [])
-  })
+    const outcome = yield* a.run(Effect.timeoutOption(finish("x"), "1 minute"))
+    expect([Option.getOrNull(outcome), runs]).toEqual(advice ? [null, 1] : ["failed: no", 3])
+    expect(stage.logged(/never runs again/).at(0)).toEqual(advice && expect.stringMatching(advice))
+  }, { allowsDefect: (defect) => /is retried after it has failed/.test(String(defect)) })
 }
