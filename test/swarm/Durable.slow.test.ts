@@ -25,7 +25,7 @@ describe("the durable profile of the swarm", () => {
     ["the SQL inbox", "inbox", ofInbox],
     ["tasks", "tasks", ofTasks],
     ["the usual mistakes", "mistakes", ofMistakes]
-  ])("reaches each situation with %s", { timeout: scaled(120_000) }, async (_, scenario, events) => {
+  ])("reaches each situation with %s", async (_, scenario, events) => {
     const missing = new Set(events)
     for (let seed = 1; seed <= 60 && missing.size > 0; seed++) {
       const [outcome] = await run(scenario, seed, seed)
