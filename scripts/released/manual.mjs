@@ -28,6 +28,22 @@ const upgradeSteps = [
     changelog: "Under a lock, durable actors can only be read",
     from: /yield\* deliver\(task, result\)/g,
     to: "yield* DistributedLock.unfenced(deliver(task, result))"
+  },
+  {
+    changelog: "Add `--strategy mixed` to pinned seeds",
+    from: /simulate failure-detector --seeds 1\.\.5 --faults all$/gm,
+    to: "$& --strategy mixed"
+  },
+  {
+    changelog: "For the former model, set `durability: \"atomic\"`",
+    from: /^ {2}nodes: \[broker, printer\],$/gm,
+    to: "$&\n  durability: \"atomic\","
+  },
+  {
+    // the report of a failure, which the page quotes
+    changelog: "Failures show the states, messages and answers of a protocol",
+    from: /^ {5}clients\[0\]\.asked: .*\n.*\n(.*history\.accepted.*\n)/gm,
+    to: "$1     client 0 gets \"accepted\"\n"
   }
 ]
 
@@ -66,13 +82,20 @@ export const compileManual = async (application, version, options) => {
   return `${files.length} blocks and files compiled`
 }
 
+/** The size of a search changes with the checker's model of a node. Its verdict and its counterexample must stay. */
+const withoutCounts = (block) => ({
+  ...block,
+  code: block.code.replaceAll(/^(\S+: )\d+ states \(all of them\), .*$/gm, "$1... states (all of them), ...")
+    .replaceAll(/^steps: .*$/gm, (line) => line.replaceAll(/\d+/g, "..."))
+})
+
 /** Carries out the `console` blocks, whose output is that of Effect 3. */
 const followPages = (project, manual, synod) => {
   const differences = pagesOf(manual).flatMap((page) => {
     const blocks = blocksOf(manual.folder, page)
     if (!blocks.some(({ kind }) => kind === "console")) return []
     const folder = mkdtempSync(join(project, "commands-"))
-    return differencesOf(blocks, { folder, synod }).map((difference) => `${page}: ${difference}`)
+    return differencesOf(blocks.map(withoutCounts), { folder, synod }).map((difference) => `${page}: ${difference}`)
   })
   ok(differences.length === 0, differences.join("\n"))
 }
