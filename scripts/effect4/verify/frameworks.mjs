@@ -37,7 +37,8 @@ const checkFrameworks = async (home, app) => {
   renameSync(join(app, ".next/standalone"), standalone)
 
   const data = join(home, "data")
-  await expectCounts([next, "start", "--hostname", "127.0.0.1"], app, { SYNOD_DATA: data }, 1)
+  const SYNOD_CREATE = new Date().toISOString().slice(0, 10)
+  await expectCounts([next, "start", "--hostname", "127.0.0.1"], app, { SYNOD_DATA: data, SYNOD_CREATE }, 1)
   await expectCounts(["server.js"], standalone, { SYNOD_DATA: data }, 3)
 
   const postgres = await loadPostgres()
@@ -49,7 +50,7 @@ const checkFrameworks = async (home, app) => {
   const server = await postgres.start()
   try {
     const SYNOD_POSTGRES_URL = `postgres://${server.username}@127.0.0.1:${server.port}/postgres`
-    await expectCounts(["server.js"], standalone, { SYNOD_POSTGRES_URL, SYNOD_LISTEN: "127.0.0.1:0" }, 1)
+    await expectCounts(["server.js"], standalone, { SYNOD_POSTGRES_URL, SYNOD_CREATE, SYNOD_LISTEN: "127.0.0.1:0" }, 1)
   } finally {
     server.stop()
   }

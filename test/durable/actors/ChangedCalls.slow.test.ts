@@ -7,6 +7,7 @@ import { call, deadLetters, message, notes, outcomeOf, post, puppet, range, requ
 
 const Bank = puppet("Bank", { slow: (_, text) => Effect.as(Effect.sleep(3_000), text) })
 const Relay = puppet("Relay", { pass: (_, text) => Effect.asVoid(Effect.orDie(call(Bank, "x", `note ${text}`))) })
+const part = (id, text) => DurableActor.part(Bank, id, request(`note ${text}`))
 const down = Effect.fail("down")
 
 /** Runs a job for a minute. `attempt` gets the number of each attempt. The host is killed after `killAfter`. */
@@ -26,7 +27,6 @@ const failingOnce = (calls) => (n) => Effect.zipRight(calls(n), n === 1 ? down :
 const refused = (paid) => ({ attempts: 2, causes: [expect.stringMatching(/has not repeated.*`key`/)], paid })
 
 describe("a message that changes with each attempt takes effect once, and its job is given up", () => {
-  const part = (id, n) => DurableActor.part(Bank, id, request(`note ${n}`))
   const ways = {
     "in an ask": (n) => call(Bank, "x", `note ${n}`),
     "in a tell": (n) => post(Bank, "x", `note ${n}`),
@@ -90,6 +90,28 @@ describe("a call that would create another actor in each attempt", () => {
   story("is refused if the first attempt has changed nothing", function*(stage) {
     const attempt = (n) => Effect.zipRight(n === 1 ? call(Bank, "0", "pass") : open(n - 1), down)
     expect(yield* runTask(stage, attempt)).toEqual([refusal, ["1"]])
+  })
+
+  const openBoth = (id) => DurableActor.transaction([id, "fees"].map((one) => part(String(one), "open")))
+
+  story("is refused in a transaction", function*(stage) {
+    const refusal = [expect.stringMatching(/a transaction with other actors.*creates Bank "2"/)]
+    expect(yield* runTask(stage, failingOnce(openBoth))).toEqual([refusal, ["1", "fees"]])
+  })
+
+  story("takes effect in a transaction after the earlier ones", function*(stage) {
+    const attempt = (n) => Effect.forEach(range(n), (i) => openBoth(i + 1))
+    expect(yield* runTask(stage, failingOnce(attempt))).toEqual([[], ["1", "2", "fees"]])
+  })
+
+  story("is refused after the retry of its dead letter at another process", function*({ host }) {
+    let attempts = 0
+    const Open = Task.make("Open", { payload: {} })
+    const a = yield* host("a", [Bank, Open.on(() => failingOnce(open)(++attempts))])
+    yield* Effect.all([a.run(Task.add(Open, {})), Effect.sleep(60_000), a.kill, a.restart()])
+    const [{ key }] = yield* a.run(deadLetters)
+    yield* Effect.zipRight(a.run(DurableActors.resend(key)), Effect.sleep(60_000))
+    expect([attempts, yield* a.run(banks)]).toEqual([3, ["1"]])
   })
 
   const passing = {
@@ -182,6 +204,23 @@ describe("a call that a later one may have undone", () => {
       causes: [expect.stringContaining("without those that followed")]
     })
   }, { crashes: true })
+
+  const transfer = (text) => DurableActor.transaction([part("x", text), part("y", text)])
+
+  story("does not let an attempt succeed that leaves a later transaction out", function*(stage) {
+    const pay = (n) =>
+      Effect.zipRight(transfer("debit"), n === 1 ? Effect.zipRight(transfer("refund"), down) : Effect.void)
+    expect(yield* runJob(stage, pay)).toMatchObject({
+      attempts: 2,
+      causes: [expect.stringContaining("without those that followed")]
+    })
+  }, { crashes: true })
+
+  story("is not a transaction that an attempt skips or repeats in another order", function*(stage) {
+    const pay = (n) => Effect.forEach([["A", "B"], ["B", "A"], ["B"]][n - 1], transfer)
+    const attempt = (n) => Effect.zipRight(pay(n), n < 3 ? down : Effect.void)
+    expect(yield* runJob(stage, attempt)).toEqual({ attempts: 3, causes: [], paid: ["A", "B"] })
+  })
 
   story("is not one that an attempt skips", function*(stage) {
     const pay = (n) => Effect.forEach(n === 1 ? ["A", "B"] : ["B"], (text) => call(Bank, "x", `note ${text}`))

@@ -33,6 +33,24 @@ story("a retried activity does not get the answer of a call that it has undone",
   expect(yield* statusAfter(a, 1_000)).toBe("blocked")
 })
 
+for (const way of ["fails", "loses its host"]) {
+  story(`an activity that ${way} does not create an actor under another id`, function*({ host, step }) {
+    const Wallet = puppet("Wallet")
+    let ids = 0
+    const open = Effect.suspend(() => note(Wallet, `w${++ids}`, "open"))
+    const layer = body(function*() {
+      const end = way === "fails" ? failsOnce : Effect.sleep(2_000)
+      return yield* Activity.retry(step("open", Effect.zipRight(open, end)), { times: 1 })
+    })
+    const a = yield* host("a", layer, { actors: [Wallet] })
+    yield* a.run(start())
+    if (way !== "fails") yield* Effect.zipRight(Effect.delay(a.kill, 500), a.restart())
+    expect([yield* statusAfter(a, 8_000), yield* a.run(notes(Wallet, "w2"))]).toEqual(["blocked", []])
+    expect(yield* a.run(Effect.all([ActorWorkflows.resume(Job, "a", { force: true }), finish(), notes(Wallet, "w3")])))
+      .toEqual([true, "open", ["open"]])
+  })
+}
+
 story(
   "a deploy that changes the message of an open activity blocks, until it is rolled back",
   function*({ host, step }) {

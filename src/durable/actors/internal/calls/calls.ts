@@ -20,6 +20,7 @@ import { type ActorType, typeOf } from "../schemas/ActorType.js"
 import type { Kind } from "../schemas/manifests.js"
 import { isTaskType } from "../schemas/taskNames.js"
 import { maxNameLength } from "../settings.js"
+import { engineTypes } from "../step/FirstCallees.js"
 import { type Callee, CurrentOrigin, type DerivedKey, type Origin } from "../step/Origin.js"
 import type { Type } from "../types.js"
 import type { OutgoingCall } from "./Caller.js"
@@ -173,9 +174,6 @@ const resultOf = (
   return Effect.fail(new Refused({ reason: "KeyReused", detail: deadLetterOf(tag) }))
 }
 
-/** The types behind workflows. Their messages have the ids of executions and items, or are meant to count each time. */
-const engineTypes: ReadonlySet<string> = new Set(["WorkflowExecution", "WorkflowQueue", "WorkflowRateLimit"])
-
 /** True if the message says itself which operation it is, so that its call is not compared with those of earlier attempts. */
 const namesItself = ({ node: { env }, subject, type: { name } }: Target, request: Tagged): boolean =>
   subject === undefined && (engineTypes.has(name) || ("key" in request && request.key !== "" && isTaskType(env, name)))
@@ -235,7 +233,8 @@ export const call = (
     if (mode === "tell" && mayOnlyRead(context)) return joinTell(target.node.env, type, id, request, given)
     if (origin?.job?.around !== undefined && !isWrapped) {
       const once = call(target, request, mode, options, outsideOrigin, true)
-      return origin.job.around(once, [type], options?.timeout !== undefined)
+      const first = given === undefined ? origin.noteCall(target) : undefined
+      return origin.job.around(once, [type], options?.timeout !== undefined, first)
     }
     // a forked fiber may call its own actor, and is then served after the step
     const isOwn = origin?.isOwnActor(target) === true

@@ -10,18 +10,18 @@ import type { Host } from "../Feature.js"
 import type { SpentKeys } from "../keys/SpentKeys.js"
 import type { Send } from "../partition/Epoch.js"
 import type { Suspects } from "../quarantine/Suspects.js"
+import type { FirstCallee } from "../rows/callRecords.js"
 import { jobNotePrefix } from "../rows/jobNotes.js"
 import type { Value, Work } from "../rows/records.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import type { Gated } from "../step/gate.js"
 import { jobRecordOf } from "../step/journal.js"
 import { type Callee, Origin, type RunningJob } from "../step/Origin.js"
-import { type CountedCall, isDivergence, isOmission, Omission } from "../step/Repetitions.js"
+import { isDivergence, isOmission, Omission } from "../step/Repetitions.js"
 import { isAbandoned, runWithin, TimedOut } from "../step/timeouts.js"
 import { attempt, Hopeless, Parked } from "./attempts.js"
 import { callsByContent, contentIn, gateAtOwner, isUncounted, type KeyUse } from "./callKeys.js"
 import { Elements, type Forward } from "./Elements.js"
-import { FirstCallees } from "./FirstCallees.js"
 import { type Diagnosis, type Job, labelOf, subjectOf } from "./Job.js"
 import { formatsOfCall } from "./migrations.js"
 
@@ -60,8 +60,6 @@ export class Attempt implements RunningJob {
   readonly isUncounted: boolean
   readonly mayOmit: boolean
   private readonly isByContent: boolean
-  /** Set at its first call with a key by content. */
-  private firstCallees: FirstCallees | undefined = undefined
   /** Set if its handler has returned a Stream. */
   private elements: Elements | undefined = undefined
 
@@ -87,25 +85,24 @@ export class Attempt implements RunningJob {
     return this.isByContent ? contentIn(this.job, type, message) : undefined
   }
 
-  gate(callee: Callee, deadline: number, isByContent: boolean): Effect.Effect<void, Refused> {
+  firstCallees(): Job["firstCallees"] {
+    return this.job.firstCallees
+  }
+
+  gate(
+    callee: Callee,
+    deadline: number,
+    isByContent: boolean,
+    firstCallee?: FirstCallee
+  ): Effect.Effect<void, Refused> {
     const call = { callee, deadline }
-    const { epoch, formats: noted } = this.job
-    const formats = isByContent
-      ? [
-        ...formatsOfCall(this.job, callee.type),
-        ...(this.firstCallees ??= new FirstCallees(epoch.env, noted)).note(callee)
-      ]
-      : []
-    const use = { formats, hasOwnKeys: this.origin.hasOwnKeys }
+    const formats = isByContent ? formatsOfCall(this.job, callee.type) : []
+    const use = { formats, firstCallee, hasOwnKeys: this.origin.hasOwnKeys }
     // the partition may move while the call waits
     return Effect.suspend(() =>
       this.remote?.gate(call, use) ??
         Effect.catchAll(gateAtOwner(this.job, call, use), (error) => this.remote?.gate(call, use) ?? Effect.fail(error))
     )
-  }
-
-  guard<A, E>(call: CountedCall, exchange: (obstacle?: string) => Effect.Effect<A, E>): Effect.Effect<A, E> {
-    return this.firstCallees?.guard(call, exchange) ?? exchange()
   }
 
   /** `gate` makes the fibers of all jobs share the node's time with its actors. */

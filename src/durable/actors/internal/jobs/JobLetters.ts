@@ -10,7 +10,7 @@ import { type Job, nameIn } from "./Job.js"
 import { blankNote, noteRow } from "./notes.js"
 
 export interface Letter
-  extends NonNullable<records.JobNote["letter"]>, Pick<records.JobNote, "formats" | "generation">
+  extends NonNullable<records.JobNote["letter"]>, Pick<records.JobNote, "firstCallees" | "formats" | "generation">
 {
   readonly jobKey: string
   /** True if another owner has made it. */
@@ -70,11 +70,11 @@ export class JobLetters {
   }
 
   /** A job becomes the dead letter with this key. Returns the writes for the same step. */
-  keep({ actorKey, formats, generation, key: rowKey, row }: Job, key: string): ReadonlyArray<Row> {
+  keep({ actorKey, firstCallees, formats, generation, key: rowKey, row }: Job, key: string): ReadonlyArray<Row> {
     const letter = { key, actorKey, name: nameIn(rowKey), tripwire: ownTripwire }
     if (letter.name === undefined && formats.length === 0) return []
-    this.add({ ...letter, formats, generation, jobKey: row.key })
-    return [noteRow(row.key, { ...blankNote, formats, generation, letter })]
+    this.add({ ...letter, formats, firstCallees, generation, jobKey: row.key })
+    return [noteRow(row.key, { ...blankNote, formats, firstCallees, generation, letter })]
   }
 
   /** Returns the writes that delete a dead letter with its note. */

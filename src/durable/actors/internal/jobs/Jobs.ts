@@ -280,6 +280,7 @@ export class Jobs implements Feature {
       ...blankNote,
       lastError: briefOf(cause),
       formats: acceptMigrations(epoch.env, letter?.formats),
+      firstCallees: letter?.firstCallees,
       // with the earlier keys, a call that the migration has left as it was would be skipped, although an operator has undone it
       generation: (letter?.generation ?? 0) + (migrationSince(epoch.env, letter?.formats) === undefined ? 0 : 1),
       ownKeys: trustedUntil === undefined ? undefined : { trustedUntil, isEnforced: !isForced }

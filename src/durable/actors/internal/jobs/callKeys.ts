@@ -11,9 +11,11 @@ import * as Effect from "effect/Effect"
 import type { Refused } from "../errors.js"
 import { contentOf } from "../keys/digest.js"
 import type { Epoch } from "../partition/Epoch.js"
+import type { FirstCallee } from "../rows/callRecords.js"
 import { isIntact, ownTripwire } from "../rows/format4Tripwires.js"
 import type { Value } from "../rows/records.js"
 import type { ActorType } from "../schemas/ActorType.js"
+import { withCallee } from "../step/FirstCallees.js"
 import { earlierSteps, type Gated } from "../step/gate.js"
 import { trustOfNewKey } from "../step/UsedKeys.js"
 import type { Job } from "./Job.js"
@@ -39,6 +41,7 @@ export const contentIn = ({ epoch, formats, generation }: Job, type: ActorType, 
 /** What the notes of a job must say before a call leaves. A call by content has the `formats` on which its key depends. */
 export interface KeyUse {
   readonly formats: Job["formats"]
+  readonly firstCallee: FirstCallee | undefined
   readonly hasOwnKeys: boolean
 }
 
@@ -46,16 +49,18 @@ export interface KeyUse {
 export const gateAtOwner = (
   job: Job,
   { callee, deadline }: Pick<Gated, "callee" | "deadline">,
-  { formats, hasOwnKeys }: KeyUse
+  { firstCallee, formats, hasOwnKeys }: KeyUse
 ): Effect.Effect<void, Refused> =>
   Effect.suspend(() => {
     const { actorKey, epoch } = job
     const added = formats.filter(([name]) => !job.formats.some(([other]) => other === name))
+    const firstCallees = withCallee(job.firstCallees, firstCallee)
     const trustedUntil = hasOwnKeys ? trustOfNewKey(epoch.env) : Infinity
     const isSooner = trustedUntil < (job.ownKeys?.trustedUntil ?? Infinity)
-    if ((added.length > 0 || isSooner) && job.status !== "removed") {
+    if ((added.length > 0 || firstCallees !== job.firstCallees || isSooner) && job.status !== "removed") {
       if (isSooner) job.ownKeys = { isEnforced: false, ...job.ownKeys, trustedUntil }
       job.formats = [...job.formats, ...added]
+      job.firstCallees = firstCallees
       storeNotes(job)
     }
     return earlierSteps(epoch, {

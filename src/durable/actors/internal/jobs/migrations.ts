@@ -6,7 +6,6 @@ import type { Environment } from "../partition/Environment.js"
 import { isMigrated } from "../rows/jobNotes.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import { ageOf } from "../schemas/manifests.js"
-import { isOfCallee } from "./FirstCallees.js"
 import type { Job } from "./Job.js"
 
 type Formats = Job["formats"]
@@ -20,7 +19,7 @@ export const formatsOfCall = ({ epoch, row }: Job, callee: ActorType): Formats =
 /** Returns why only an operator may let a job run again, if it has called before a migration. */
 export const migrationSince = ({ types }: Environment, formats: Formats = []): string | undefined => {
   const found = formats.find((one) => isMigrated(types, one))
-  const names = formats.filter((one) => !isOfCallee(one)).map(([name]) => name).join(", ")
+  const names = formats.map(([name]) => name).join(", ")
   return found &&
     `the job has called actors under version ${found[2]} of ${found[0]}, whose messages have been migrated since, ` +
       `so its calls cannot be recognized. The called types and its own are: ${names}. In a retry with force, each ` +

@@ -36,8 +36,10 @@ export const inheritedNotes = ({ inheritance: { notes } }: Epoch): Map<string, r
     )
   )
 
-export const noteOf = ({ failures, formats, generation, lastError, lease, ownKeys, streak }: Job): records.JobNote => (
-  { failures, lastError, streak, formats, generation, ownKeys, lease, letter: undefined }
+export const noteOf = (
+  { failures, firstCallees, formats, generation, lastError, lease, ownKeys, streak }: Job
+): records.JobNote => (
+  { failures, lastError, streak, formats, firstCallees, generation, ownKeys, lease, letter: undefined }
 )
 
 export const notesOf = (job: Job): ReadonlyArray<Row> => [noteRow(job.row.key, noteOf(job))]

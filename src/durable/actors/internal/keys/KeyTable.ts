@@ -304,7 +304,7 @@ export class KeyTable {
   ): void {
     const { key, key: { progress } } = call
     const { copy, hash } = namesOf(call)
-    const read = (found: NewKey, isOfEarlierAttempt: boolean, releaseCounts: () => void): void => {
+    const read = (found: NewKey, earlier: number, releaseCounts: () => void): void => {
       const onExpired = (): void => {
         releaseCounts()
         expiry.onExpired()
@@ -319,20 +319,20 @@ export class KeyTable {
             releaseCounts()
           }
           if (row === undefined) return onNew(found, release)
-          const { outcome } = records.keyRow.decode(row)
-          onKnown(isOfEarlierAttempt ? records.withCallsFromHere(outcome, 1) : outcome)
+          const { index = earlier, outcome } = records.keyRow.decode(row)
+          onKnown(index < earlier ? records.withCallsFromHere(outcome, earlier - index) : outcome)
           this.renew(call, { copy, hash }, row, release)
         }
       )
     }
-    if (progress === undefined) return read({ name: hash, key, obstacle: undefined }, false, constVoid)
+    if (progress === undefined) return read({ name: hash, key, obstacle: undefined }, 0, constVoid)
     this.locks.hold({ table: "keys", name: progress.row, keys: () => [progress.row], expiry }, ([value], release) => {
       const counts = countsIn(value)
       const known = Math.max(progress.known, countOf(counts, transactionTag))
       const obstacle = key.obstacle ?? obstacleToNew(counts, transactionTag, progress)
       read(
         { name: hash, key: { ...key, progress: { ...progress, known } }, obstacle },
-        counts.attempt !== progress.attempt,
+        counts.attempt === progress.attempt ? 0 : countOf(counts, transactionTag),
         release
       )
     })
@@ -341,7 +341,12 @@ export class KeyTable {
   /** Returns the rows in which `lookUp` finds this outcome. */
   rowsOf(call: Keyed, outcome: Uint8Array): ReadonlyArray<Row> {
     const { minLifetime, progress } = call.key
-    const rows = this.newRows(call, namesOf(call).hash, { digest: nothing, format: undefined, outcome })
+    const rows = this.newRows(call, namesOf(call).hash, {
+      digest: nothing,
+      format: undefined,
+      index: progress?.known,
+      outcome
+    })
     if (progress === undefined) return rows
     const next = { counts: withCall(noCounts, transactionTag, progress), second: this.secondOf(minLifetime) }
     return [...rows, ...this.rowsOfCounts(call, progress.row, next, true)]

@@ -27,12 +27,17 @@ export type Revision = typeof Revision.Type
 /** The name of a type, and its format and its version when a job has called. */
 export const CallFormat = Schema.Tuple(Text, Text, Num)
 
+/** An actor, or those of a transaction, that an attempt has called first among its `kind`: see `step/FirstCallees.ts`. */
+export const FirstCallee = Struct({ kind: Text, key: Text, subject: Text })
+export type FirstCallee = typeof FirstCallee.Type
+
 const AttemptReport = Union(
   TaggedStruct("Running", {}),
   /** It is answered when the call may leave. A call with a key by content has the formats of the called type and of its own. */
   TaggedStruct("Calls", {
     callee: Struct({ key: Text, partition: Num }),
     formats: List(CallFormat),
+    firstCallee: UndefinedOr(FirstCallee),
     hasOwnKeys: Flag
   }),
   TaggedStruct("Succeeded", { sends: List(Struct({ partition: Num, from: Text, to: Text, body: Bytes })) }),

@@ -4,7 +4,7 @@
  */
 import * as Schema from "effect/Schema"
 import type { Stored } from "../../../../protocols/durable-actors/Types.js"
-import { CallFormat } from "./callRecords.js"
+import { CallFormat, FirstCallee } from "./callRecords.js"
 import {
   actor,
   type Layout,
@@ -264,10 +264,7 @@ const JobNote = Struct({
   streak: UndefinedOr(
     Struct({ digest: Text, count: Num, inputs: List(Struct({ json: UndefinedOr(Text), count: Num })) })
   ),
-  /**
-   * Each type that the job has called with keys by content, and then also its own, as they were at the first such call. It also
-   * has the entries of `jobs/FirstCallees.ts`.
-   */
+  /** Each type that the job has called with keys by content, and then also its own, as they were at the first such call. */
   formats: List(CallFormat),
   /** How often an operator has forced it past a migration. Each time, its calls get new automatic keys. */
   generation: Num,
@@ -278,8 +275,13 @@ const JobNote = Struct({
   /** The key of its dead letter, and its actor and its escaped name. `tripwire` names the one that was intact at its end. */
   letter: UndefinedOr(Struct({ key: Text, actorKey: Text, name: UndefinedOr(Text), tripwire: UndefinedOr(Text) }))
 })
-export type JobNote = typeof JobNote.Type
-export const jobNoteRow = layoutOf(JobNote, 2)
+const JobNoteWithCallees = Struct({ ...JobNote.fields, firstCallees: List(FirstCallee) })
+export type JobNote = typeof JobNote.Type & { readonly firstCallees?: ReadonlyArray<FirstCallee> | undefined }
+export const jobNoteRow = layoutsOf<JobNote>(
+  // each codec gets only the notes that are assigned to it
+  { 2: lazy(JobNote), 3: lazy(JobNoteWithCallees) as never },
+  ({ firstCallees }) => firstCallees === undefined ? 2 : 3
+)
 
 /** A row `%j/key` of `actors`: the key of the shard that has this job. */
 export const shelfRow = layoutOf(Text, 2)

@@ -16,13 +16,15 @@ import { type AnyFiber, hasFinalizers, withFiber } from "../../../../actor/inter
 import * as Requests from "../../../../edition/Requests.js"
 import type { Refused } from "../errors.js"
 import type { Epoch } from "../partition/Epoch.js"
+import type { FirstCallee } from "../rows/callRecords.js"
 import { originOfCall } from "../rows/origins.js"
 import type { Key, Outcome, Value, Work } from "../rows/records.js"
 import { hashed } from "../rows/rowKeys.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import { cached } from "../schemas/manifests.js"
+import { FirstCallees, type Stored } from "./FirstCallees.js"
 import { earlierSteps } from "./gate.js"
-import { type CountedCall, Omission, Repetitions, retriedDetail } from "./Repetitions.js"
+import { Omission, Repetitions, retriedDetail } from "./Repetitions.js"
 import { type Round, type Rounds, roundsAround } from "./Rounds.js"
 
 export class CurrentOrigin extends Context.Tag("synod/DurableActors/Origin")<CurrentOrigin, Origin>() {}
@@ -123,14 +125,19 @@ export interface RunningJob {
   work(): Work
   /** Returns a name of the content of a message, or undefined if the job gets its keys by position. */
   contentOf(type: ActorType, message: Value): string | undefined
+  /** Returns the first callees of its earlier attempts. It stores a further one in `gate` or in `around`. */
+  firstCallees?(): Stored
   /** Waits until a call may leave. */
-  gate(callee: Callee, deadline: number, isByContent: boolean): Effect.Effect<void, Refused>
-  /** Makes a call that is compared with those of earlier attempts. It may give `exchange` a reason why that must have no effect. */
-  guard?<A, E>(call: CountedCall, exchange: (obstacle?: string) => Effect.Effect<A, E>): Effect.Effect<A, E>
+  gate(callee: Callee, deadline: number, isByContent: boolean, first?: FirstCallee): Effect.Effect<void, Refused>
   /** Runs before a call gets the answer that an earlier attempt has got. */
   onRepetition?(callee: Callee): Effect.Effect<void>
   /** Runs a call or a transaction to actors of these types. It may refuse the call, or repeat it. */
-  around?<A, E>(call: Effect.Effect<A, E>, types: ReadonlyArray<ActorType>, hasTimeout: boolean): Effect.Effect<A, E>
+  around?<A, E>(
+    call: Effect.Effect<A, E>,
+    types: ReadonlyArray<ActorType>,
+    hasTimeout: boolean,
+    first?: FirstCallee
+  ): Effect.Effect<A, E>
 }
 
 /** The name of a step or a stop begins with that of its actor. */
@@ -142,6 +149,8 @@ export interface Callee {
   readonly partition: number
   /** The part of the actor that a call is about, such as the key of a task. The calls about each part are compared separately. */
   readonly subject?: string
+  /** Set if it stands for a transaction, whose key it stores. */
+  readonly parts?: ReadonlyArray<Callee>
 }
 
 /** An automatic key, and the actor that stores it. */
@@ -219,6 +228,7 @@ export class Origin {
   hasEarlierRules: boolean
   /** Follows the loops of its fibers. The handlers of steps have none. */
   rounds: Rounds | undefined = undefined
+  private firstCallees: FirstCallees | undefined = undefined
   private origin: string | undefined = undefined
   private fiber: AnyFiber | undefined = undefined
   private series: Map<string, Series> | undefined = undefined
@@ -324,6 +334,13 @@ export class Origin {
     return this.keyOf(callee, message, content, this.isOfStep ? "" : content?.slice(digestLength), timeout, hasOwnKey)
   }
 
+  /** Notes a call with an automatic key. Returns the callee that its job must store before the call leaves. */
+  noteCall(callee: Callee): FirstCallee | undefined {
+    const { epoch, hasEarlierRules, job } = this
+    if (job === undefined || hasEarlierRules) return undefined
+    return (this.firstCallees ??= new FirstCallees(epoch.env, job.firstCallees?.())).note(callee)
+  }
+
   /** Like `keyFor`, for one request with the messages for several actors. `holder` stands for the actor that stores the key. */
   keyForAll(
     holder: Callee,
@@ -336,7 +353,7 @@ export class Origin {
     const contents = hasOwnKey ? [undefined] : parts.map(({ message, type }) => this.job?.contentOf(type, message))
     const bytes = Buffer.from(nameOf(parts.map(({ message }) => nameOfBytes(message))))
     const content = contents.includes(undefined) ? undefined : nameOf(contents)
-    const scope = content && nameOf(contents.map((one) => one!.slice(digestLength)))
+    const scope = content && contents[0]!.slice(digestLength)
     return this.keyOf(holder, { format: "", tag: "transaction", bytes }, content, scope, timeout, hasOwnKey)
   }
 
@@ -429,7 +446,7 @@ export class Origin {
     const call = {
       callee,
       tag,
-      work: `${this.workName}/${scope}${callee.subject ?? ""}`,
+      work: `${this.workName}/${scope}`,
       failures: job?.failures ?? 0,
       // a position recognizes the call of a handler, unless the next run can have its effect at an earlier one
       isCounted: step === undefined || (series.unused?.size ?? 0) > 0,
@@ -441,7 +458,7 @@ export class Origin {
     const retried = isRetried(key) ? retriedDetail(tag) : undefined
     const sent = (this.repetitions ??= new Repetitions(epoch.env)).send(call, (progress) => {
       const once = (obstacle?: string) => exchange({ obstacle: retried ?? obstacle, progress })
-      return job?.guard?.(call, once) ?? once()
+      return this.firstCallees?.guard(call, once) ?? once()
     })
     if (job?.onRepetition === undefined) return sent
     return Effect.tap(
@@ -499,17 +516,19 @@ export class Origin {
 
   /** Waits until the earlier steps of the actor are durable, and their sends to the called actor have been handled. */
   gate(
-    { callee, isByContent }: DerivedKey,
+    key: DerivedKey,
     deadline: number,
-    blocked: Blocked | undefined
+    blocked: Blocked | undefined,
+    callee = key.callee
   ): Effect.Effect<void, Refused> {
     const { actorKey: from, epoch, job } = this
+    const first = key.isByContent ? this.noteCall(key.callee) : undefined
     const wait = (deadline: number, blocked?: Blocked) => {
       const isCalleeBlocked = (): boolean => {
         const prefix = hashed(callee.key)
         return blocked?.list()?.some((name) => name.startsWith(prefix) && !name.endsWith(perhaps)) === true
       }
-      return job?.gate(callee, deadline, isByContent) ??
+      return job?.gate(callee, deadline, key.isByContent, first) ??
         earlierSteps(epoch, { from, callee, deadline, needsNoCommit: false, isCalleeBlocked })
     }
     return epoch.env.controls?.gate(epoch.partition, () => wait(Infinity)) ?? wait(deadline, blocked)

@@ -14,6 +14,7 @@ import type { CallProgress, Outcome } from "../rows/records.js"
 import { addressOf, countsKey } from "../rows/rowKeys.js"
 import { nameOf } from "../runtime/Waits.js"
 import { cached } from "../schemas/manifests.js"
+import type { Callee } from "./Origin.js"
 
 const earlierAttempt = "an earlier attempt of the caller has"
 
@@ -40,12 +41,17 @@ const titleOf = (actorKey: string): string => {
   return nameOf(type, id)
 }
 
-export const newActorDetail = (changed: string, callee: string): string =>
-  `${earlierAttempt} changed ${titleOf(changed)}, which this attempt has not called, so a call that creates ${
-    titleOf(callee)
-  } ` +
-  "could take effect a second time. Call the same actors in each attempt: take an id from the payload or from the `key` of " +
-  "the job. If it skips finished work, give each call a `key` of your own"
+/** `changed` is undefined if the earlier call was a transaction. */
+export const newActorDetail = (changed: string | undefined, created: string): string =>
+  `${earlierAttempt} ${
+    changed === undefined
+      ? "made a transaction with other actors, which this attempt has not repeated"
+      : `changed ${titleOf(changed)}, which this attempt has not called`
+  }, so a call that creates ${
+    titleOf(created)
+  } could take effect a second time. Call the same actors in each attempt: ` +
+  "take an id from the payload, from the `key` of the job or from an earlier activity. If it skips finished work, give each " +
+  "call a `key` of your own"
 
 const skippedDetail = (actor: string): string =>
   `${earlierAttempt} made calls to ${actor}, and this attempt has repeated one of them without those that followed. If ` +
@@ -77,7 +83,7 @@ const countIn = (error: unknown): number | undefined => {
 
 /** A call with an automatic key. */
 export interface CountedCall extends Pick<CallProgress, "failures" | "isCounted" | "needsAnswer"> {
-  readonly callee: { readonly key: string; readonly partition: number }
+  readonly callee: Callee
   readonly tag: string
   /** The name of the work, which is the same in all its attempts. */
   readonly work: string
@@ -134,7 +140,8 @@ export class Repetitions {
     call: CountedCall,
     exchange: (progress: CallProgress) => Effect.Effect<A, E>
   ): Effect.Effect<A, E> {
-    const { callee: { key, partition }, failures, isCounted, needsAnswer, tag, work } = call
+    const { callee: { key, partition, subject = "" }, failures, isCounted, needsAnswer, tag } = call
+    const work = call.work + subject
     const calls = cached(this.classes, `${key}/${work}/${tag}`, (): Calls => (
       {
         actorKey: key,

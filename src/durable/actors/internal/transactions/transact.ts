@@ -28,7 +28,7 @@ import type { Node } from "../node.js"
 import * as records from "../rows/records.js"
 import { actorKey, hashed, partitionOf } from "../rows/rowKeys.js"
 import { type Fingerprint, type Result, type Transacted, transactionType } from "../rows/transactions.js"
-import { CurrentOrigin, type DerivedKey, type Origin } from "../step/Origin.js"
+import { type Callee, CurrentOrigin, type DerivedKey, type Origin } from "../step/Origin.js"
 import { corrected } from "./hot.js"
 import { type Encoded, encodeParts, flawOf, reusedKey } from "./parts.js"
 
@@ -146,7 +146,7 @@ const inJob = (
   const timeout = deadline - tasks.now()
   const gates = Effect.forEach(
     parts,
-    (part) => origin.gate({ ...derived, callee: targetOf(node, part) }, deadline, undefined),
+    (part) => origin.gate(derived, deadline, undefined, targetOf(node, part)),
     { discard: true }
   )
   let end: number | undefined = deadline
@@ -181,6 +181,15 @@ const sorted = (parts: ReadonlyArray<Encoded>): ReadonlyArray<Encoded> =>
   parts.toSorted((a, b) => a.part.actor < b.part.actor ? -1 : 1)
     .map((one, position) => ({ ...one, part: { ...one.part, position } }))
 
+/** Returns what stands for a transaction as a callee. Those with the same actors are compared, because one may undo another. */
+const holderOf = (node: Node, home: string, parts: ReadonlyArray<Encoded>): Callee => ({
+  type: parts[0]!.type,
+  key: home,
+  partition: partitionOf(home, node.env.store.partitions),
+  subject: hashed(JSON.stringify(parts.map(({ part }) => part.actor))),
+  parts: parts.map((part) => targetOf(node, part))
+})
+
 const inHandler =
   "a handler cannot wait for a transaction, whose parts may need its actor. Use self.transaction, or a job"
 
@@ -191,7 +200,7 @@ export const transact = (
   isWrapped = false
 ): Answers =>
   withFiber((fiber): Answers => {
-    const { env, env: { settings, store, tasks } } = node
+    const { env, env: { settings, tasks } } = node
     checkOptions(options, "ask")
     const current = Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), CurrentOrigin))
     if (current?.isCutOff === true) return Effect.fail(cutOff())
@@ -204,10 +213,6 @@ export const transact = (
     const flaw = flawOf(parts.map(({ part }) => part))
     const oversize = flaw === undefined ? oversizeOf(options) : Effect.fail(new Refused(flaw))
     if (oversize !== undefined || parts.length === 0) return oversize ?? Effect.succeed([])
-    if (origin?.job?.around !== undefined && !isWrapped) {
-      const types = parts.map(({ type }) => type)
-      return origin.job.around(transact(node, given, options, true), types, options?.timeout !== undefined)
-    }
     const timeout = options?.timeout === undefined ? settings.timeout : Duration.toMillis(options.timeout)
     const text = name === undefined ? undefined : caller === undefined ? name : keyOfCaller(caller, name)
     // all transactions of one key meet in one partition, whatever their parts are
@@ -215,8 +220,13 @@ export const transact = (
       transactionType,
       text === undefined && origin === undefined ? env.unique() : hashed(text ?? origin!.actorKey)
     )
+    if (origin?.job?.around !== undefined && !isWrapped) {
+      const types = parts.map(({ type }) => type)
+      const first = text === undefined ? origin.noteCall(holderOf(node, home, parts)) : undefined
+      return origin.job.around(transact(node, given, options, true), types, options?.timeout !== undefined, first)
+    }
     const derived = origin?.keyForAll(
-      { type: parts[0]!.type, key: home, partition: partitionOf(home, store.partitions) },
+      holderOf(node, home, parts),
       parts.map(({ message, part, type }) => ({ key: part.actor, type, message })),
       timeout,
       text !== undefined

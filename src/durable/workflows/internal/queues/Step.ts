@@ -5,6 +5,7 @@ import { safe, safeLines } from "../../../../core/internal/safeText.js"
 import { briefOf } from "../../../actors/internal/errors.js"
 import { generationPrefix, hashed } from "../../../actors/internal/rows/rowKeys.js"
 import { sortKeyOf } from "../../../actors/internal/rows/sortKeys.js"
+import { withCallee } from "../../../actors/internal/step/FirstCallees.js"
 import { isOmission } from "../../../actors/internal/step/Repetitions.js"
 import { draftOf } from "../../../actors/internal/step/self.js"
 import { queuePrefix } from "../execution/data.js"
@@ -14,6 +15,7 @@ import {
   Due,
   type Ending,
   type Item,
+  type NoteCallee,
   type Offer,
   type Renew,
   type RetryItem,
@@ -96,7 +98,7 @@ export class Step {
       yield* this.add(
         { delay: 0, digest: known?.digest, element, id, key, waiter: null },
         known?.position ?? this.next(),
-        mayOmit ? { mayOmit } : {}
+        { ...mayOmit && { mayOmit }, firstCallees: known?.firstCallees }
       )
     })
   }
@@ -110,7 +112,7 @@ export class Step {
   private add(
     { delay, digest, element, id, key, waiter }: Pick<Offer, "delay" | "digest" | "element" | "id" | "key" | "waiter">,
     position: number,
-    leave: Pick<Item, "mayOmit"> = {}
+    leave: Pick<Item, "firstCallees" | "mayOmit"> = {}
   ): Effect.Effect<void> {
     const item: Item = {
       id,
@@ -153,6 +155,7 @@ export class Step {
           position: item.position,
           row: this.rowOf(key),
           mayOmit: attempt === 1 ? item.mayOmit : undefined,
+          firstCallees: item.firstCallees,
           element: Option.getOrThrow(yield* elements.get(key))
         },
         event
@@ -167,6 +170,14 @@ export class Step {
       this.lease(key, renewed(item))
       if (trouble !== undefined) this.report(item, trouble, isFailing)
       return Effect.succeed(item.isWithdrawn === true ? "withdrawn" : "held")
+    })
+  }
+
+  /** It counts also after the lease, because the call of that worker still takes effect. */
+  noteCallee({ callee, key, position }: NoteCallee): Effect.Effect<void> {
+    return Effect.map(this.load(key, false), (item) => {
+      if (item?.position !== position) return
+      this.self.collections.items.set(key, { ...item, firstCallees: withCallee(item.firstCallees, callee) })
     })
   }
 
@@ -371,9 +382,10 @@ export class Step {
   }
 
   private end(key: string, item: Item, status: "done" | "failed"): void {
+    const firstCallees = status === "failed" ? item.firstCallees : undefined
     this.self.collections.elements.remove(key)
     this.state = { ...this.state, unfinished: this.state.unfinished - 1 }
-    this.keep(key, { ...item, status, lease: 0, waiter: null }, this.settings.retention)
+    this.keep(key, { ...item, status, lease: 0, waiter: null, firstCallees }, this.settings.retention)
   }
 
   private giveUp(key: string, item: Item, cause: string): Effect.Effect<void> {

@@ -9,6 +9,7 @@
 import * as Schema from "effect/Schema"
 import { Message, Request } from "../../../../actor/declare/Actor.js"
 import { make, map } from "../../../../actor/declare/DurableActor.js"
+import { FirstCallee } from "../../../actors/internal/rows/callRecords.js"
 
 const { Boolean: Flag, Int, Number: Num, String: Text } = Schema
 
@@ -36,7 +37,8 @@ const Item = Schema.Struct({
   /** That of its payload, if the application has chosen its id. */
   digest: Schema.optional(Text),
   /** True if an operator has accepted that it leaves out calls of its earlier attempts. */
-  mayOmit: Schema.optional(Flag)
+  mayOmit: Schema.optional(Flag),
+  firstCallees: Schema.optional(Schema.Array(FirstCallee))
 })
 export type Item = typeof Item.Type
 
@@ -50,7 +52,8 @@ const Lease = Schema.Struct({
   /** These two tell it from any other item with its id. `row` is the key of its row in the store. */
   position: Schema.optional(Int),
   row: Schema.optional(Text),
-  mayOmit: Schema.optional(Flag)
+  mayOmit: Schema.optional(Flag),
+  firstCallees: Schema.optional(Schema.Array(FirstCallee))
 })
 export type Lease = typeof Lease.Type
 
@@ -78,6 +81,11 @@ export class Take extends Request("Take", { payload: { maxAttempts: Num }, succe
 export class Renew extends Request("Renew", {
   payload: { key: Text, lease: Int, trouble: Schema.optional(Text), isFailing: Flag },
   success: Schema.Literal("held", "withdrawn", "lost")
+}) {}
+/** The worker of the item at this position is about to call an actor. */
+export class NoteCallee extends Request("NoteCallee", {
+  payload: { key: Text, position: Int, callee: FirstCallee },
+  success: Schema.Void
 }) {}
 /** No further attempt begins, also if the offer has still to arrive. Answers with true while a worker has the item. */
 export class Withdraw extends Request("Withdraw", { payload: { key: Text, id: Text }, success: Flag }) {}
@@ -110,7 +118,7 @@ const State = Schema.Struct({ unfinished: Int, counter: Int, event: Num, failed:
 export type State = typeof State.Type
 
 export const Queue = make("WorkflowQueue", {
-  messages: [Offer, Take, Renew, Settle, Withdraw, SettleAndTake],
+  messages: [Offer, Take, Renew, Settle, Withdraw, SettleAndTake, NoteCallee],
   private: [Due, RetryItem],
   state: State,
   initial: () => ({ unfinished: 0, counter: 0, event: 0 }),

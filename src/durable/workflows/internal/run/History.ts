@@ -1,5 +1,7 @@
 /** The history of an execution as a run has it in memory, arranged for the questions of a replay. */
+import type { FirstCallee } from "../../../actors/internal/rows/callRecords.js"
 import type { JobNote } from "../../../actors/internal/rows/records.js"
+import { type Stored, withCallee } from "../../../actors/internal/step/FirstCallees.js"
 import {
   type Compensation,
   type Entry,
@@ -37,9 +39,13 @@ export interface Cue extends Turn {
   readonly sleep?: { readonly name: string; readonly millis: number }
 }
 
+/** An element of the value of an entry `calls`. The first one may have a callee. */
+export type Pin = readonly [type: string, format: string, version: number, callee?: FirstCallee]
+
 /** The Schemas with which an activity has first called each type of actors. The keys of its calls depend on them. */
 export interface Pins {
   readonly formats: JobNote["formats"]
+  readonly firstCallees: Stored
   /** The number of times that an operator has let its calls take effect again. */
   readonly generation: number
   readonly position: number
@@ -196,7 +202,7 @@ export class History {
       case "calls":
         if (value === "[]") this.renewals.set(name, (this.renewals.get(name) ?? 0) + 1)
         this.addBegun(keys.activity(name, 1), turn, position)
-        return this.pin(name, { formats: JSON.parse(value), generation: number, position })
+        return this.pin(name, JSON.parse(value), number, position)
       case "interrupt":
         return void (this.interruption = {
           position: this.interruption?.position ?? position,
@@ -324,9 +330,11 @@ export class History {
     if (turn.isFinal !== true) this.turnsOfBody = this.turns.length
   }
 
-  private pin(activity: string, added: Pins): void {
+  private pin(activity: string, added: ReadonlyArray<Pin>, generation: number, position: number): void {
     const earlier = this.pins.get(activity)
-    const kept = earlier?.generation === added.generation ? earlier.formats : []
-    this.pins.set(activity, { ...added, formats: [...kept, ...added.formats] })
+    const kept = earlier?.generation === generation ? earlier : undefined
+    const formats = added.map(([name, format, version]) => [name, format, version] as const)
+    const firstCallees = withCallee(kept?.firstCallees, added[0]?.[3])
+    this.pins.set(activity, { formats: [...kept?.formats ?? [], ...formats], firstCallees, generation, position })
   }
 }

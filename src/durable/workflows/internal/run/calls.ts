@@ -6,13 +6,16 @@ import * as Effect from "effect/Effect"
 import { Refused } from "../../../actors/internal/errors.js"
 import { isUncounted } from "../../../actors/internal/jobs/callKeys.js"
 import { contentOf } from "../../../actors/internal/keys/digest.js"
+import type { FirstCallee } from "../../../actors/internal/rows/callRecords.js"
 import { isMigrated } from "../../../actors/internal/rows/jobNotes.js"
 import type { ActorType } from "../../../actors/internal/schemas/ActorType.js"
 import { ageOf } from "../../../actors/internal/schemas/manifests.js"
+import { withCallee } from "../../../actors/internal/step/FirstCallees.js"
 import { type Callee, Origin, type RunningJob } from "../../../actors/internal/step/Origin.js"
 import { isDivergence } from "../../../actors/internal/step/Repetitions.js"
 import { compensations, entryOf, keys, type Turn } from "../execution/data.js"
 import { persistently } from "../retries.js"
+import type { Pin } from "./History.js"
 import type { Stop } from "./phases.js"
 import type { Run } from "./Run.js"
 import { assertKeys, type Use } from "./Uses.js"
@@ -29,11 +32,12 @@ interface Caller {
   readonly turn: Turn | null
 }
 
-/** Stores the Schemas on which the keys of an activity's calls depend, before the first such call leaves. */
+/** Stores the Schemas on which the keys of an activity's calls depend, and its first callees, before such a call leaves. */
 const pin = (
   run: Run,
   { attempt, name, turn }: Caller,
   types: ReadonlyArray<ActorType>,
+  callee: FirstCallee | undefined,
   halt: (stop: Stop) => Effect.Effect<never>
 ) =>
   Effect.gen(function*() {
@@ -58,8 +62,13 @@ const pin = (
       if (ageOf("message", (first ?? type).manifest, type.manifest) !== "later") continue
       return yield* halt({ _tag: "Block", cause: `${called(type.name, version!)}, and needs a host with that version` })
     }
-    if (added.length === 0) return
-    const value = JSON.stringify(added.map(({ format, manifest, name }) => [name, format, manifest.version]))
+    if (added.length === 0 && withCallee(pins?.firstCallees, callee) === pins?.firstCallees) return
+    // a callee of a known type repeats the pin of that type, because the first pin of a type counts
+    const listed = (added.length > 0 ? added : types.slice(0, 1)).map((
+      { format, manifest: { version }, name },
+      i
+    ): Pin => i === 0 && callee !== undefined ? [name, format, version, callee] : [name, format, version])
+    const value = JSON.stringify(listed)
     const number = (pins?.generation ?? 0) + Number(migrated !== undefined)
     // the turn shows a replay that the activity has begun. A later attempt follows a result, which shows that too
     yield* run.record(entryOf("calls", { name, number, value, turn: attempt === 1 ? turn : null }))
@@ -118,9 +127,10 @@ const originOf = (run: Run, caller: Caller, halt: (stop: Stop) => Effect.Effect<
       const format = formats.find(([other]) => other === type.name)?.[1] ?? type.format
       return `${contentOf(type, message, epoch.env.formats.of(type, { format }))}-${generation}`
     },
+    firstCallees: () => isForced(run, name) ? undefined : history.pins.get(name)?.firstCallees,
     // the job itself stores no note for these calls
     gate: (callee, deadline) => job!.gate(callee, deadline, false),
-    around: (call, types, hasTimeout) => {
+    around: (call, types, hasTimeout, first) => {
       check?.()
       if (!isKept && run.origins.length < maxOrigins) run.origins.push(origin)
       isKept = true
@@ -132,7 +142,7 @@ const originOf = (run: Run, caller: Caller, halt: (stop: Stop) => Effect.Effect<
         error instanceof Refused && isDivergence(error.detail)
           ? halt({ _tag: "Block", cause: `a call of the activity ${name} is refused: ${error.detail}` })
           : Effect.fail(error))
-      return Effect.zipRight(pin(run, caller, types, halt), checked)
+      return Effect.zipRight(pin(run, caller, types, first, halt), checked)
     }
   }
   const identity = () => ({ name: `${actorKey}/${incarnation}/${name}` })
