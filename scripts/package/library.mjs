@@ -79,6 +79,17 @@ const withFastNamespaces = (code) =>
   )
 
 /**
+ * Lets the importers of a module that passes on all exports of a package read them from that package. Rollup would put
+ * a getter before each, such as `Effect.flatMap` on Effect 4. All lines keep their numbers.
+ */
+const withDirectAccess = (code) => {
+  const [line, ...others] = code.match(/^export \* from "[^.].*/gm) ?? []
+  return line === undefined || others.length > 0
+    ? { code }
+    : { code: code.replace(line, line.replace("*", "* as passedOn")), syntheticNamedExports: "passedOn" }
+}
+
+/**
  * Gives each module of `synod` a file that only passes it on. esbuild keeps a module that a dynamic import can reach,
  * even an unused one, if the index names it directly. Bundles for browsers cannot resolve those imports at all, so the
  * field `browser` of package.json leaves out the modules that have them.
@@ -108,7 +119,7 @@ const plugin = (home, publicFiles) => {
         sourcesContent: false
       })
       translated.set(id, code)
-      return { code, map }
+      return { ...withDirectAccess(code), map }
     },
     // bundlers need no module that only the command reaches
     generateBundle() {
@@ -176,6 +187,7 @@ export const writeLibrary = async (home, modules, major) => {
   const chunks = output.filter(({ type }) => type === "chunk")
   write(home, checkFile, checkOf(major))
   for (const { code, fileName, map } of chunks) {
+    if (/const Effect = \S* ?_mergeNamespaces/.test(code)) throw new Error(`${fileName} reads Effect through getters`)
     const checked = fileName.startsWith("cli/") ? code : withCheck(code, fileName)
     const compacted = compact(checked)
     // a file that only passes names on is in no stack trace

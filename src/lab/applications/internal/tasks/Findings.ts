@@ -36,7 +36,8 @@ export class Findings {
 interface Caller {
   readonly file: string
   readonly name: string
-  readonly offset: number
+  /** Call it only in a search. Bun loads this module too, and has no offsets. */
+  readonly offset: () => number
 }
 
 /** Returns the running functions, from the innermost. */
@@ -48,7 +49,7 @@ export const callers = (limit: number): ReadonlyArray<Caller> => {
     sites.map((site) => ({
       file: site.getFileName() ?? "",
       name: site.getFunctionName() ?? "",
-      offset: site.getPosition()
+      offset: () => site.getPosition()
     }))
   Error.captureStackTrace(holder)
   const { stack = [] } = holder

@@ -36,7 +36,7 @@ const purposes = new Map<string | undefined, typeof samples[number][0]>()
 
 const position = (): string | undefined => {
   const caller = callers(10).find(({ file }) => !isOwnFile(file))
-  return caller && `${caller.file} ${caller.offset}`
+  return caller && `${caller.file} ${caller.offset()}`
 }
 
 const runSamples = (): void => {
