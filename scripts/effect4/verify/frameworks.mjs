@@ -37,8 +37,7 @@ const checkFrameworks = async (home, app) => {
   renameSync(join(app, ".next/standalone"), standalone)
 
   const data = join(home, "data")
-  const SYNOD_CREATE = new Date().toISOString().slice(0, 10)
-  await expectCounts([next, "start", "--hostname", "127.0.0.1"], app, { SYNOD_DATA: data, SYNOD_CREATE }, 1)
+  await expectCounts([next, "start", "--hostname", "127.0.0.1"], app, { SYNOD_DATA: data, SYNOD_CREATE: "true" }, 1)
   await expectCounts(["server.js"], standalone, { SYNOD_DATA: data }, 3)
 
   const postgres = await loadPostgres()
@@ -50,7 +49,11 @@ const checkFrameworks = async (home, app) => {
   const server = await postgres.start()
   try {
     const SYNOD_POSTGRES_URL = `postgres://${server.username}@127.0.0.1:${server.port}/postgres`
-    await expectCounts(["server.js"], standalone, { SYNOD_POSTGRES_URL, SYNOD_CREATE, SYNOD_LISTEN: "127.0.0.1:0" }, 1)
+    await expectCounts(["server.js"], standalone, {
+      SYNOD_POSTGRES_URL,
+      SYNOD_CREATE: "true",
+      SYNOD_LISTEN: "127.0.0.1:0"
+    }, 1)
   } finally {
     server.stop()
   }

@@ -13,7 +13,7 @@ import type { FirstCallee } from "../rows/callRecords.js"
 import { countsKey, partitionOf } from "../rows/rowKeys.js"
 import { cached } from "../schemas/manifests.js"
 import { isTaskType } from "../schemas/taskNames.js"
-import type { Callee } from "./Origin.js"
+import type { Callee } from "./Callee.js"
 import { type CountedCall, newActorDetail } from "./Repetitions.js"
 
 export type Stored = ReadonlyArray<FirstCallee> | undefined

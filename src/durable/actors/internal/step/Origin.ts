@@ -22,6 +22,7 @@ import type { Key, Outcome, Value, Work } from "../rows/records.js"
 import { hashed } from "../rows/rowKeys.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import { cached } from "../schemas/manifests.js"
+import type { Callee } from "./Callee.js"
 import { FirstCallees, type Stored } from "./FirstCallees.js"
 import { earlierSteps } from "./gate.js"
 import { Omission, Repetitions, retriedDetail } from "./Repetitions.js"
@@ -142,16 +143,6 @@ export interface RunningJob {
 
 /** The name of a step or a stop begins with that of its actor. */
 export const runIdOf = ({ env }: Epoch, actorKey: string): string => `${hashed(actorKey)}${env.unique()}`
-
-export interface Callee {
-  readonly type: ActorType
-  readonly key: string
-  readonly partition: number
-  /** The part of the actor that a call is about, such as the key of a task. The calls about each part are compared separately. */
-  readonly subject?: string
-  /** Set if it stands for a transaction, whose key it stores. */
-  readonly parts?: ReadonlyArray<Callee>
-}
 
 /** An automatic key, and the actor that stores it. */
 export interface DerivedKey {

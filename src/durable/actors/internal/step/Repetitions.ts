@@ -14,7 +14,7 @@ import type { CallProgress, Outcome } from "../rows/records.js"
 import { addressOf, countsKey } from "../rows/rowKeys.js"
 import { nameOf } from "../runtime/Waits.js"
 import { cached } from "../schemas/manifests.js"
-import type { Callee } from "./Origin.js"
+import type { Callee } from "./Callee.js"
 
 const earlierAttempt = "an earlier attempt of the caller has"
 
