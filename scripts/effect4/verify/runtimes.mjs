@@ -83,6 +83,7 @@ const onPostgres = async (runtime, folder, { port, username }, schema) => {
       await host(runtime, folder, {
         SYNOD_POSTGRES_URL: `postgres://${username}@127.0.0.1:${port}/postgres`,
         SYNOD_POSTGRES_SCHEMA: schema,
+        SYNOD_CREATE: "true",
         SYNOD_ADVERTISE: `127.0.0.1:${listen}`,
         SYNOD_LISTEN: `127.0.0.1:${listen}`
       })
