@@ -7,9 +7,13 @@ import * as Laws from "./laws.js"
 const kinds = generate(1).claims.map(({ name }) => name)
 
 /** Tries a law on generated protocols, and returns the kinds of findings that it has compared. */
-const tried = (law: (seed: number, tally: Laws.Tally) => ReadonlyArray<string>, first: number, count: number) => {
+const tried = async (law: (seed: number, tally: Laws.Tally) => ReadonlyArray<string>, first: number, count: number) => {
   const tally: Laws.Tally = new Map()
-  expect(Array.from({ length: count }, (_, i) => law(first + i, tally)).flat()).toEqual([])
+  for (let seed = first; seed < first + count; seed++) {
+    expect(law(seed, tally)).toEqual([])
+    // vitest fails a run if a worker reads no message for a minute
+    await new Promise((resolve) => setImmediate(resolve))
+  }
   return [...tally.keys()].toSorted()
 }
 
@@ -17,28 +21,28 @@ const block = scaled(250)
 const timeout = scaled(600_000)
 
 describe.each([0, 1, 2, 3].map((at) => 1 + at * block))("generated protocols from seed %i on", { timeout }, (first) => {
-  it("law: allowing more never repairs a violated claim", () => {
-    expect(tried(Laws.moreNeverRepairs, first, block)).toEqual(kinds.toSorted())
+  it("law: allowing more never repairs a violated claim", async () => {
+    expect(await tried(Laws.moreNeverRepairs, first, block)).toEqual(kinds.toSorted())
   })
 
-  it("law: a verdict depends neither on the other claims nor on the mode of the search", () => {
-    expect(tried(Laws.modesAgree, first, block)).toContain("noDeadlock")
+  it("law: a verdict depends neither on the other claims nor on the mode of the search", async () => {
+    expect(await tried(Laws.modesAgree, first, block)).toContain("noDeadlock")
   })
 
-  it("law: a crash can cut any broadcast short", () => {
-    expect(tried(Laws.crashCutsBroadcast, first, block)).toEqual(kinds.toSorted())
+  it("law: a crash can cut any broadcast short", async () => {
+    expect(await tried(Laws.crashCutsBroadcast, first, block)).toEqual(kinds.toSorted())
   })
 
-  it("law: an adversary can lie in any round", () => {
-    expect(tried(Laws.liesInAnyRound, first, block)).toEqual(kinds.toSorted())
+  it("law: an adversary can lie in any round", async () => {
+    expect(await tried(Laws.liesInAnyRound, first, block)).toEqual(kinds.toSorted())
   })
 
-  it("law: each run becomes stable", () => {
-    expect(tried(Laws.becomesStable, first, block)).toEqual(["eventually"])
+  it("law: each run becomes stable", async () => {
+    expect(await tried(Laws.becomesStable, first, block)).toEqual(["eventually"])
   })
 
-  it("law: a violation that needs rounding names an exact tick", () => {
-    expect(tried(Laws.roundingIsNamed, first, block)).toEqual(["eventuallyAlways"])
+  it("law: a violation that needs rounding names an exact tick", async () => {
+    expect(await tried(Laws.roundingIsNamed, first, block)).toEqual(["eventuallyAlways"])
   })
 })
 

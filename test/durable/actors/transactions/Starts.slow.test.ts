@@ -223,9 +223,11 @@ describe("the transaction of a job", () => {
       })
     )
     const a = yield* stage.host("a", [Wallet, Worker])
+    // a transaction that creates an actor would have to follow the repetitions
+    yield* a.run(move("dan", "cy", 1))
     yield* a.run(call(Worker, "w", "start"))
     expect([yield* later(a.run(notes(Worker, "w"))), yield* a.run(audit("ann", "bob", "cy"))])
-      .toEqual([["90,80"], [79, 120, 101]])
+      .toEqual([["90,80"], [79, 120, 102]])
   })
 
   story("takes effect once if the next attempt lists its parts in another order", function*(stage) {
