@@ -143,7 +143,9 @@ describe("a retry at the next owner", () => {
       const end = expected === 1 ? "gets its answer from the owner after that" : "is not refused"
       law(`that lacks its ${lacks} ${end}`, function*(stage, faults) {
         yield* (yield* stage.start("earlier", programOf({ lacks }).layer)).stop
-        const { outcome, restart, retryAt } = yield* loseAnswer(stage, faults)
+        // a second host with the type could take the actor over, and answer
+        const caller = lacks === "type" ? now.caller : now.layer
+        const { outcome, restart, retryAt } = yield* loseAnswer(stage, faults, undefined, caller)
         if (lacks === "type") faults.onRead = withoutReleases
         yield* retryAt(ignorant)
         if (expected === 1) yield* restart(now)

@@ -87,7 +87,7 @@ story("an answer without a JSON form is not asked for again", function*(stage) {
   const { exposed, live } = box()
   const client = yield* (yield* begin(stage, { exposed, live })).page()
   expect(yield* outcomeOf(client.ask(exposed, "x", new Put({ text: "NaN" })))).toBe("Stopped")
-}, { allowsDefect: (defect) => /JSON has no number NaN/.test(String(defect)) })
+}, { allowsDefect: (defect) => /JSON has no number NaN|Expected JSON value/.test(String(defect)) })
 
 for (const field of ["_tag", "kind"]) {
   story(`a page skips an event for its ${field}, and for no other literal`, function*(stage) {

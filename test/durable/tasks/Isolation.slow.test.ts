@@ -108,8 +108,9 @@ describe("after a deploy, a Schedule has counted each earlier error as it was", 
   }
   for (const [name, [free, costly, isFree]] of Object.entries(kinds)) {
     story(`by ${name}`, function*({ host }) {
-      const retry = Schedule.intersect(Schedule.identity(), Schedule.spaced("1 minute")).pipe(
-        Schedule.reduce(0, (count, [error]) => count + (isFree(error) ? 0 : 1)),
+      const retry = Schedule.identity().pipe(
+        Schedule.addDelay(() => 60_000),
+        Schedule.reduce(0, (count, error) => count + (isFree(error) ? 0 : 1)),
         Schedule.whileOutput((count) => count < 3)
       )
       const attemptsWith = function*(hasDeploy, node) {

@@ -18,12 +18,14 @@ export const recurWhile = (f) => Schedule.while(Schedule.forever, ({ input }) =>
 
 export const identity = () => Schedule.passthrough(Schedule.forever)
 
-export const whileInput = (self, f) => Schedule.while(self, ({ input }) => Effect.succeed(f(input)))
+export const addDelay = dual(2, (self, f) => Schedule.addDelay(self, ({ output }) => Effect.succeed(f(output))))
 
-export const whileOutput = (self, f) => Schedule.while(self, ({ output }) => Effect.succeed(f(output)))
+export const whileInput = dual(2, (self, f) => Schedule.while(self, ({ input }) => Effect.succeed(f(input))))
+
+export const whileOutput = dual(2, (self, f) => Schedule.while(self, ({ output }) => Effect.succeed(f(output))))
 
 /** As in Effect 3, each step puts out the sum from before its own output. */
-export const reduce = (self, zero, f) =>
+export const reduce = dual(3, (self, zero, f) =>
   Schedule.fromStep(Effect.map(Schedule.toStep(self), (step) => {
     let sum = zero
     return (now, input) =>
@@ -32,4 +34,4 @@ export const reduce = (self, zero, f) =>
         sum = f(sum, output)
         return [before, delay]
       })
-  }))
+  })))

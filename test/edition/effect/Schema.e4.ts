@@ -15,12 +15,14 @@ export {
   Finite as JsonNumber,
   optionalKey as optionalElement,
   ReadonlySet as Set,
-  Symbol as SymbolFromSelf
+  Symbol as SymbolFromSelf,
+  toEquivalence as equivalence
 } from "effect/Schema"
 export * from "../../../src/edition/effect/Schema.js"
 export { ReadonlyMap as Map } from "../../../src/edition/effect/Schema.js"
 
-Object.assign(Object.getPrototypeOf(Schema.String), {
+// the prototype that all kinds of Schemas share
+Object.assign(Object.getPrototypeOf(Object.getPrototypeOf(Schema.String)), {
   annotations(this: Schema.Top, annotations: Schema.Annotations.Annotations) {
     return this.annotate(annotations)
   }
@@ -33,6 +35,8 @@ export const DateTimeZonedFromSelf = fromSelf(Schema.DateTimeZoned)
 export const OptionFromSelf = (value: Schema.Top) => fromSelf(Schema.Option(value))
 export const HashMapFromSelf = ({ key, value }) => fromSelf(Schema.HashMap(key, value))
 export const MapFromSelf = ({ key, value }) => fromSelf(Schema.ReadonlyMap(key, value))
+export const SetFromSelf = (value: Schema.Top) => fromSelf(Schema.ReadonlySet(value))
+export const RedactedFromSelf = (value: Schema.Top) => fromSelf(Schema.Redacted(value))
 export const DurationFromSelf = fromSelf(Schema.Duration)
 export const ValidDateFromSelf = Schema.Date.annotate({ identifier: "ValidDateFromSelf" })
 
@@ -103,6 +107,7 @@ export const Negative = Schema.Number.check(Schema.isLessThan(0))
 export const positive = (annotations?) => Schema.check(Schema.isGreaterThan(0, annotations))
 export const nonNegative = () => Schema.check(Schema.isGreaterThanOrEqualTo(0))
 export const lessThan = (limit: number) => Schema.check(Schema.isLessThan(limit))
+export const lessThanOrEqualTo = (limit: number) => Schema.check(Schema.isLessThanOrEqualTo(limit))
 export const lessThanDate = (date: Date, annotations?) => Schema.check(Schema.isLessThanDate(date, annotations))
 
 export const lessThanDuration = (limit: Duration.Input) =>

@@ -64,7 +64,12 @@ const realRun = (seed: number) =>
     const calls: Array<string> = []
     const outputs = { events: [], answers: {} }
     const protocol = generated(seed, (call) => calls.push(call))
-    const cluster = yield* Nodes.make({ onEvent: ({ kind, node }) => kind === "kill" && calls.push(`kill ${node}`) })
+    // a process that is killed before it has started its protocol leaves no trace
+    const hasStarted = (node) =>
+      calls.findLast((call) => call.startsWith(`["${node}"`) || call === `kill ${node}`)?.[0] === "["
+    const cluster = yield* Nodes.make({
+      onEvent: ({ kind, node }) => kind === "kill" && hasStarted(node) && calls.push(`kill ${node}`)
+    })
     const codecs = { message: plainData, record: plainData, durable: plainData }
     const layerOf = (node) =>
       Layer.scoped(

@@ -2,6 +2,7 @@
 import { expect, it } from "@effect/vitest"
 import * as DateTime from "effect/DateTime"
 import * as HashMap from "effect/HashMap"
+import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Codec from "synod/network/Codec"
 import { conform } from "synod/network/codec/conformance/conformance"
@@ -13,10 +14,14 @@ const stored = <A, I>(schema: Schema.Schema<A, I>, value: A): A =>
 const zoned = (year: number) =>
   DateTime.unsafeMakeZoned(new Date(`${year}-06-01T12:00:00Z`), { timeZone: "Africa/Monrovia" })
 
-it("refuses a time whose offset has seconds, and names its path", () => {
+it("a time whose offset has seconds is kept exactly, as on Effect 4, or refused with its path", () => {
+  const parsed = Option.getOrThrow(DateTime.makeZonedFromString(DateTime.formatIsoZoned(zoned(1970))))
+  const isExact = DateTime.toEpochMillis(parsed) === DateTime.toEpochMillis(zoned(1970))
   for (const born of [Schema.DateTimeZoned, Schema.DateTimeZonedFromSelf] as Array<Schema.Schema<DateTime.Zoned>>) {
-    expect(() => stored(Schema.Struct({ born }), { born: zoned(1970) })).toThrow("state.born: it changes each time")
-    expect(stored(born, zoned(1980)).epochMillis).toBe(zoned(1980).epochMillis)
+    const early = () => DateTime.toEpochMillis(stored(Schema.Struct({ born }), { born: zoned(1970) }).born)
+    if (isExact) expect(early()).toBe(DateTime.toEpochMillis(zoned(1970)))
+    else expect(early).toThrow("state.born: it changes each time")
+    expect(DateTime.toEpochMillis(stored(born, zoned(1980)))).toBe(DateTime.toEpochMillis(zoned(1980)))
   }
 })
 

@@ -55,7 +55,7 @@ describe("FailureDetector", () => {
         Effect.flip(Stream.runDrain(Context.get(context, FailureDetector.FailureDetector).changes)),
         Effect.flip(Stream.runDrain(Context.get(context, LeaderElection.LeaderElection).changes))
       ], { concurrency: 2 })
-      const errors = yield* Effect.zipLeft(ends, Effect.delay(stop, 100), { concurrent: true })
+      const [errors] = yield* Effect.all([ends, Effect.delay(stop, 100)], { concurrency: 2 })
       expect([...errors, ...yield* ends].map(({ _tag }) => _tag)).toEqual(Array(4).fill("Unavailable"))
     })))
 

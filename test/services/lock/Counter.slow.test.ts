@@ -1,5 +1,5 @@
 /** The README's counter, with partitions and pauses that are longer than the lease. */
-import { Cause, Effect, Exit, Option } from "effect"
+import { Cause, Effect, Exit, Option, Random } from "effect"
 import { DistributedLock, KeyValue } from "synod"
 import { Deterministic, TestCluster } from "synod/testing"
 import { expect } from "vitest"
@@ -32,7 +32,7 @@ const counting = (foundation, around) =>
     const faults = Effect.forEach([0, 1], (round) =>
       Effect.gen(function*() {
         const node = yield* Effect.async((resume) => void (victim = (one) => resume(Effect.succeed(one))))
-        yield* Effect.sleep(yield* Effect.randomWith((random) => random.nextIntBetween(0, 30)))
+        yield* Effect.sleep(yield* Random.nextIntBetween(0, 30))
         yield* strike(node, round)
       }))
     for (const node of nodes) yield* cluster.slow(node, nodes.filter((one) => one !== node), 2)

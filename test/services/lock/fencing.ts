@@ -63,9 +63,9 @@ export const afterLateWrite = Effect.fnUntraced(
   function*({ cluster, nodes: [a, b, ...others] }, first, second, { read, write } = { read: notes, write: note }) {
     yield* soon(a.run(read))
     const [isInside, isCut] = [yield* Deferred.make(), yield* Deferred.make()]
-    const body = Effect.all([read, Deferred.succeed(isInside, true), isCut, Effect.exit(write("late"))])
+    const body = Effect.all([read, Deferred.succeed(isInside, true), Deferred.await(isCut), Effect.exit(write("late"))])
     const late = yield* Effect.fork(a.run(Effect.exit(first(body))))
-    yield* isInside
+    yield* Deferred.await(isInside)
     yield* cluster.cut(a, [b, ...others])
     yield* Deferred.succeed(isCut, true)
     const seen = yield* soon(b.run(second(read)))

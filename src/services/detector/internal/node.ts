@@ -93,7 +93,7 @@ export const detect = <P extends DetectorWords>(
     let isStopped = false
     yield* Effect.addFinalizer(() => {
       isStopped = true
-      return Effect.forEach(listeners, Queue.shutdown, { discard: true })
+      return Effect.forEach(listeners, (signals) => Queue.offer(signals, undefined), { discard: true })
     })
     const want = (other: NodeId.NodeId, isWanted: boolean) =>
       Effect.sync(() => {
@@ -111,7 +111,8 @@ export const detect = <P extends DetectorWords>(
         () => Effect.sync(() => listeners.delete(signals))
       )
       Queue.unsafeOffer(signals, undefined)
-      return Stream.concat(Stream.map(Callers.returningStream(Stream.fromQueue(signals)), () => view), stopped)
+      const whileRunning = Stream.takeWhile(Callers.returningStream(Stream.fromQueue(signals)), () => !isStopped)
+      return Stream.concat(Stream.map(whileRunning, () => view), stopped)
     }))
     return {
       algorithm,

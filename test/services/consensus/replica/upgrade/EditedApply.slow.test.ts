@@ -1,5 +1,5 @@
 /** A confirmed command never changes its result, whatever a later release or one member makes of it. */
-import { Effect, Option, Schema } from "effect"
+import { Effect, Fiber, Option, Schema } from "effect"
 import { Codec, PersistentMap, ReplicatedStateMachine } from "synod"
 import { afterEach, expect, vi } from "vitest"
 import { foundations, storyOn } from "./mixedClusters.js"
@@ -228,7 +228,7 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
       const read = (node) => Effect.option(nodes.at(node).read((total) => total, { timeout: 15_000 }))
       const reads = yield* Effect.fork(Effect.forEach(followers, read, { concurrency: "unbounded" }))
       yield* Effect.delay(nodes.start(leader, doubling(2)), lateMillis)
-      expect(yield* reads).toEqual([Option.none(), Option.none()])
+      expect(yield* Fiber.join(reads)).toEqual([Option.none(), Option.none()])
       expect(Object.values(yield* nodes.stopped).join()).toContain("give other results than when they were confirmed")
       expect(yield* restarted(nodes, doubling(1))).toEqual({})
       expect(yield* each((node) => reading(nodes, node))).toEqual([100, 100, 100])

@@ -2,7 +2,7 @@
 import { assert, describe } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Choice from "synod/core/Choice"
-import { inSoak, isSoak, scaled } from "../../../../scale.js"
+import { inSoak, scaled } from "../../../../scale.js"
 import { it } from "../../../../simulated.js"
 import * as Crashing from "../../../crashing.js"
 import { story } from "./mixedVersions.js"
@@ -10,13 +10,11 @@ import type { Account, Command } from "./upgrades.js"
 import { deposit, earlier, later } from "./upgrades.js"
 
 describe("replicas in mixed versions, while nodes crash, are upgraded and rolled back", () => {
-  it.sim("over Raft keep each acknowledged command", { seeds: scaled(1, 2), timeout: scaled(300_000) }, story("Raft"))
-  if (isSoak) {
-    it.sim(
-      "over Multi-Paxos keep each acknowledged command",
-      { seeds: scaled(1, 2), timeout: scaled(300_000) },
-      story("Multi-Paxos")
-    )
+  // a crash closes the disk first, so the node may still try to write before it stops
+  const allowsDefect = (defect) => /StorageClosed|on purpose/.test(String(defect))
+  for (const algorithm of ["Raft", ...inSoak("Multi-Paxos" as const)] as const) {
+    const options = { seeds: scaled(1, 2), timeout: scaled(300_000), allowsDefect }
+    it.sim(`over ${algorithm} keep each acknowledged command`, options, story(algorithm))
   }
 })
 

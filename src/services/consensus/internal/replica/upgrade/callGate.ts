@@ -110,6 +110,9 @@ export interface Port<S> {
 /** Calls that the earlier machine could serve wait for a migration that is due, but at most for this time. */
 const dueMillis = 3_000
 
+/** When a call waits for a leader, although the earlier machine could serve it. */
+type Patience = "always" | "if due" | "never"
+
 /** Why calls wait. `undefined` if they do not. */
 interface Obstacles<C> {
   readonly ofCommand: (command: C) => Unavailable | undefined
@@ -153,7 +156,7 @@ export const guarded = <S, C, R>(
       ofCommand: (command) => rivalled() ?? saving() ?? migrating?.ofCommand(command),
       ofRead: (level, despiteRival) =>
         (despiteRival === true ? undefined : rivalled()) ?? (isLocal(level) ? undefined : saving()) ??
-          migrating?.ofRead(level)
+          migrating?.ofRead(level, despiteRival)
     })
   })
 
@@ -201,7 +204,7 @@ const obstaclesOfMigration = <S, C, R>(
   const noLeader = new Unavailable({ reason: "NoLeader" })
   let dueSince: number | undefined
   /** Returns why a call waits. `need` says why the earlier machine cannot serve it. */
-  const obstacleOf = (need: (version: number) => string | undefined, mayWait: boolean): Unavailable | undefined => {
+  const obstacleOf = (need: (version: number) => string | undefined, patience: Patience): Unavailable | undefined => {
     const version = host.state()?.machine.version
     if (version !== undefined && stageAt(machine, version) === undefined) return undefined
     const { leader, role, versionChange } = status()
@@ -211,8 +214,11 @@ const obstaclesOfMigration = <S, C, R>(
     if (algorithm.layout.outcomes.hasMigrationAfter(host.state()?.applied ?? 0)) return noLeader
     const { problem, waitsFor: nodes } = versionChange
     const reason = need(version)
+    const isDue = nodes.length === 0 && problem === undefined
+    // a node that was outvoted may have halted before it has stored the votes
+    const mayWait = patience === "always" || (patience === "if due" && isDue)
     if (leader === undefined) return mayWait || reason !== undefined ? noLeader : undefined
-    dueSince = nodes.length === 0 && problem === undefined ? dueSince ?? now() : undefined
+    dueSince = isDue ? dueSince ?? now() : undefined
     if (reason === undefined && !(mayWait && dueSince !== undefined && now() - dueSince < dueMillis)) return undefined
     const cause = nodes.length > 0
       ? `it waits for ${nodes.join(", ")} to know that version`
@@ -230,8 +236,13 @@ const obstaclesOfMigration = <S, C, R>(
     )
   }
   return {
-    ofCommand: (command) => obstacleOf(commandNeeds(command), true),
-    ofRead: (level) => obstacleOf(() => machine.disk && "the data on disk have their earlier form", !isLocal(level))
+    ofCommand: (command) => obstacleOf(commandNeeds(command), "always"),
+    // Synod's own reads, such as that of a stale backup, must work without a majority
+    ofRead: (level, despiteRival) =>
+      obstacleOf(
+        () => machine.disk && "the data on disk have their earlier form",
+        !isLocal(level) ? "always" : despiteRival === true ? "never" : "if due"
+      )
   }
 }
 
