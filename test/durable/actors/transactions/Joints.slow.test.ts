@@ -98,6 +98,28 @@ describe.each(Object.keys(disturbances))("after %s during its lock", (name) => {
 })
 
 describe("a prepared step", () => {
+  for (const isCommitted of [true, false]) {
+    story(`holds the jobs that it cancels until it is ${isCommitted ? "applied" : "dropped"}`, function*(stage) {
+      let attempts = 0
+      const { Judge, agree, refuse, waiting } = makeJudge()
+      const Shop = makeShop(
+        {},
+        {
+          start: (self) => ["ends", "retries"].forEach((name) => self.run(work(name), { name })),
+          ends: () => Effect.as(Effect.sleep(100), "ended"),
+          retries: () => ++attempts === 1 ? Effect.delay(Effect.fail("down"), 100) : Effect.succeed("retried"),
+          stop: (self) => ["ends", "retries"].forEach((name) => self.cancelJob(name))
+        }
+      )
+      const a = yield* stage.host("a", [Shop, Judge], patient)
+      yield* a.run(call(Shop, "s", "start"))
+      yield* Effect.fork(outcomeOf(a.run(transaction([line(Shop, "s", "stop"), waiting]))))
+      yield* later(isCommitted ? agree : refuse)
+      expect(attempts).toBe(1)
+      expect((yield* later(a.run(notes(Shop, "s")))).toSorted()).toEqual(isCommitted ? [] : ["ended", "retried"])
+    })
+  }
+
   story("reaches the subscribers of its actor when it is applied", function*(stage) {
     const [Shop, { Judge, agree, waiting }] = [makeShop(), makeJudge()]
     const a = yield* stage.host("a", [Shop, Judge], patient)
@@ -141,12 +163,12 @@ describe("a prepared step", () => {
     expect(closed).toEqual(["dropped"])
   })
 
-  story("cancels a job that has become a dead letter meanwhile", function*(stage) {
+  story("deletes the dead letter of a job that it cancels when it is applied", function*(stage) {
     const { Judge, agree, waiting } = makeJudge()
     const Shop = makeShop({}, { slow: () => Effect.delay(Effect.fail("down"), 1_000) })
     const a = yield* stage.host("a", [Shop, Judge], { ...patient, maxJobAttempts: 1 })
     yield* a.run(call(Shop, "s", "setUp"))
-    const open = yield* Effect.fork(a.run(transaction([line(Shop, "s", "everything"), waiting])))
+    const open = yield* later(Effect.fork(a.run(transaction([line(Shop, "s", "everything"), waiting]))))
     expect((yield* later(a.run(deadLetters))).length).toBe(1)
     yield* Effect.zipRight(agree, Fiber.join(open))
     expect(yield* a.run(deadLetters)).toEqual([])

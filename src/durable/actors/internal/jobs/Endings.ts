@@ -11,7 +11,7 @@ import { isOmission } from "../step/Repetitions.js"
 import { stamped, usedKeys } from "../step/UsedKeys.js"
 import { lastMessage, noMessage, noticeOf } from "./attempts.js"
 import { fetchFormats } from "./formats.js"
-import { type Job, noteObstacle, subjectOf, whileWaiting } from "./Job.js"
+import { awaitsVerdict, type Job, lookAgainMillis, noteObstacle, subjectOf, whileWaiting } from "./Job.js"
 import type { JobTable } from "./JobTable.js"
 
 interface End {
@@ -73,6 +73,8 @@ export class Endings {
     const { actorKey, epoch, key, row } = job
     const { outbox, table } = this
     if (job.status !== "waiting") return release?.()
+    const later = () => void (job.fiber = epoch.run(Durations.sleep(lookAgainMillis), () => this.end(job, end)))
+    if (awaitsVerdict(job)) return later()
     const added = sends.reduce(
       (sum, { body, from, to }) => sum + overheadBytes + body.length + from.length + to.length,
       (deadLetter?.key.length ?? 0) + (deadLetter?.value?.length ?? 0)
@@ -83,8 +85,7 @@ export class Endings {
       outbox.shortage(() => sends.map(chargeOfResult)) !== undefined
     if (isCrowded || !this.env.capacity.take(growth)) {
       noteObstacle(job, `${isCrowded ? "the outbox" : "the store"} has no room for its result`)
-      job.fiber = epoch.run(Durations.sleep(200), () => this.end(job, end))
-      return
+      return later()
     }
     job.fiber = undefined
     release?.()

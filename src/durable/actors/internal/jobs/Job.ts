@@ -109,3 +109,14 @@ export const whileWaiting = <A>(
   })
   if (!isDone) job.fiber = fiber
 }
+
+/** A job that waits for the verdict of a transaction, or for room, looks again after this time. */
+export const lookAgainMillis = 200
+
+/**
+ * True if its actor has prepared a step that cancels it. The caller of that transaction may have its answer already, so the job must
+ * neither begin an attempt nor end. The replay of a model orders those itself.
+ */
+export const awaitsVerdict = ({ actorKey, epoch, key }: Job): boolean =>
+  epoch.prepared.get(actorKey)?.step.intents.cancelledJobs.some((name) => name === nameIn(key)) === true &&
+  epoch.env.controls === undefined

@@ -17,7 +17,7 @@ import { Attempt, noteFailure, type Outcome } from "./Attempt.js"
 import { isHopeless, nextDelay, Parked, Unreadable, withFailure } from "./attempts.js"
 import { Endings } from "./Endings.js"
 import { fetchFormats } from "./formats.js"
-import { type Job, noteObstacle, restOf, subjectOf, whileWaiting } from "./Job.js"
+import { awaitsVerdict, type Job, lookAgainMillis, noteObstacle, restOf, subjectOf, whileWaiting } from "./Job.js"
 import { JobTable } from "./JobTable.js"
 import { migrationSince, missingMigration } from "./migrations.js"
 import { storeNotes } from "./notes.js"
@@ -138,6 +138,11 @@ export class JobRunner extends JobTable implements Runnable {
         job.status = "paused"
         suspects.clear(suspect)
         return release()
+      }
+      if (awaitsVerdict(job)) {
+        suspects.putBack(suspect)
+        release()
+        return this.offerAfter(job, lookAgainMillis)
       }
       const fetch = fetchFormats(job)
       if (fetch !== undefined) {
