@@ -17,7 +17,7 @@ const inLog = Effect.gen(function*() {
   return yield* Effect.as(KeyValue.put("count", String(count)), count)
 }).pipe(
   Effect.provide(KeyValue.layer),
-  Effect.provide(LogConsensus.layer({ node: "a", cluster: "rounds" })),
+  Effect.provide(LogConsensus.layer({ node: "a", cluster: "rounds", application: "rounds" })),
   Effect.provide(PostgresLog.layer({ schema: "rounds", timeout: "1 minute" }))
 )
 

@@ -17,7 +17,7 @@ const machine = ReplicatedStateMachine.machine("counter", {
 })
 
 export const counter = (server: Parameters<typeof postgres>[0], node: string) =>
-  LogConsensus.layer({ node, cluster: "counting" }).pipe(
+  LogConsensus.layer({ node, cluster: "counting", application: "counter" }).pipe(
     Layer.provide(postgres(server)),
     Layer.build,
     Effect.flatMap((built) => Context.get(built, ReplicatedStateMachine.Consensus).replicate(machine))

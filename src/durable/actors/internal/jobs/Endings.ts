@@ -73,8 +73,7 @@ export class Endings {
     const { actorKey, epoch, key, row } = job
     const { outbox, table } = this
     if (job.status !== "waiting") return release?.()
-    const later = () => void (job.fiber = epoch.run(Durations.sleep(lookAgainMillis), () => this.end(job, end)))
-    if (awaitsVerdict(job)) return later()
+    if (awaitsVerdict(job)) return this.endLater(job, end)
     const added = sends.reduce(
       (sum, { body, from, to }) => sum + overheadBytes + body.length + from.length + to.length,
       (deadLetter?.key.length ?? 0) + (deadLetter?.value?.length ?? 0)
@@ -85,7 +84,7 @@ export class Endings {
       outbox.shortage(() => sends.map(chargeOfResult)) !== undefined
     if (isCrowded || !this.env.capacity.take(growth)) {
       noteObstacle(job, `${isCrowded ? "the outbox" : "the store"} has no room for its result`)
-      return later()
+      return this.endLater(job, end)
     }
     job.fiber = undefined
     release?.()
@@ -96,5 +95,9 @@ export class Endings {
     const stop = table.remove(job)
     epoch.step({ writes, sends, delivery, mayGrow: growth > 0, onCommitted })
     stop()
+  }
+
+  private endLater(job: Job, end: End): void {
+    job.fiber = job.epoch.run(Durations.sleep(lookAgainMillis), () => this.end(job, end))
   }
 }

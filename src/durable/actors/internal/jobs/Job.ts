@@ -115,8 +115,8 @@ export const lookAgainMillis = 200
 
 /**
  * True if its actor has prepared a step that cancels it. The caller of that transaction may have its answer already, so the job must
- * neither begin an attempt nor end. The replay of a model orders those itself.
+ * neither begin an attempt nor end. A model and its replay order those themselves.
  */
 export const awaitsVerdict = ({ actorKey, epoch, key }: Job): boolean =>
   epoch.prepared.get(actorKey)?.step.intents.cancelledJobs.some((name) => name === nameIn(key)) === true &&
-  epoch.env.controls === undefined
+  epoch.env.tasks.mode.outside(true) === true

@@ -23,7 +23,9 @@ export const originOfItem = (queue: Target, item: Lease): Origin => {
       // a call inside a SQL transaction changes nothing, and the queue would refuse a change too
       if (position === undefined || mayOnlyRead(Fibers.contextOf(fiber))) return Effect.void
       return Effect.mapBoth(ask(queue, new NoteCallee({ key, position, callee }), { timeout }), {
-        onSuccess: () => void (stored = withCallee(stored, callee)),
+        onSuccess: () => {
+          stored = withCallee(stored, callee)
+        },
         onFailure: ({ message }) => new Refused({ reason: "Unreachable", detail: `the queue of the item: ${message}` })
       })
     })
@@ -36,8 +38,10 @@ export const originOfItem = (queue: Target, item: Lease): Origin => {
     contentOf: (type, message) => contentOf(type, message, undefined),
     firstCallees: () => stored,
     // the lease is durable, and a queue sends nothing that these calls could overtake
-    gate: (_, deadline, __, first) =>
-      withCallee(stored, first) === stored ? Effect.void : store(first!, Math.max(1, deadline - env.tasks.now()))
+    gate: (_callee, deadline, _isByContent, first) => {
+      if (first === undefined || withCallee(stored, first) === stored) return Effect.void
+      return store(first, Math.max(1, deadline - env.tasks.now()))
+    }
   }
   // a worker may run at a node that only calls, and only the calls of steps need more of a partition
   const epoch = { env, partition } as Epoch
