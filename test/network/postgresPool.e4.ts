@@ -4,15 +4,19 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Redacted from "effect/Redacted"
 
-/** A shared client prefers TLS. The server has no certificate, and only the client can go on without it. */
+/** A shared client shows another setting than its connections have, so Synod does not use connections of its own. */
 export const clientOf = (
   kind: "own" | "shared",
   port: number,
   { database = "postgres", max = 10, username = "synod" } = {}
 ) => {
-  const url = Redacted.make(`postgres://127.0.0.1:${port}?sslmode=${kind === "own" ? "disable" : "prefer"}`)
+  const url = Redacted.make(`postgres://127.0.0.1:${port}?sslmode=disable`)
   const layer = PgClient.layer({ url, database, username, maxConnections: max })
-  return Effect.map(Layer.build(layer), Context.get(PgClient.PgClient))
+  return Effect.map(Layer.build(layer), (context) => {
+    const sql = Context.get(context, PgClient.PgClient)
+    const startupParameters = { synchronous_commit: "remote_write" }
+    return kind === "own" ? sql : Object.assign(sql, { config: { ...sql.config, startupParameters } })
+  })
 }
 
 /** Uses the connection of the driver, which is below the one that Synod guards. */
