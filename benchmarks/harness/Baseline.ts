@@ -25,13 +25,14 @@ const copiedWorker = (): string => {
   const folder = join(other, "build", "bench-baseline")
   rmSync(folder, { recursive: true, force: true })
   cpSync(join(packageIn(root), "build", "bench"), folder, { recursive: true })
-  if (!isEffect4) return join(folder, "harness", "worker.js")
+  const worker = join(folder, "benchmarks", "harness", "worker.js")
+  if (!isEffect4) return worker
   // for Effect 4, the copy is a package of its own, with a link to dist
   rmSync(join(folder, "dist"))
   symlinkSync(join(other, "dist"), join(folder, "dist"), "dir")
   const manifest = JSON.parse(readFileSync(join(other, "package.json"), "utf8")) as object
   writeFileSync(join(folder, "package.json"), JSON.stringify({ ...manifest, name: "synod" }))
-  return join(folder, "benchmarks", "harness", "worker.js")
+  return worker
 }
 
 /** Returns the group with only its first implementation, on both versions. */
