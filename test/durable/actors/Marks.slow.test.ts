@@ -42,6 +42,29 @@ story("a transaction is not repeated after its answers have expired", function*(
   expect(yield* a.run(notes(Bank, "x"))).toEqual(["paid"])
 })
 
+for (const way of ["directly", "through another actor"]) {
+  story(
+    `a call that has crashed does not repeat what it has paid ${way}, however late it is repeated`,
+    function*({ host, keys }) {
+      let runs = 0
+      const pay = Effect.asVoid(Effect.orDie(call(Bank, "x", "note paid")))
+      const Relay = puppet("Relay", { pay: () => pay })
+      const payment = way === "directly" ? pay : Effect.orDie(call(Relay, "x", "pay"))
+      const Shop = puppet("Shop", {
+        buy: () => Effect.zipRight(payment, ++runs === 1 ? Effect.die("later") : Effect.succeed("sold"))
+      })
+      const a = yield* host("a", [Bank, Relay, Shop], slow)
+      const buy = a.run(outcomeOf(call(Shop, "x", "buy", { key: "order" })))
+      expect(yield* buy).toBe("StepFailed")
+      yield* Effect.all([twoDays, a.stop, a.restart(), twoDays])
+      expect([yield* buy, yield* a.run(notes(Bank, "x"))]).toEqual(["sold", ["paid"]])
+      yield* twoDays
+      expect([(yield* keys("keys")).length, yield* keys("expiry")]).toEqual([1, []])
+    },
+    { crashes: true }
+  )
+}
+
 story("a key that Synod has generated leaves no mark", function*({ host, keys }) {
   const a = yield* host("a", [Bank], slow)
   yield* a.run(Effect.all([call(Bank, "x", "note paid", { key: generatedKey("17") }), transfer("note moved")]))

@@ -34,8 +34,10 @@ export class CallItem extends Item implements Arrival, WaitingCall {
     return this.key?.identity() ?? { name: callIdOf(this.delivery.call) }
   }
 
-  work(): records.Work | undefined {
-    return workIn(this.body.origin)
+  /** A caller from outside may repeat a call with its own key at any time. */
+  work(partition: number): records.Work | undefined {
+    const key = this.key?.lastingRow
+    return workIn(this.body.origin) ?? (key === undefined ? undefined : { partition, key })
   }
 
   override begin(draft: Draft, decoded?: Tagged): void {

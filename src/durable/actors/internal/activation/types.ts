@@ -36,6 +36,8 @@ export const refuse = (reason: records.Refusal, detail: string): Admission => ({
 /** The right to execute a call with an idempotency key. Other calls with that key wait until it is released. */
 export interface CallKey {
   readonly isDerived: boolean
+  /** The row of the key, if that leaves a mark. */
+  readonly lastingRow?: string | undefined
   readonly identity: Input["identity"]
   /** Returns why the call may only read. That holds for the calls of its handler too. */
   readonly obstacle?: (() => string | undefined) | undefined

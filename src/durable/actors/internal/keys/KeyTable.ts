@@ -47,6 +47,8 @@ export interface Reservation {
   /** Returns the name of the message, which is the same for each repetition. */
   readonly identity: () => Identity
   readonly isDerived: boolean
+  /** The row of its key, if that leaves a mark. */
+  readonly lastingRow?: string | undefined
   /** True if an effect of the call adds to the counts of its caller. */
   readonly isCounted?: boolean
   /** Returns why the call may only read. */
@@ -471,6 +473,7 @@ export class KeyTable {
     release: () => void
   ): Reservation {
     const { key, key: { progress }, message, type } = call
+    const leavesMark = this.epoch.env.settings.remembersKeys && !key.isDerived && key.isGenerated !== true
     let digest: Uint8Array = nothing
     let next: OpenCounts | undefined
     const rowsFor: Reservation["rowsFor"] = (answer, isDeadLetter, hasEffect) => {
@@ -494,6 +497,7 @@ export class KeyTable {
         stable: key.isDerived ? hash : `${hash}/${Buffer.from(digest).toString("base64url")}`
       }),
       isDerived: key.isDerived,
+      lastingRow: leavesMark ? hash : undefined,
       isCounted: progress?.isCounted === true,
       obstacle: () => key.obstacle ?? (open && progress && obstacleToNew(open.counts, message.tag, progress)),
       identify: (decoded) => digest = hasUnreadPayload(decoded) ? nothing : digestOf(type, decoded),

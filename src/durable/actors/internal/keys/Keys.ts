@@ -133,12 +133,12 @@ export class Keys implements Feature {
 
   /** Returns a reservation as the mailbox holds it. */
   keyOf(reservation: Reservation): CallKey {
-    const { identity, isDerived, obstacle, release } = reservation
+    const { identity, isDerived, lastingRow, obstacle, release } = reservation
     const begin: CallKey["begin"] = (draft, decoded) => {
       if (decoded !== undefined) reservation.identify(decoded)
       draft.part(this).reservation = reservation
     }
-    return { identity, isDerived, obstacle, release, begin }
+    return { identity, isDerived, lastingRow, obstacle, release, begin }
   }
 
   tick(): number {

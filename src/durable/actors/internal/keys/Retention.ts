@@ -56,7 +56,10 @@ export class Retention {
   review(row: string, terms: records.ExpiryTerms, onVerdict: (next: records.ExpiryTerms | undefined) => void): void {
     const { work } = terms
     if (work === undefined) return onVerdict(undefined)
-    const { actor, job, partition, reminders, send } = work
+    const { actor, job, key, partition, reminders, send } = work
+    if (key !== undefined) {
+      return this.read("keys", partition, key, (value) => onVerdict(value === undefined ? terms : undefined))
+    }
     // the execution of a workflow has many jobs, and its history limits the number of its activities
     if (actor !== undefined) {
       return this.read("actors", partition, actor, (value) => onVerdict(hasState(value) ? terms : undefined))
@@ -82,7 +85,7 @@ export class Retention {
   }
 
   private read(
-    table: "actors" | "outbox",
+    table: "actors" | "keys" | "outbox",
     partition: number,
     key: string,
     onValue: (row?: Uint8Array) => void

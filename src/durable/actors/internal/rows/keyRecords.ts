@@ -14,14 +14,16 @@ export const expiryRow = layoutOf(Text)
 
 /**
  * Where the stored work is that has caused a call: the note of a `job`, the row of a `send`, or a row of `reminders` from this key
- * on. The result of a job has the last two, because it becomes a reminder if its handler crashes.
+ * on. The result of a job has the last two, because it becomes a reminder if its handler crashes. A call from outside has the
+ * row of its `key`, and can run again for as long as that is absent.
  */
 const Work = Struct({
   partition: Num,
   job: optional(Text),
   send: optional(Text),
   reminders: optional(Text),
-  actor: optional(Text)
+  actor: optional(Text),
+  key: optional(Text)
 })
 export type Work = typeof Work.Type
 export const work = layoutOf(Work, 2)
