@@ -65,6 +65,22 @@ for (const way of ["directly", "through another actor"]) {
   )
 }
 
+story("the payment of a call that is never repeated shrinks to a mark, which a purge removes", function*(stage) {
+  const outcomes = []
+  const pay = Effect.map(outcomeOf(call(Bank, "x", "note paid")), (outcome) => outcomes.push(outcome))
+  const Shop = puppet("Shop", { buy: () => Effect.zipRight(pay, Effect.die("later")) })
+  const a = yield* stage.host("a", [Bank, Shop], slow)
+  const buy = (host) => host.run(outcomeOf(call(Shop, "x", "buy", { key: "order" })))
+  yield* Effect.all([buy(a), twoDays, a.stop, stage.restore])
+  const b = yield* stage.host("b", [Bank, Shop], slow)
+  yield* Effect.sleep("8 days")
+  expect([(yield* stage.keys("keys")).length, yield* stage.keys("expiry")]).toEqual([1, []])
+  yield* buy(b)
+  expect([outcomes, yield* b.run(notes(Bank, "x"))]).toEqual([["paid", "AnswerExpired"], ["paid"]])
+  yield* operatorAt(b).purge({ type: "Bank", id: "x" })
+  expect(yield* stage.keys("keys")).toEqual([])
+}, { crashes: true })
+
 story("a key that Synod has generated leaves no mark", function*({ host, keys }) {
   const a = yield* host("a", [Bank], slow)
   yield* a.run(Effect.all([call(Bank, "x", "note paid", { key: generatedKey("17") }), transfer("note moved")]))

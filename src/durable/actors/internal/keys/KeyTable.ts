@@ -162,9 +162,12 @@ const postponementOf = (
   return [expiry, { table: "keys", key: hash, value: records.keyRow.encode({ ...row, second }) }]
 }
 
-/** Returns the write that turns an expired row into a mark, or undefined if it leaves none. */
-const markingOf = (hash: string, value: Uint8Array): ReadonlyArray<Row> | undefined => {
-  const [mark] = readable(() => markFor(records.keyRow.decode(value)))
+/** Returns the write that turns an expired row into a mark, or undefined if it leaves none. An automatic key must be `isNeeded`. */
+const markingOf = (hash: string, value: Uint8Array, isNeeded = false): ReadonlyArray<Row> | undefined => {
+  const [mark] = readable(() => {
+    const row = records.keyRow.decode(value)
+    return markFor(isNeeded ? { ...row, second: undefined } : row)
+  })
   return mark && [{ table: "keys", key: hash, value: records.keyRow.encode(mark) }]
 }
 
@@ -214,11 +217,11 @@ export class KeyTable {
           const second = secondIn(key) + Math.ceil((terms.keyLifetime - keyLifetime) / 1_000)
           return expire(key, hash, onEnd, until(second, terms))
         }
-        retention.review(
-          hash,
-          terms,
-          (next) => expire(key, hash, onEnd, next === undefined ? toMark : until(this.secondOf(next.minLifetime), next))
-        )
+        retention.review(hash, terms, (verdict) => {
+          if (verdict === undefined) return expire(key, hash, onEnd, toMark)
+          if (verdict === "mark") return expire(key, hash, onEnd, (value) => markingOf(hash, value, true))
+          expire(key, hash, onEnd, until(this.secondOf(verdict.minLifetime), verdict))
+        })
       }
     })
     this.byTime = expiry.open(epoch, {

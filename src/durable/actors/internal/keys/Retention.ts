@@ -23,6 +23,12 @@ const maxKeysOfEndlessJob = 256
 /** A reminder that is this late is held back, and does not merely wait for its turn. */
 const overdueMillis = 60_000
 
+/** The answers that the handler of an unfinished call from outside has got stay for this many further lifetimes. They may hold personal data. */
+const maxExtensions = 7
+
+/** The terms of a key's next lifetime, "mark" if only its answer may go, or undefined if it is no longer needed. */
+export type Verdict = records.ExpiryTerms | "mark" | undefined
+
 const nothing = new Uint8Array(0)
 
 /** A deleted actor may keep a row for the numbers of its events. A row that this release cannot read may have a state. */
@@ -52,13 +58,15 @@ export class Retention {
     if (known !== undefined) known.isGrowing = true
   }
 
-  /** Decides about a key that is due. `onVerdict` gets the terms of its next lifetime, or undefined if it may go. */
-  review(row: string, terms: records.ExpiryTerms, onVerdict: (next: records.ExpiryTerms | undefined) => void): void {
+  /** Decides about a key that is due. */
+  review(row: string, terms: records.ExpiryTerms, onVerdict: (verdict: Verdict) => void): void {
     const { work } = terms
     if (work === undefined) return onVerdict(undefined)
-    const { actor, job, key, partition, reminders, send } = work
+    const { actor, extensions = 0, job, key, partition, reminders, send } = work
     if (key !== undefined) {
-      return this.read("keys", partition, key, (value) => onVerdict(value === undefined ? terms : undefined))
+      const prolonged = { ...terms, work: { ...work, extensions: extensions + 1 } }
+      const whileUnused = extensions < maxExtensions ? prolonged : isCountsKey(row) ? undefined : "mark"
+      return this.read("keys", partition, key, (value) => onVerdict(value === undefined ? whileUnused : undefined))
     }
     // the execution of a workflow has many jobs, and its history limits the number of its activities
     if (actor !== undefined) {

@@ -1,5 +1,5 @@
 /**
- * A mark is what stays of a key that the user has chosen after its answer has expired. It keeps the call from running again. It is a
+ * A mark is what stays of a key after its answer has expired, if the call may still be repeated. It keeps the call from running again. It is a
  * row of `keys` without a row of `expiry`, so nothing reads it until its key is repeated, or its actor is purged.
  */
 import { Buffer } from "node:buffer"

@@ -23,7 +23,9 @@ const Work = Struct({
   send: optional(Text),
   reminders: optional(Text),
   actor: optional(Text),
-  key: optional(Text)
+  key: optional(Text),
+  /** How many further lifetimes a key has got because the row of `key` was absent. */
+  extensions: optional(Num)
 })
 export type Work = typeof Work.Type
 export const work = layoutOf(Work, 2)
