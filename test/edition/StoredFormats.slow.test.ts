@@ -21,7 +21,9 @@ if (process.env["SYNOD_RECORD"] === "1") {
     ...leafNames.map((name) => [name, storedLeaf(name)]),
     ["branded", Object.fromEntries(leafNames.map((name) => [name, digestOf(brandedLeaf(name))]))],
     ["large set", digestOf(storedSet())],
-    ["seeds", seeds.map((seed) => digestOf(storedSample(seed)))]
+    ["seeds", seeds.map((seed) => digestOf(storedSample(seed)))],
+    // Effect 4 cannot make such collections
+    ["equal keys", JSON.parse(readFileSync(file, "utf8"))["equal keys"]]
   ]
   writeFileSync(
     file,
